@@ -7,6 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -23,10 +24,11 @@ type AccountCmd struct {
 // AccountLsCmd lists accounts.
 type AccountLsCmd struct{}
 
-func (c *AccountLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *AccountLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE"}
-	return printList(g, api.Accounts(ctx), head, func(a client.Account) []string {
-		return []string{a.ID, strconv.Itoa(a.VMs), g.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
+	items := recent(list.since, api.Accounts(ctx))
+	return printList(t, items, head, func(a client.Account) []string {
+		return []string{a.ID, strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
 	})
 }
 
@@ -35,31 +37,31 @@ type AccountShowCmd struct {
 	ID string `arg:"" help:"Account."`
 }
 
-func (c *AccountShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *AccountShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	a, err := api.Account(ctx, c.ID)
 	if err != nil {
 		return err
 	}
-	return g.printAccount(&a)
+	return printAccount(t, &a)
 }
 
-func (g *Globals) printAccount(a *client.Account) error {
-	if g.JSON() {
-		return g.PrintJSON(a)
+func printAccount(t feature.Terminal, a *client.Account) error {
+	if t.JSON() {
+		return t.PrintJSON(a)
 	}
-	g.printf("%s  %s\n", cell(a.ID), count(a.VMs, "VM"))
+	printf(t, "%s  %s\n", cell(a.ID), count(a.VMs, "VM"))
 	if len(a.Services) > 0 {
-		g.printf("  also     %s\n", cell(servicesText(a.Services)))
+		printf(t, "  also     %s\n", cell(servicesText(a.Services)))
 	}
 	if a.Note != "" {
-		g.printf("  note     %s\n", cell(a.Note))
+		printf(t, "  note     %s\n", cell(a.Note))
 	}
 	if !a.DoNotBlockUntil.IsZero() {
-		g.printf("  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil))
+		printf(t, "  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil))
 	}
-	g.printf("  blocked  %s\n", blockedBy(a.Blocks, a.OtherReasons))
+	printf(t, "  blocked  %s\n", blockedBy(a.Blocks, a.OtherReasons))
 	if a.Restriction != nil {
-		g.printf("  in all   %s\n", cell(a.Restriction.Text()))
+		printf(t, "  in all   %s\n", cell(a.Restriction.Text()))
 	}
 	return nil
 }
@@ -89,13 +91,9 @@ func (p *Protection) apply(t *time.Time) {
 }
 
 // Run implements the command. It reads the account and writes it back on the condition that nobody changed it in between.
-func (c *AccountSetCmd) Run(ctx context.Context, g *Globals) error {
+func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if c.Note == nil && c.Protection == (Protection{}) {
 		return usagef("nothing to change: see palisade account set --help")
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	a, err := api.Account(ctx, c.ID)
 	if isNotFound(err) {
@@ -110,7 +108,7 @@ func (c *AccountSetCmd) Run(ctx context.Context, g *Globals) error {
 	write := c.write()
 	write.IfMatch = a.Revision
 	a, err = change(write, a, func(w client.Write) (client.Account, error) { return api.PutAccount(ctx, c.ID, body, w) })
-	return g.printOutcome(write, err, func() error { return g.printAccount(&a) })
+	return printOutcome(t, write, err, func() error { return printAccount(t, &a) })
 }
 
 // servicesText names what an account has besides VMs.

@@ -12,6 +12,7 @@ import (
 
 	"go4.org/netipx"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/listfile"
 	"github.com/palisade/palisade/internal/networks"
@@ -214,8 +215,8 @@ func (numbers lineNumbers) restore(results []client.BulkResult) {
 	}
 }
 
-func (g *Globals) noteTitles(titles []string) {
+func noteTitles(t feature.Terminal, titles []string) {
 	for _, title := range titles {
-		g.notef("note: skipped as a title: %s\n", cell(title))
+		t.Note("note: skipped as a title: %s\n", cell(title))
 	}
 }

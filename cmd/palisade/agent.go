@@ -36,13 +36,13 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 	if c.Check {
 		if cfg.API.TLSCert != "" {
 			if _, err := files.ReadKeyPair(cfg.API.TLSCert, cfg.API.TLSKey); err != nil {
-				fmt.Fprintln(g.Stderr, "palisade: the API would answer on its socket alone: api.tls_cert, api.tls_key:", clean(err.Error()))
+				g.Note("palisade: the API would answer on its socket alone: api.tls_cert, api.tls_key: %s\n", clean(err.Error()))
 			}
 		}
 		if err := openNamedFiles(cfg, all); err != nil {
 			return fmt.Errorf("%s: %w", c.Config, err)
 		}
-		g.printf("%s is valid\n", c.Config)
+		printf(g, "%s is valid\n", c.Config)
 		return nil
 	}
 	return setup.ExplainLostAddress(ctx, a.Run(ctx), cfg.Cluster.Listen)

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/audit"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -34,17 +35,17 @@ type AuditLsCmd struct {
 	Oldest  bool   `help:"The oldest first."`
 }
 
-func (c *AuditLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *AuditLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	records := api.Audit(ctx, client.AuditFilter{
 		After: c.After, Actor: c.Actor, Object: c.Object, Action: c.Action, Outcome: c.Outcome, Oldest: c.Oldest, Search: c.Search,
 	})
 	if _, err := strconv.Atoi(strings.TrimPrefix(c.Object, "b")); c.Object != "" && (err != nil || c.Object[0] != 'b') {
-		defer g.notef("Blocks are objects of their own. To see those on %[1]s, too: palisade audit ls --search %[1]s\n", cell(c.Object))
+		defer t.Note("Blocks are objects of their own. To see those on %[1]s, too: palisade audit ls --search %[1]s\n", cell(c.Object))
 	}
 	some := func(yield func(client.AuditRecord, error) bool) {
 		n := 0
 		for r, err := range records {
-			if err == nil && r.Time.Before(g.since.from.Time) {
+			if err == nil && r.Time.Before(list.since.from.Time) {
 				if c.Oldest {
 					continue
 				}
@@ -58,7 +59,7 @@ func (c *AuditLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 			}
 		}
 	}
-	return printList(g, some, []string{"SEQ", "TIME", "ACTOR", "FROM", "ACTION", "OBJECT", "OUTCOME"}, func(r client.AuditRecord) []string {
+	return printList(t, some, []string{"SEQ", "TIME", "ACTOR", "FROM", "ACTION", "OBJECT", "OUTCOME"}, func(r client.AuditRecord) []string {
 		return []string{strconv.FormatUint(r.Seq, 10), local(r.Time), r.Actor, r.From, r.Action, auditObject(&r), r.Outcome}
 	})
 }
@@ -134,16 +135,16 @@ func (c *AuditVerifyCmd) Run(ctx context.Context, g *Globals) error {
 		return g.PrintJSON(found)
 	}
 	if found.Records == 0 {
-		g.printf("there are no records\n")
+		printf(g, "there are no records\n")
 		return nil
 	}
-	g.printf("%d records, %d to %d: each continues the one before\nSHA-256 of record %d: %s\n", found.Records, found.First,
+	printf(g, "%d records, %d to %d: each continues the one before\nSHA-256 of record %d: %s\n", found.Records, found.First,
 		found.Last, found.Last, found.Head)
 	if found.LeftOut > 0 {
-		g.printf("of %d of them only size and SHA-256 are here\n", found.LeftOut)
+		printf(g, "of %d of them only size and SHA-256 are here\n", found.LeftOut)
 	}
 	if n := found.Node; n != nil {
-		g.printf("node %s says the same of its disk (up to record %d) and its state\n", cell(n.Node), n.Written)
+		printf(g, "node %s says the same of its disk (up to record %d) and its state\n", cell(n.Node), n.Written)
 	}
 	return nil
 }

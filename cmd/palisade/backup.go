@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/filestore"
 )
@@ -56,7 +57,7 @@ func (c *BackupMakeCmd) Run(ctx context.Context, g *Globals) error {
 		if err := fetch(g.Stdout); err != nil {
 			return err
 		}
-		g.reportBackup(g.Stderr, found, "standard output")
+		reportBackup(g, g.Stderr, found, "standard output")
 		return nil
 	}
 	if err := files.Replace(c.Out, fetch); err != nil {
@@ -68,7 +69,7 @@ func (c *BackupMakeCmd) Run(ctx context.Context, g *Globals) error {
 			Files *filestore.Contents `json:"files,omitempty"`
 		}{found.Header, found.Files})
 	}
-	g.reportBackup(g.Stdout, found, c.Out)
+	reportBackup(g, g.Stdout, found, c.Out)
 	return nil
 }
 
@@ -111,7 +112,7 @@ func (g *Globals) readSecret(path string) ([]byte, error) {
 	return text, nil
 }
 
-func (g *Globals) reportBackup(w io.Writer, c *backup.Content, file string) {
+func reportBackup(t feature.Terminal, w io.Writer, c *backup.Content, file string) {
 	verdict := "whole"
 	if c.Files != nil && len(c.Files.Missing) > 0 {
 		verdict = "intact, but some files are missing"
@@ -211,11 +212,11 @@ func (c *BackupShowCmd) Run(_ context.Context, g *Globals) error {
 	if g.JSON() {
 		return g.PrintJSON(s)
 	}
-	g.printf("fleet     %s, epoch %d\n", cell(s.Fleet), s.Epoch)
-	g.printf("made      %s by %s (%s)\n", local(s.At), cell(s.Node), cell(s.Build))
-	g.printf("state     index %s of %s; hash %.16s\n", strconv.FormatUint(s.Index, 10), local(s.StateTime), s.Hash)
-	g.printf("nodes     %s\n", cell(some(s.Nodes, 10)))
-	g.printf("content   %s, %s, %d pending, %s\n", count(s.VMs, "VM"), count(s.ActiveBlocks, "active block"),
+	printf(g, "fleet     %s, epoch %d\n", cell(s.Fleet), s.Epoch)
+	printf(g, "made      %s by %s (%s)\n", local(s.At), cell(s.Node), cell(s.Build))
+	printf(g, "state     index %s of %s; hash %.16s\n", strconv.FormatUint(s.Index, 10), local(s.StateTime), s.Hash)
+	printf(g, "nodes     %s\n", cell(some(s.Nodes, 10)))
+	printf(g, "content   %s, %s, %d pending, %s\n", count(s.VMs, "VM"), count(s.ActiveBlocks, "active block"),
 		s.PendingBlocks, count(s.Lists, "list"))
 	printFiles(g.Stdout, s.Files)
 	return nil

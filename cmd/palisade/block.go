@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -164,24 +165,24 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	if preview := write.Preview; preview != nil {
 		if b := preview.Would.Block; b != nil {
-			g.warnOfOpenAddresses(ctx, api, b)
+			warnOfOpenAddresses(ctx, g, api, b)
 		}
-		return g.printPreview(preview)
+		return printPreview(g, preview)
 	}
-	g.warnOfOpenAddresses(ctx, api, &w.Block)
+	warnOfOpenAddresses(ctx, g, api, &w.Block)
 	done := "blocked"
 	if w.Block.Kind != "drop" || w.Block.State == "pending" {
 		done = what(&w.Block)
 	}
-	return g.printWritten(w, c.Wait, done)
+	return printWritten(g, w, c.Wait, done)
 }
 
 // warnOfOpenAddresses says which addresses of a VM stay open when one of them is blocked. To cut off the VM, the user has to block the VM
 // itself. A block that only limits a rate or closes ports is not meant to cut it off. An error of this look-up is not reported, because the
 // block does not depend on it.
-func (g *Globals) warnOfOpenAddresses(ctx context.Context, api *client.Client, b *client.Block) {
+func warnOfOpenAddresses(ctx context.Context, t feature.Terminal, api *client.Client, b *client.Block) {
 	address := b.Target.Prefix
-	if _, err := netip.ParseAddr(address); err != nil || g.JSON() || b.Kind == "limit" || b.Kind == "ports" {
+	if _, err := netip.ParseAddr(address); err != nil || t.JSON() || b.Kind == "limit" || b.Kind == "ports" {
 		return
 	}
 	for vm, err := range api.VMs(ctx, client.VMFilter{Search: address}) {
@@ -192,30 +193,30 @@ func (g *Globals) warnOfOpenAddresses(ctx context.Context, api *client.Client, b
 		if len(open) == len(vm.Addresses) || len(open) == 0 || vm.Restriction.Level == "full" {
 			continue
 		}
-		fmt.Fprintf(g.Stderr, "palisade: warning: of VM %s only the address %s is blocked, and these stay open: %s. To cut it off, block the VM: palisade block add %s\n",
+		t.Note("palisade: warning: of VM %s only the address %s is blocked, and these stay open: %s. To cut it off, block the VM: palisade block add %s\n",
 			cell(cmp.Or(vm.Name, vm.ID)), address, cell(some(open, 5)), cell(vm.ID))
 	}
 }
 
 // printWritten prints a block that was just changed. It returns an error if the change does not have its full effect yet.
-func (g *Globals) printWritten(w client.Written, waited bool, done string) error {
+func printWritten(t feature.Terminal, w client.Written, waited bool, done string) error {
 	b := &w.Block
-	if b.Warning != "" && b.WarningCode != wire.WarnKeyUsed && !g.JSON() { // a repeated key is reported below
-		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(b.Warning))
+	if b.Warning != "" && b.WarningCode != wire.WarnKeyUsed && !t.JSON() { // a repeated key is reported below
+		t.Note("palisade: warning: %s\n", clean(b.Warning))
 	}
-	if !g.JSON() {
+	if !t.JSON() {
 		for _, warning := range consequences(b) {
-			fmt.Fprintln(g.Stderr, "palisade: warning:", clean(warning))
+			t.Note("palisade: warning: %s\n", clean(warning))
 		}
 	}
 	expectsBlock := done != "lifted" && b.Unblock == nil
 	switch {
-	case g.JSON():
-		if err := g.PrintJSON(b); err != nil {
+	case t.JSON():
+		if err := t.PrintJSON(b); err != nil {
 			return err
 		}
 	case waited:
-		g.printBlock(b)
+		printBlock(t, b)
 	default:
 		note := ""
 		switch {
@@ -224,13 +225,13 @@ func (g *Globals) printWritten(w client.Written, waited bool, done string) error
 		case w.Replayed:
 			note = " (done before, with this key)"
 		}
-		g.printf("%s  %s %s%s%s\n", b.ID, cell(targetText(b)), done, due(b), note)
-		g.printUpstream(b)
+		printf(t, "%s  %s %s%s%s\n", b.ID, cell(targetText(b)), done, due(b), note)
+		printUpstream(t, b)
 		if w.Confirmed && len(b.NotCutOff) > 0 { // without --wait this is a warning, not an error
-			fmt.Fprintln(g.Stderr, "palisade: warning:", clean(notCutOffError(b.NotCutOff).Error()))
+			t.Note("palisade: warning: %s\n", clean(notCutOffError(b.NotCutOff).Error()))
 		}
 		if held := stillHeld(b); w.Confirmed && len(held) > 0 {
-			fmt.Fprintln(g.Stderr, "palisade: warning:", clean(held.Error()))
+			t.Note("palisade: warning: %s\n", clean(held.Error()))
 		}
 	}
 	switch {
@@ -254,11 +255,11 @@ type BlockLsCmd struct {
 	State  string `enum:"pending,active,lifted,ended,all" default:"active" help:"pending, active, lifted, ended or all."`
 }
 
-func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	f := client.BlockFilter{Reason: c.Reason, Actor: c.Actor, Kind: c.Kind, State: c.State}
 	if c.Target != "" {
-		t := c.target(c.Target)
-		f.VM, f.Prefix, f.Account, f.List = t.VM, t.Prefix, t.Account, t.List
+		target := c.target(c.Target)
+		f.VM, f.Prefix, f.Account, f.List = target.VM, target.Prefix, target.Account, target.List
 	}
 	blocks := wire.Page[client.Block]{Items: []client.Block{}}
 	for b, err := range api.Blocks(ctx, f) {
@@ -268,29 +269,29 @@ func (c *BlockLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		blocks.Items = append(blocks.Items, b)
 	}
 	if c.Target != "" {
-		defer c.noteOthers(ctx, g, api, blocks.Items)
+		defer c.noteOthers(ctx, t, api, blocks.Items)
 	}
 	blocks.Items = slices.Clone(blocks.Items) // noteOthers needs all of them
-	switch _, err := g.since.apply(&blocks); {
+	switch _, err := list.since.apply(&blocks); {
 	case err != nil:
 		return err
-	case g.JSON():
-		return g.PrintJSON(blocks)
-	case g.Output == "csv":
-		return g.printBlocksCSV(blocks.Items)
+	case t.JSON():
+		return t.PrintJSON(blocks)
+	case list.csv:
+		return printBlocksCSV(t, blocks.Items)
 	}
-	return g.printBlocks(blocks.Items, c.State, time.Now())
+	return printBlocks(t, blocks.Items, c.State, time.Now())
 }
 
 // noteOthers prints a note if blocks that are not listed also apply to the target, such as a block on the VM's account.
-func (c *BlockLsCmd) noteOthers(ctx context.Context, g *Globals, api *client.Client, listed []client.Block) {
+func (c *BlockLsCmd) noteOthers(ctx context.Context, t feature.Terminal, api *client.Client, listed []client.Block) {
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // the API reports no restriction for lists and networks
 		return
 	}
 	for _, by := range slices.Concat(r.By, r.Planned) {
 		if !slices.ContainsFunc(listed, func(b client.Block) bool { return b.ID == by.Block }) {
-			g.notef("This list does not have all blocks that apply to %s, which is %s\n", cell(c.Target), cell(r.Text()))
+			t.Note("This list does not have all blocks that apply to %s, which is %s\n", cell(c.Target), cell(r.Text()))
 			return
 		}
 	}
@@ -300,7 +301,7 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, g *Globals, api *client.Cli
 const tableWidth = 100
 
 // printBlocks prints a table that fits on a terminal; "block show" has what was left out.
-func (g *Globals) printBlocks(blocks []client.Block, state string, now time.Time) error {
+func printBlocks(t feature.Terminal, blocks []client.Block, state string, now time.Time) error {
 	column := cmp.Or(map[string]string{"pending": "STARTS", "lifted": "LIFTED", "ended": "ENDED"}[state], "SINCE")
 	rows := [][]string{{"ID", "TARGET", "WHAT", "REASON", column, "UNTIL", "NODES", "DROPPED"}}
 	unless := false
@@ -331,21 +332,21 @@ func (g *Globals) printBlocks(blocks []client.Block, state string, now time.Time
 		}
 	}
 	fit(rows, tableWidth, map[int]int{1: 14, 2: 7, 3: 7})
-	t := newTable(g.Stdout, rows[0]...)
+	table := newTable(t, rows[0]...)
 	for i, row := range rows[1:] {
 		if len(blocks[i].Ports) > 0 {
 			row[2] = keepLastWord(row[2], what(&blocks[i])) // the direction
 		}
-		t.row(row...)
+		table.row(row...)
 	}
-	if err := t.flush(); err != nil {
+	if err := table.flush(); err != nil {
 		return err
 	}
 	if unless {
-		g.printf("* unless it is confirmed before\n")
+		printf(t, "* unless it is confirmed before\n")
 	}
 	if len(blocks) > 0 {
-		g.notef("times are in %s\n", now.Local().Format("MST (-07:00)")) // the table has no room for the zone
+		t.Note("times are in %s\n", now.Local().Format("MST (-07:00)")) // the table has no room for the zone
 	}
 	return nil
 }
@@ -403,10 +404,10 @@ type BlockShowCmd struct {
 	ID string `arg:"" names:"any-block" help:"Id of the block, for example b17."`
 }
 
-func (c *BlockShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	b, err := api.Block(ctx, c.ID)
-	return show(g, b, err, func(b *client.Block) error {
-		g.printBlock(b)
+	return show(t, b, err, func(b *client.Block) error {
+		printBlock(t, b)
 		return nil
 	})
 }
@@ -430,9 +431,10 @@ func targetText(b *client.Block) string {
 // ScheduleCmd lists which blocks will start or end by themselves.
 type ScheduleCmd struct{}
 
-func (c *ScheduleCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *ScheduleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"AT", "WHAT", "ID", "TARGET", "BLOCK", "REASON", "BY"}
-	return printList(g, api.Schedule(ctx), head, func(d client.Due) []string {
+	items := recent(list.since, api.Schedule(ctx))
+	return printList(t, items, head, func(d client.Due) []string {
 		text := map[string]string{"start": "starts", "end": "ends", "unconfirmed": "ends unless confirmed"}[d.What]
 		if d.Only != nil {
 			d.Block.Target = *d.Only

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -89,26 +90,26 @@ func (c *BlockBulkCmd) send(ctx context.Context, g *Globals, body []byte) error 
 // mostLines limits how many refused lines, and how many lines with warnings, are printed.
 const mostLines = 20
 
-func (c *BlockBulkCmd) summary(g *Globals, results, refused []client.BulkResult) {
+func (c *BlockBulkCmd) summary(t feature.Terminal, results, refused []client.BulkResult) {
 	causes := slices.DeleteFunc(slices.Clone(refused), func(r client.BulkResult) bool { return r.Problem.Code == "aborted" })
 	for _, r := range causes[:min(len(causes), mostLines)] {
-		g.printf("line %d: %s [%s]\n", r.Line, cell(r.Problem.Detail), r.Problem.Code)
+		printf(t, "line %d: %s [%s]\n", r.Line, cell(r.Problem.Detail), r.Problem.Code)
 	}
 	if n := len(causes) - mostLines; n > 0 {
-		g.printf("and %d more; -o json shows all\n", n)
+		printf(t, "and %d more; -o json shows all\n", n)
 	}
 	if n := len(refused) - len(causes); n > 0 {
-		g.printf("the other %d were not done for that\n", n)
+		printf(t, "the other %d were not done for that\n", n)
 	}
 	done := "done"
 	if c.DryRun {
 		done = "would be done"
 	}
-	g.printf("%s: %d %s, %d refused\n", count(len(results), "element"), len(results)-len(refused), done, len(refused))
+	printf(t, "%s: %d %s, %d refused\n", count(len(results), "element"), len(results)-len(refused), done, len(refused))
 }
 
 // warnOfLines prints the warnings about the blocks of a bulk request.
-func warnOfLines(g *Globals, results []client.BulkResult) {
+func warnOfLines(t feature.Terminal, results []client.BulkResult) {
 	warned := 0
 	for _, r := range results {
 		texts := warningsOf(&r)
@@ -116,11 +117,11 @@ func warnOfLines(g *Globals, results []client.BulkResult) {
 			continue
 		}
 		if warned++; warned <= mostLines {
-			fmt.Fprintf(g.Stderr, "palisade: warning: line %d: %s\n", r.Line, clean(strings.Join(texts, "; ")))
+			t.Note("palisade: warning: line %d: %s\n", r.Line, clean(strings.Join(texts, "; ")))
 		}
 	}
 	if warned > mostLines {
-		fmt.Fprintf(g.Stderr, "palisade: warning: %d more lines have warnings; -o json shows all\n", warned-mostLines)
+		t.Note("palisade: warning: %d more lines have warnings; -o json shows all\n", warned-mostLines)
 	}
 }
 
@@ -142,7 +143,7 @@ func warningsOf(r *client.BulkResult) (texts []string) {
 }
 
 // warnNotCutOff names the VMs that the blocks of a bulk request do not cut off.
-func warnNotCutOff(g *Globals, results []client.BulkResult) {
+func warnNotCutOff(t feature.Terminal, results []client.BulkResult) {
 	var open notCutOffError
 	for _, r := range results {
 		if r.Block != nil {
@@ -150,7 +151,7 @@ func warnNotCutOff(g *Globals, results []client.BulkResult) {
 		}
 	}
 	if len(open) > 0 {
-		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(open.Error()))
+		t.Note("palisade: warning: %s\n", clean(open.Error()))
 	}
 }
 

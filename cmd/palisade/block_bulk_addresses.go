@@ -41,10 +41,10 @@ func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([
 	if err := file.invalidError(); err != nil && !c.SkipInvalid {
 		return nil, nil, usagef("%w\nNothing was changed. --skip-invalid leaves such lines out; palisade block add takes several VMs", err)
 	} else if err != nil {
-		g.notef("left out:\n%s\n", clean(err.Error()))
+		g.Note("left out:\n%s\n", clean(err.Error()))
 	}
 	if !g.JSON() {
-		g.noteTitles(titles)
+		noteTitles(g, titles)
 	}
 	request := client.BlockRequest{
 		Reason: cmp.Or(c.Reason, "manual"), Note: c.Note, Direction: c.Direction, Duration: string(c.For), EndsAt: c.Until.Time,

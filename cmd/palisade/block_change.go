@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -25,13 +26,9 @@ type BlockEditCmd struct {
 }
 
 // Run implements the command. It reads the block, and changes it only if nobody else has changed it in between.
-func (c *BlockEditCmd) Run(ctx context.Context, g *Globals) error {
+func (c *BlockEditCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil && c.PublicNote == nil {
 		return usagef("nothing to change: give --at, --for, --until, --no-end, --note or --public-note")
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	b, err := api.Block(ctx, c.ID)
 	if err != nil {
@@ -44,7 +41,7 @@ func (c *BlockEditCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	read := client.Written{Block: b, Confirmed: true, Replayed: true}
 	w, err := change(write, read, func(w client.Write) (client.Written, error) { return api.PatchBlock(ctx, c.ID, c.patch(&b), w) })
-	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, "changed") })
+	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, "changed") })
 }
 
 func (c *BlockEditCmd) patch(b *client.Block) client.BlockPatch {
@@ -82,10 +79,10 @@ type BlockConfirmCmd struct {
 	Waiting
 }
 
-func (c *BlockConfirmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockConfirmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	write := c.write()
 	w, err := api.ConfirmBlock(ctx, c.ID, write)
-	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, "confirmed") })
+	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, "confirmed") })
 }
 
 var blockID = regexp.MustCompile(`^b[0-9]+$`)
@@ -101,7 +98,7 @@ type BlockLiftCmd struct {
 	Waiting
 }
 
-func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
+func (c *BlockLiftCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	switch {
 	case c.Reason != "" && len(c.IDs) != 1:
 		return usagef("--reason lifts on one target; give one")
@@ -112,19 +109,16 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 	case len(c.IDs) > 1 && (c.Revision != 0 || c.DryRun):
 		return usagef("--revision and --dry-run go with one block")
 	}
-	api, err := g.Client()
-	if err != nil {
-		return err
-	}
 	if c.Reason != "" {
 		return eachPart(c.target(c.IDs[0]), c.Writing, func(target client.Target, flags Writing) error {
 			part := *c
 			part.Writing = flags
-			return part.liftReason(ctx, g, api, target)
+			return part.liftReason(ctx, t, api, target)
 		})
 	}
 	for i, word := range c.IDs { // all of them first, so that a wrong one changes nothing
-		if c.IDs[i], err = g.resolveBlock(ctx, api, word, false); err != nil {
+		var err error
+		if c.IDs[i], err = resolveBlock(ctx, t, api, word, false); err != nil {
 			return err
 		}
 	}
@@ -140,16 +134,16 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 		w, err := api.LiftBlock(ctx, id, write)
 		switch {
 		case err == nil && write.Preview != nil:
-			return g.printPreview(write.Preview)
+			return printPreview(t, write.Preview)
 		case err == nil && len(c.IDs) == 1:
-			return g.printWritten(w, c.Wait, "lifted")
+			return printWritten(t, w, c.Wait, "lifted")
 		case err == nil:
 			done = append(done, w.Block)
 			if !w.Confirmed {
 				pending = unconfirmed(&w.Block)
 			}
-			if !g.JSON() {
-				_ = g.printWritten(w, c.Wait, "lifted") // the error is in pending already
+			if !t.JSON() {
+				_ = printWritten(t, w, c.Wait, "lifted") // the error is in pending already
 			}
 			continue
 		}
@@ -158,8 +152,8 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 			break // the next block would fail in the same way
 		}
 	}
-	if g.JSON() && len(done) > 0 {
-		if err := g.PrintJSON(wire.Page[client.Block]{Items: done}); err != nil {
+	if t.JSON() && len(done) > 0 {
+		if err := t.PrintJSON(wire.Page[client.Block]{Items: done}); err != nil {
 			return err
 		}
 	}
@@ -169,24 +163,24 @@ func (c *BlockLiftCmd) Run(ctx context.Context, g *Globals) error {
 	return pending
 }
 
-func (c *BlockLiftCmd) liftReason(ctx context.Context, g *Globals, api *client.Client, target client.Target) error {
+func (c *BlockLiftCmd) liftReason(ctx context.Context, t feature.Terminal, api *client.Client, target client.Target) error {
 	write := c.write()
 	blocks, confirmed, err := api.LiftMatching(ctx, client.Lift{Target: target, Reason: c.Reason, Actor: c.Actor, VMs: c.VMs}, write)
 	if err != nil {
 		return err
 	}
 	if write.Preview != nil {
-		return g.printPreview(write.Preview)
+		return printPreview(t, write.Preview)
 	}
-	if g.JSON() {
-		if err := g.PrintJSON(wire.Page[client.Block]{Items: blocks}); err != nil {
+	if t.JSON() {
+		if err := t.PrintJSON(wire.Page[client.Block]{Items: blocks}); err != nil {
 			return err
 		}
 	}
 	for i := range blocks {
 		w := client.Written{Block: blocks[i], Confirmed: true}
-		if !g.JSON() {
-			if err := g.printWritten(w, c.Wait, "lifted"); err != nil {
+		if !t.JSON() {
+			if err := printWritten(t, w, c.Wait, "lifted"); err != nil {
 				return err
 			}
 		}
@@ -219,27 +213,27 @@ type BlockReceiptsCmd struct {
 }
 
 // Run implements the command. The exit code is 6 if a live node has not confirmed the block by the end of a wait.
-func (c *BlockReceiptsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockReceiptsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	r, err := api.BlockReceipts(ctx, c.ID, c.Wait)
 	if err != nil {
 		return err
 	}
-	if g.JSON() {
-		if err := g.PrintJSON(r); err != nil {
+	if t.JSON() {
+		if err := t.PrintJSON(r); err != nil {
 			return err
 		}
 	} else {
-		t := newTable(g.Stdout, "NODE", "CONFIRMED", "INDEX", "SINCE")
+		table := newTable(t, "NODE", "CONFIRMED", "INDEX", "SINCE")
 		for _, n := range r.Receipts {
-			t.row(n.Node, "yes", strconv.FormatUint(n.Index, 10), local(n.At))
+			table.row(n.Node, "yes", strconv.FormatUint(n.Index, 10), local(n.At))
 		}
 		for _, n := range r.Unconfirmed {
-			t.row(n.Node, "NO", "", local(n.Since)+because(n.Why))
+			table.row(n.Node, "NO", "", local(n.Since)+because(n.Why))
 		}
-		if err := t.flush(); err != nil {
+		if err := table.flush(); err != nil {
 			return err
 		}
-		g.printf("needs index %d; the slowest node has %d in its kernel\n", r.Index, r.EnforcedIndex)
+		printf(t, "needs index %d; the slowest node has %d in its kernel\n", r.Index, r.EnforcedIndex)
 	}
 	if c.Wait == 0 || r.Complete {
 		return nil

@@ -121,7 +121,7 @@ func syncRefusal(r *client.SyncResult) error {
 }
 
 func (c *BlockSyncCmd) print(g *Globals, r *client.SyncResult) {
-	g.noteTitles(r.Titles)
+	noteTitles(g, r.Titles)
 	left := 0
 	for i, one := range r.Results {
 		if i >= mostLines && one.Problem == nil {
@@ -130,26 +130,26 @@ func (c *BlockSyncCmd) print(g *Globals, r *client.SyncResult) {
 		}
 		switch b := one.Block; {
 		case one.Problem != nil:
-			g.printf("line %d: %s [%s]\n", one.Line, cell(g.names.in(one.Problem.Detail)), one.Problem.Code)
+			printf(g, "line %d: %s [%s]\n", one.Line, cell(g.names.in(one.Problem.Detail)), one.Problem.Code)
 		case b == nil:
 		case one.Line == 0:
-			g.printf("%s  %s is lifted\n", b.ID, cell(targetText(b)))
+			printf(g, "%s  %s is lifted\n", b.ID, cell(targetText(b)))
 		default:
-			g.printf("%s  %s %s%s\n", b.ID, cell(targetText(b)), what(b), due(b))
+			printf(g, "%s  %s %s%s\n", b.ID, cell(targetText(b)), what(b), due(b))
 		}
 	}
 	if left > 0 {
-		g.printf("and %d more; -o json shows all\n", left)
+		printf(g, "and %d more; -o json shows all\n", left)
 	}
 	if warnOfLines(g, r.Results); r.DryRun { // in a real run, the command's error names these VMs
 		warnNotCutOff(g, r.Results)
 	}
 	if others := stillBlocked(&client.Block{StillBlocked: r.StillBlocked}); others != "" {
-		fmt.Fprintln(g.Stderr, "palisade: warning:", clean(others))
+		g.Note("palisade: warning: %s\n", clean(others))
 	}
 	prefix := ""
 	if r.DryRun {
 		prefix = "dry run, nothing was changed: "
 	}
-	g.printf("%s%d blocked, %d lifted, %d changed, %d as before, %d refused\n", prefix, r.Blocked, r.Lifted, r.Changed, r.Kept, r.Refused)
+	printf(g, "%s%d blocked, %d lifted, %d changed, %d as before, %d refused\n", prefix, r.Blocked, r.Lifted, r.Changed, r.Kept, r.Refused)
 }

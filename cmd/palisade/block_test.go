@@ -16,7 +16,7 @@ import (
 func TestWhatRoutersDiscard(t *testing.T) {
 	since := time.Date(2026, 5, 6, 7, 8, 9, 0, time.UTC)
 	var out bytes.Buffer
-	(&Globals{Stdout: &out}).printUpstream(&client.Block{Since: since, Upstream: []wire.UpstreamRoute{
+	printUpstream(&Globals{Stdout: &out}, &client.Block{Since: since, Upstream: []wire.UpstreamRoute{
 		{Route: "192.0.2.7/32", Node: "n1", Peer: "198.51.100.1", At: since.Add(25 * time.Millisecond)},
 		{Route: "192.0.2.7/32", Node: "n2", Peer: "198.51.100.2"},
 		{Route: "192.0.2.7/32 udp", Node: "n3", Peer: "198.51.100.3", Why: "connection refused"},
@@ -49,7 +49,7 @@ func TestTheTableOfBlocksFits(t *testing.T) {
 	}
 	for _, state := range []string{"active", "all"} {
 		var out bytes.Buffer
-		if err := (&Globals{Stdout: &out, Stderr: io.Discard}).printBlocks(blocks, state, now); err != nil {
+		if err := printBlocks(&Globals{Stdout: &out, Stderr: io.Discard}, blocks, state, now); err != nil {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {

@@ -34,11 +34,11 @@ func (c *BootCmd) Run(ctx context.Context, g *Globals) error {
 	return show(g, bootOutput(done), err, func(done *bootOutput) error {
 		switch {
 		case done.Held:
-			g.printf("the kernel has rules of Palisade already; nothing was changed\n")
+			printf(g, "the kernel has rules of Palisade already; nothing was changed\n")
 		case done.None:
-			g.printf("no ruleset was saved on this node yet; nothing was loaded\n")
+			printf(g, "no ruleset was saved on this node yet; nothing was loaded\n")
 		default:
-			g.printf("loaded %d elements of blocks (log index %d) and %d prefixes of lists\n", done.Elements, done.Index, done.Lists)
+			printf(g, "loaded %d elements of blocks (log index %d) and %d prefixes of lists\n", done.Elements, done.Index, done.Lists)
 		}
 		return nil
 	})

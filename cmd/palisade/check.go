@@ -39,7 +39,7 @@ func (c *CheckCmd) Run(ctx context.Context, g *Globals) error {
 	if g.JSON() {
 		err = g.PrintJSON(map[string]any{"items": found})
 	} else {
-		g.printFindings(found)
+		printFindings(g, found)
 	}
 	if failures(found) != nil {
 		return errors.New("this machine can't work as a member until what has failed is mended")

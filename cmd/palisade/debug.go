@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi/client"
 )
 
 // DebugCmd has the commands for finding out what is wrong with a node.
@@ -20,13 +23,9 @@ type DebugBundleCmd struct {
 	Out   string        `placeholder:"FILE" positional:"" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
 }
 
-func (c *DebugBundleCmd) Run(ctx context.Context, g *Globals) (err error) {
+func (c *DebugBundleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) (err error) {
 	if c.Trace < 0 || c.Trace > 30*time.Second {
 		return usagef("--trace: %v; up to 30s are possible", c.Trace)
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	if c.Out == "" {
 		c.Out = "palisade-debug-" + time.Now().UTC().Format("20060102-150405") + ".tar.gz"
@@ -50,9 +49,9 @@ func (c *DebugBundleCmd) Run(ctx context.Context, g *Globals) (err error) {
 	if err != nil {
 		return fmt.Errorf("the bundle: %w", err)
 	}
-	if g.JSON() {
-		return g.PrintJSON(map[string]any{"file": c.Out, "bytes": st.Size()})
+	if t.JSON() {
+		return t.PrintJSON(map[string]any{"file": c.Out, "bytes": st.Size()})
 	}
-	g.printf("%s: %d bytes; look through it before you give it to somebody\n", c.Out, st.Size())
+	printf(t, "%s: %d bytes; look through it before you give it to somebody\n", c.Out, st.Size())
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/feature"
 )
 
 // DemoCmd has the commands for the demo fleet: nodes, agents and guests on this one machine.
@@ -47,15 +48,15 @@ func (s demoState) load() (*fleet.Fleet, error) {
 
 type demoStatusCmd struct{ demoState }
 
-func (c *demoStatusCmd) Run(g *Globals) error {
+func (c *demoStatusCmd) Run(_ context.Context, t feature.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err
 	}
-	if g.JSON() {
-		return g.PrintJSON(f.Status())
+	if t.JSON() {
+		return t.PrintJSON(f.Status())
 	}
-	return g.printDemo(f.Status())
+	return printDemo(t, f.Status())
 }
 
 type demoMigrateCmd struct {
@@ -64,38 +65,38 @@ type demoMigrateCmd struct {
 	Node string `arg:"" help:"Node to which it migrates."`
 }
 
-func (c *demoMigrateCmd) Run(ctx context.Context, g *Globals) error {
+func (c *demoMigrateCmd) Run(ctx context.Context, t feature.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err
 	}
 	m, err := f.Migrate(ctx, c.VM, c.Node)
-	return show(g, m, err, func(m *fleet.Migration) error {
-		g.printf("%s moved from %s to %s in %v\n", m.VM, m.From, m.To, m.Gone.Sub(m.Incoming).Round(time.Millisecond))
+	return show(t, m, err, func(m *fleet.Migration) error {
+		printf(t, "%s moved from %s to %s in %v\n", m.VM, m.From, m.To, m.Gone.Sub(m.Incoming).Round(time.Millisecond))
 		return nil
 	})
 }
 
 type demoDownCmd struct{ demoState }
 
-func (c *demoDownCmd) Run(ctx context.Context, g *Globals) error {
+func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err := demo.Enter(c.State); err != nil {
 		return err
 	}
-	err := fleet.Down(ctx, c.State, func(line string) { fmt.Fprintln(g.Stderr, line) })
+	err := fleet.Down(ctx, c.State, func(line string) { t.Note("%v\n", line) })
 	switch {
 	case errors.Is(err, fleet.ErrNotUp):
-		fmt.Fprintln(g.Stderr, err) // there is nothing to remove
+		t.Note("%v\n", err) // there is nothing to remove
 	case err != nil:
 		return err
 	}
 	if err := demo.Release(c.State); err != nil {
 		return err
 	}
-	if g.JSON() {
-		return g.PrintJSON(map[string]bool{"down": true})
+	if t.JSON() {
+		return t.PrintJSON(map[string]bool{"down": true})
 	}
-	g.printf("the demo is down\n")
+	printf(t, "the demo is down\n")
 	return nil
 }
 

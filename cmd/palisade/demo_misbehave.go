@@ -48,14 +48,14 @@ func (c *demoMisbehaveCmd) Run(ctx context.Context, g *Globals) error {
 	if blocked, err := isBlocked(ctx, f, c.VM); err != nil {
 		return err
 	} else if blocked {
-		g.notef("%s is blocked: what it sends is dropped, and may not become an incident (palisade vm show %[1]s)\n", c.VM)
+		g.Note("%s is blocked: what it sends is dropped, and may not become an incident (palisade vm show %[1]s)\n", c.VM)
 	}
 	if blocked, err := isBlocked(ctx, f, guests[victim].Name); err != nil {
 		return err
 	} else if blocked {
-		g.notef("%s, to which the packets go, is blocked and will not answer\n", guests[victim].Name)
+		g.Note("%s, to which the packets go, is blocked and will not answer\n", guests[victim].Name)
 	}
-	g.notef("%s misbehaves for %v; look at: palisade incident ls\n", c.VM, c.For)
+	g.Note("%s misbehaves for %v; look at: palisade incident ls\n", c.VM, c.For)
 	cmd.Stderr = g.Stderr
 	if err := cmd.Run(); err != nil && ctx.Err() == nil {
 		return err

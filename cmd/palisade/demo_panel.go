@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+
+	"github.com/palisade/palisade/feature"
 )
 
 // demoPanelCmd does what the customers' panel of a hoster does.
@@ -13,7 +15,7 @@ type demoPanelCmd struct {
 	VM     string `arg:"" name:"vm" help:"Id or name of the VM."`
 }
 
-func (c *demoPanelCmd) Run(ctx context.Context, g *Globals) error {
+func (c *demoPanelCmd) Run(ctx context.Context, t feature.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err
@@ -31,7 +33,7 @@ func (c *demoPanelCmd) Run(ctx context.Context, g *Globals) error {
 		if err := f.Call(ctx, guest.Node, http.MethodPost, "/v1/blocks?wait=enforced", block, nil); err != nil {
 			return err
 		}
-		return g.printDone("%s is suspended and stopped\n", guest.Name)
+		return printDone(t, "%s is suspended and stopped\n", guest.Name)
 	case "unsuspend":
 		if err := f.StartGuest(ctx, guest.VM); err != nil {
 			return err
@@ -40,11 +42,11 @@ func (c *demoPanelCmd) Run(ctx context.Context, g *Globals) error {
 		if err := f.Call(ctx, guest.Node, http.MethodDelete, "/v1/blocks?"+query.Encode(), nil, nil); err != nil {
 			return err
 		}
-		return g.printDone("%s runs again\n", guest.Name)
+		return printDone(t, "%s runs again\n", guest.Name)
 	}
 	installed, err := f.Reinstall(ctx, guest.VM)
 	if err != nil {
 		return err
 	}
-	return g.printDone("%s was %s, and is %s now\n", guest.Name, guest.VM, installed.VM)
+	return printDone(t, "%s was %s, and is %s now\n", guest.Name, guest.VM, installed.VM)
 }

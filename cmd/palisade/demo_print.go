@@ -9,62 +9,63 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/feature"
 )
 
-func (g *Globals) printDemo(s fleet.Status) error {
+func printDemo(t feature.Terminal, s fleet.Status) error {
 	columns := []string{"NODE", "NAMESPACE", "AGENT", "API", "TOKEN"}
 	if s.Nodes[0].Subnet != "" {
 		columns = append(columns, "SUBNET")
 	}
-	t := newTable(g.Stdout, columns...)
+	table := newTable(t, columns...)
 	for _, n := range s.Nodes {
 		agent := "down"
 		if n.PID != 0 {
 			agent = fmt.Sprint("pid ", n.PID)
 		}
-		t.row([]string{n.Name, n.Netns, agent, n.API, n.Token, n.Subnet}[:len(columns)]...)
+		table.row([]string{n.Name, n.Netns, agent, n.API, n.Token, n.Subnet}[:len(columns)]...)
 	}
-	if err := t.flush(); err != nil {
+	if err := table.flush(); err != nil {
 		return err
 	}
-	g.printf("\n")
+	printf(t, "\n")
 	columns = []string{"GUEST", "NAME", "NODE", "NAMESPACE", "ADDRESSES"}
 	if isHoster(s) {
 		columns = append(columns, "ACCOUNT", "MORE ADDRESSES")
 	}
-	t = newTable(g.Stdout, columns...)
+	table = newTable(t, columns...)
 	for _, v := range s.Guests {
-		t.row([]string{v.VM, v.Name, v.Node, v.Netns, strings.Join(v.Addresses, " "), v.Owner, strings.Join(v.More, " ")}[:len(columns)]...)
+		table.row([]string{v.VM, v.Name, v.Node, v.Netns, strings.Join(v.Addresses, " "), v.Owner, strings.Join(v.More, " ")}[:len(columns)]...)
 	}
-	return t.flush()
+	return table.flush()
 }
 
 func isHoster(s fleet.Status) bool { return len(s.Guests) > 0 && s.Guests[0].Owner != "" }
 
 // printPage prints the address of the web page, and how to reach it from another computer. The last line is the command that creates the
 // first user.
-func (g *Globals) printPage(self string, s fleet.Status) {
+func printPage(t feature.Terminal, self string, s fleet.Status) {
 	n := s.Nodes[0]
 	_, port, _ := strings.Cut(strings.TrimPrefix(n.API, "https://"), ":")
-	g.printf("\nThe web page is at %s/, as on every node; the certificate is of the demo's own authority.\n", n.API)
-	g.printf("If your browser is on another computer, run this there first:\n  %s\n", tunnel(port, os.Getenv("SSH_CONNECTION")))
-	g.printf("A user for the page:\n  PALISADE_SOCKET=%s %s user add admin --scope admin\n", n.Socket, self)
+	printf(t, "\nThe web page is at %s/, as on every node; the certificate is of the demo's own authority.\n", n.API)
+	printf(t, "If your browser is on another computer, run this there first:\n  %s\n", tunnel(port, os.Getenv("SSH_CONNECTION")))
+	printf(t, "A user for the page:\n  PALISADE_SOCKET=%s %s user add admin --scope admin\n", n.Socket, self)
 }
 
 // printSample prints what a new user needs to open a demo with sample data.
-func (g *Globals) printSample(self, state string, out demoUpOutput) {
+func printSample(t feature.Terminal, self, state string, out demoUpOutput) {
 	n := out.Nodes[0]
 	if demo.Rootless() {
-		g.printf("\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (docs/demo.md).\n")
+		printf(t, "\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (docs/demo.md).\n")
 	}
-	g.printf("\nCommands:      export PATH=%s:$PATH PALISADE_SOCKET=%s\n", filepath.Dir(self), n.Socket)
-	g.printf("To remove it:  palisade demo down --state %s\n", state)
-	g.printf("Customer page: %s\n\n", out.CustomerPage)
+	printf(t, "\nCommands:      export PATH=%s:$PATH PALISADE_SOCKET=%s\n", filepath.Dir(self), n.Socket)
+	printf(t, "To remove it:  palisade demo down --state %s\n", state)
+	printf(t, "Customer page: %s\n\n", out.CustomerPage)
 	if connection := os.Getenv("SSH_CONNECTION"); connection != "" || os.Getenv("SUDO_USER") != "" { // sudo hides SSH_CONNECTION
-		g.printf("Over SSH:      %s\n", tunnel(n.API[strings.LastIndex(n.API, ":")+1:], connection))
+		printf(t, "Over SSH:      %s\n", tunnel(n.API[strings.LastIndex(n.API, ":")+1:], connection))
 	}
-	g.printf("Web page:      %s/ (accept the demo's own certificate)\n", n.API)
-	g.printf("User:          %s\nPassword:      %s\n", out.Login.User, out.Login.Password)
+	printf(t, "Web page:      %s/ (accept the demo's own certificate)\n", n.API)
+	printf(t, "User:          %s\nPassword:      %s\n", out.Login.User, out.Login.Password)
 }
 
 // tunnel returns the ssh command that makes a port of this machine available on the computer where the command is run. connection is the
@@ -84,7 +85,7 @@ func tunnel(port, connection string) string {
 }
 
 // printTries prints commands to try. They work in this order and without changes.
-func (g *Globals) printTries(self, state string, s fleet.Status) {
+func printTries(t feature.Terminal, self, state string, s fleet.Status) {
 	if len(s.Guests) == 0 {
 		return
 	}
@@ -107,7 +108,7 @@ func (g *Globals) printTries(self, state string, s fleet.Status) {
 	if isHoster(s) {
 		suspend = fmt.Sprintf("%s demo panel suspend bob-web; %s curl -sI %s", self, outside, s.Guests[2].Addresses[0])
 	}
-	g.printf("\n%s\n", heading)
+	printf(t, "\n%s\n", heading)
 	for _, line := range []string{
 		fmt.Sprintf("export PALISADE_DEMO=%s PALISADE_SOCKET=%s", state, node.Socket),
 		fmt.Sprintf("%s block add %s --reason abuse --wait", self, guest.Name),
@@ -120,18 +121,18 @@ func (g *Globals) printTries(self, state string, s fleet.Status) {
 		self + " events",
 	} {
 		if line != "" {
-			g.printf("  %s\n", line)
+			printf(t, "  %s\n", line)
 		}
 	}
 }
 
 // printSite prints where the example site is, and commands to try on it.
-func (g *Globals) printSite(self string, s fleet.Status) {
+func printSite(t feature.Terminal, self string, s fleet.Status) {
 	if s.Site == nil {
 		return
 	}
-	g.printf("\nA small web site runs on two of three machines behind routers, and a front leads visitors to them.\n")
-	g.printf("Its address is %s in the demo's network, and %s on this machine. Try:\n", s.Site.Address, s.Site.Local)
+	printf(t, "\nA small web site runs on two of three machines behind routers, and a front leads visitors to them.\n")
+	printf(t, "Its address is %s in the demo's network, and %s on this machine. Try:\n", s.Site.Address, s.Site.Local)
 	for _, line := range []string{
 		fmt.Sprintf("curl %s %[1]s", s.Site.Local),
 		"export PALISADE_SOCKET=" + s.Nodes[0].Socket,
@@ -140,6 +141,6 @@ func (g *Globals) printSite(self string, s fleet.Status) {
 		self + " app show hello",
 		self + " app logs hello",
 	} {
-		g.printf("  %s\n", line)
+		printf(t, "  %s\n", line)
 	}
 }

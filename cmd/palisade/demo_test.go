@@ -20,7 +20,7 @@ func TestTheDemoShowsItsPage(t *testing.T) {
 	socket, url := listen(t, f)
 	var out bytes.Buffer
 	g := &Globals{Stdout: &out}
-	g.printPage("palisade", fleet.Status{Nodes: []fleet.NodeStatus{{Name: "node-1", API: url, Socket: socket}}})
+	printPage(g, "palisade", fleet.Status{Nodes: []fleet.NodeStatus{{Name: "node-1", API: url, Socket: socket}}})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if !strings.Contains(lines[0], url+"/") {
 		t.Errorf("it does not say where the page is: %s", lines[0])
@@ -52,7 +52,7 @@ func TestTheDemoSuggestsWhatItCanDo(t *testing.T) {
 	}{{2, "pal-vm1", true, true}, {1, "pal-vm1", false, true}, {2, "", true, false}} {
 		var out bytes.Buffer
 		guest := fleet.GuestStatus{Name: "guest1", Node: "node-1", Netns: c.netns, Addresses: []string{"10.90.1.1"}}
-		(&Globals{Stdout: &out}).printTries("palisade", "demo", fleet.Status{
+		printTries(&Globals{Stdout: &out}, "palisade", "demo", fleet.Status{
 			Nodes:  []fleet.NodeStatus{{Name: "node-1", Netns: "pal1"}, {Name: "node-2", Netns: "pal2"}}[:c.nodes],
 			Guests: []fleet.GuestStatus{guest},
 		})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/feature"
 )
 
 type demoUpCmd struct {
@@ -61,13 +62,13 @@ func (c *demoUpCmd) build(ctx context.Context, self string, progress func(string
 	})
 }
 
-func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
+func (c *demoUpCmd) Run(ctx context.Context, t feature.Terminal) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	say := func(line string) { fmt.Fprintf(g.Stderr, "%6.1fs  %s\n", time.Since(began).Seconds(), line) }
+	say := func(line string) { t.Note("%6.1fs  %s\n", time.Since(began).Seconds(), line) }
 	f, err := c.build(ctx, self, say)
 	down := "palisade demo down --state " + c.State
 	switch {
@@ -76,7 +77,7 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 	case errors.Is(err, fleet.ErrHalf):
 		return fmt.Errorf("%w: %s", err, down)
 	case err != nil && f != nil:
-		fmt.Fprintf(g.Stderr, "What was built stays for a look; remove it with: %s\n", down)
+		t.Note("What was built stays for a look; remove it with: %s\n", down)
 		return err
 	case err != nil:
 		if _, loadErr := fleet.Load(c.State); demo.Rootless() && loadErr != nil && !errors.Is(loadErr, fleet.ErrHalf) {
@@ -108,26 +109,26 @@ func (c *demoUpCmd) Run(ctx context.Context, g *Globals) error {
 			return fmt.Errorf("the fleet is up, but has no page for customers: %w", err)
 		}
 	}
-	if g.JSON() {
-		return g.PrintJSON(out)
+	if t.JSON() {
+		return t.PrintJSON(out)
 	}
 	if c.Sample {
-		g.printSample(self, c.State, out)
+		printSample(t, self, c.State, out)
 		return nil
 	}
-	g.printf("\n")
-	if err := g.printDemo(out.Status); err != nil {
+	printf(t, "\n")
+	if err := printDemo(t, out.Status); err != nil {
 		return err
 	}
 	if out.CustomerPage != "" {
-		g.printf("\nThe customer who has %s sees this page: %s\n", out.Guests[len(out.Guests)-1].Name, out.CustomerPage)
+		printf(t, "\nThe customer who has %s sees this page: %s\n", out.Guests[len(out.Guests)-1].Name, out.CustomerPage)
 	}
-	g.printPage(self, out.Status)
-	g.printTries(self, c.State, out.Status)
+	printPage(t, self, out.Status)
+	printTries(t, self, c.State, out.Status)
 	if socket := f.DatabaseSocket(); socket != "" {
-		g.printf("  mariadb --default-character-set=utf8mb4 --socket=%s --user=root palisade -e \"SELECT name, reason, state, set_by, began FROM vm_blocks\"\n", socket)
+		printf(t, "  mariadb --default-character-set=utf8mb4 --socket=%s --user=root palisade -e \"SELECT name, reason, state, set_by, began FROM vm_blocks\"\n", socket)
 	}
-	g.printSite(self, out.Status)
-	g.printf("Remove the demo with \"%s demo down --state %s\".\n", self, c.State)
+	printSite(t, self, out.Status)
+	printf(t, "Remove the demo with \"%s demo down --state %s\".\n", self, c.State)
 	return nil
 }

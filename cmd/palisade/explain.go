@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -22,57 +23,60 @@ type ExplainCmd struct {
 	Node   string `help:"Ask only this node."`
 }
 
-func (c *ExplainCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	switch t := (&Sort{}).target(c.Target); {
+func (c *ExplainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	switch target := (&Sort{}).target(c.Target); {
 	case c.Target == "":
 	case c.VM != "" || c.Dst != "":
 		return usagef("give either a target, or --vm or --dst")
 	default:
-		c.VM, c.Dst = t.VM, t.Prefix
+		c.VM, c.Dst = target.VM, target.Prefix
 	}
 	switch {
 	case c.VM != "" && (c.Src != "" || c.Dst != ""):
 		return usagef("give either --vm or a packet (--src, --dst)")
 	case c.VM != "":
 		e, err := api.ExplainVM(ctx, c.VM)
-		return show(g, e, err, g.printHolds)
+		return show(t, e, err, func(e *client.Explanation) error { return printHolds(t, e) })
 	case c.Src == "" && c.Dst == "":
 		return usagef("give a packet (--src, --dst or both) or --vm")
 	}
 	e, err := api.Explain(ctx, client.Packet{Src: c.Src, Dst: c.Dst, Protocol: c.Proto, Port: c.Port, SrcPort: c.Sport, Node: c.Node})
-	return show(g, e, err, g.printVerdicts)
+	return show(t, e, err, func(e *client.Explanation) error { return printVerdicts(t, e) })
 }
 
 // printVerdicts prints the verdicts on the connection that was asked about, and then those on the opposite one. The latter go to standard
 // error, because scripts look for a verdict in standard output.
-func (g *Globals) printVerdicts(e *client.Explanation) error {
+func printVerdicts(t feature.Terminal, e *client.Explanation) error {
 	if len(e.Connections) < 2 {
-		g.notef("this node has an older version, which does not check the replies\n")
-		return g.printNodeVerdicts(e.Nodes, e.Silent)
+		t.Note("this node has an older version, which does not check the replies\n")
+		return printNodeVerdicts(t, e.Nodes, e.Silent)
 	}
 	asked, opposite := e.Connections[0], e.Connections[1]
-	g.notef("connections %s, with their replies:\n", connectionEnds(asked))
-	if err := g.printNodeVerdicts(asked.Nodes, e.Silent); err != nil {
+	t.Note("connections %s, with their replies:\n", connectionEnds(asked))
+	if err := printNodeVerdicts(t, asked.Nodes, e.Silent); err != nil {
 		return err
 	}
-	g.notef("\nin the opposite direction, %s:\n", connectionEnds(opposite))
-	t := newTable(g.Stderr, "NODE", "VERDICT", "WHY")
+	t.Note("\nin the opposite direction, %s:\n", connectionEnds(opposite))
+	var note strings.Builder
+	table := newTableWriter(&note, "NODE", "VERDICT", "WHY")
 	for _, n := range opposite.Nodes {
-		t.row(n.Node, n.Verdict, n.Why)
+		table.row(n.Node, n.Verdict, n.Why)
 	}
 	for _, s := range e.Silent {
-		t.row(s.Node, "unknown", s.Why)
+		table.row(s.Node, "unknown", s.Why)
 	}
-	return t.flush()
+	err := table.flush()
+	t.Note("%s", &note)
+	return err
 }
 
 func connectionEnds(c wire.ExplainedConnection) string {
 	return "from " + cell(cmp.Or(c.Src, "anywhere")) + " to " + cell(cmp.Or(c.Dst, "anywhere"))
 }
 
-func (g *Globals) printNodeVerdicts(nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
-	verdicts := newTable(g.Stdout, "NODE", "VERDICT", "WHY")
-	blocks := newTable(g.Stdout, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
+func printNodeVerdicts(t feature.Terminal, nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
+	verdicts := newTable(t, "NODE", "VERDICT", "WHY")
+	blocks := newTable(t, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	some := false
 	var guards guardReasons
 	for _, n := range nodes {
@@ -92,64 +96,64 @@ func (g *Globals) printNodeVerdicts(nodes []wire.NodeExplanation, silent []wire.
 	if err := verdicts.flush(); err != nil {
 		return err
 	}
-	guards.each(func(guarded, why string) { g.printf("protected: %s (%s)\n", cell(guarded), why) })
+	guards.each(func(guarded, why string) { printf(t, "protected: %s (%s)\n", cell(guarded), why) })
 	if !some {
 		return nil
 	}
-	g.printf("\n")
+	printf(t, "\n")
 	return blocks.flush()
 }
 
-func (g *Globals) printHolds(e *client.Explanation) error {
+func printHolds(t feature.Terminal, e *client.Explanation) error {
 	for _, guard := range e.Guards {
-		g.printf("protected: %s\n", cell(strings.TrimRight(guard, ": ")))
+		printf(t, "protected: %s\n", cell(strings.TrimRight(guard, ": ")))
 	}
 	if e.GuardedSource != nil {
-		g.printf("anti-spoofing%s\n", boundTo(e.GuardedSource))
+		printf(t, "anti-spoofing%s\n", boundTo(e.GuardedSource))
 	}
 	if e.SynProxy != nil {
-		g.printf("SYN proxy: %s\n", proxyText(e.SynProxy))
+		printf(t, "SYN proxy: %s\n", proxyText(e.SynProxy))
 	}
 	for _, fact := range factsOf(e.Details) {
-		g.printf("%s: %s\n", fact.Name, cell(fact.Text))
+		printf(t, "%s: %s\n", fact.Name, cell(fact.Text))
 	}
 	if e.NotLifted != "" {
-		g.printf("the VM's node may still enforce a block that is over: %s\n", cell(e.NotLifted))
+		printf(t, "the VM's node may still enforce a block that is over: %s\n", cell(e.NotLifted))
 	}
-	restricted := g.printCauses(e.Restriction)
+	restricted := printCauses(t, e.Restriction)
 	if len(e.Holds) == 0 {
 		if !restricted {
-			g.printf("no block applies to VM %s\n", cell(e.VM))
+			printf(t, "no block applies to VM %s\n", cell(e.VM))
 		}
 		return nil
 	}
 	if e.NotInForce != "" {
-		g.printf("NOT in force on the VM's node yet: %s\n", cell(e.NotInForce))
+		printf(t, "NOT in force on the VM's node yet: %s\n", cell(e.NotInForce))
 	}
-	t := newTable(g.Stdout, "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
+	table := newTable(t, "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	for _, h := range e.Holds {
-		t.row(heldRow(h)...)
+		table.row(heldRow(h)...)
 	}
-	return t.flush()
+	return table.flush()
 }
 
 // printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
 // These lines go to standard error, because scripts read the table of blocks from the second line of standard output.
-func (g *Globals) printCauses(r *client.Restriction) bool {
+func printCauses(t feature.Terminal, r *client.Restriction) bool {
 	if r == nil || r.Details == nil { // the node has an older version
 		return false
 	}
 	if text := r.Text(); text != "online" {
-		g.notef("the VM: %s\n", cell(text))
+		t.Note("the VM: %s\n", cell(text))
 	}
 	for _, c := range r.Details.Active {
 		switch c.Ends {
 		case "incident":
-			g.notef("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
+			t.Note("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
 		case "period":
-			g.notef("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
+			t.Note("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
 		case "time":
-			g.notef("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
+			t.Note("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
 		}
 	}
 	return len(r.Details.Active) > 0

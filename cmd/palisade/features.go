@@ -86,7 +86,7 @@ func (g *Globals) Get(ctx context.Context, path string, query url.Values, out an
 	}
 	n, err := g.since.apply(out)
 	if expectsAll := !g.since.from.IsZero() || g.Output == "csv"; expectsAll && query.Get("limit") == strconv.Itoa(n) {
-		g.notef("note: the list ends after %d items; there may be more\n", n)
+		g.Note("note: the list ends after %d items; there may be more\n", n)
 	}
 	return err
 }
@@ -120,7 +120,7 @@ func (g *Globals) Upload(ctx context.Context, path string, file io.Reader, out a
 }
 
 func (g *Globals) PrintTable(head []string, rows [][]string) error {
-	t := newTable(g.Stdout, head...)
+	t := newTableWriter(g.Stdout, head...)
 	for _, row := range rows {
 		t.row(row...)
 	}
@@ -132,4 +132,4 @@ func (g *Globals) PrintText(text string) error {
 	return err
 }
 
-func (g *Globals) Note(format string, args ...any) { g.notef(format, args...) }
+func (g *Globals) Note(format string, args ...any) { fmt.Fprintf(g.Stderr, format, args...) }

@@ -3,11 +3,9 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -15,7 +13,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -157,81 +154,3 @@ func printLine(w io.Writer, v any) error {
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
-
-// show prints the document that a call returned, as JSON or by calling text. If the call failed, show returns its error.
-func show[T any](g *Globals, doc T, err error, text func(*T) error) error {
-	switch {
-	case err != nil:
-		return err
-	case g.JSON():
-		return g.PrintJSON(doc)
-	}
-	return text(&doc)
-}
-
-// printList prints a list of the API: all pages as one document, or as a table.
-func printList[T any](g *Globals, items iter.Seq2[T, error], head []string, row func(T) []string) error {
-	list := wire.Page[T]{Items: []T{}}
-	for item, err := range items {
-		if err != nil {
-			return err
-		}
-		list.Items = append(list.Items, item)
-	}
-	if _, err := g.since.apply(&list); err != nil {
-		return err
-	}
-	if g.JSON() {
-		return g.PrintJSON(list)
-	}
-	t := newTable(g.Stdout, head...)
-	for _, item := range list.Items {
-		t.row(row(item)...)
-	}
-	return t.flush()
-}
-
-// printDone prints what was done, unless the output is JSON.
-func (g *Globals) printDone(format string, args ...any) error {
-	if !g.JSON() {
-		g.printf(format, args...)
-	}
-	return nil
-}
-
-// doEach calls do for each name. Then it prints the names for which it succeeded, in the place of %s in done.
-func (g *Globals) doEach(ctx context.Context, names []string, do func(context.Context, string, client.Write) error, done string) error {
-	changed, err := tryEach(names, func(name string) error { return do(ctx, name, client.Write{}) })
-	if len(changed) > 0 {
-		_ = g.printDone(done, cell(strings.Join(changed, ", ")))
-	}
-	return err
-}
-
-// tryEach calls do for each name and returns those for which it succeeded. After a refusal, for example because a name does not exist, it
-// goes on with the other names. So a command that stopped half-way can be repeated unchanged. After any other error it stops, because the
-// next name would fail too.
-func tryEach(names []string, do func(name string) error) (done []string, err error) {
-	var failed severalError
-	for _, name := range names {
-		err := do(name)
-		if err == nil {
-			done = append(done, name)
-			continue
-		}
-		failed = append(failed, err)
-		if exitCode(err) != exitRefused {
-			break
-		}
-	}
-	if len(failed) > 0 {
-		return done, failed
-	}
-	return done, nil
-}
-
-// notef prints a note, which is not part of the result, to standard error.
-func (g *Globals) notef(format string, args ...any) { fmt.Fprintf(g.Stderr, format, args...) }
-
-// printf prints to standard output. Text that does not come from this program must go through clean first.
-func (g *Globals) printf(format string, args ...any) { fmt.Fprintf(g.Stdout, format, args...) }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -21,16 +22,16 @@ type GuardLsCmd struct {
 	All bool `help:"Also show prefixes that are protected because they are reserved, or belong to nodes, each with the reason."`
 }
 
-func (c *GuardLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	if c.All && !g.JSON() {
-		return g.printAllGuards(api.Guards(ctx, true))
+func (c *GuardLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	if c.All && !t.JSON() {
+		return printAllGuards(t, api.Guards(ctx, true))
 	}
-	return printList(g, api.Guards(ctx, c.All), []string{"GUARDED", "BY", "NOTE"}, func(w client.Guard) []string {
+	return printList(t, api.Guards(ctx, c.All), []string{"GUARDED", "BY", "NOTE"}, func(w client.Guard) []string {
 		return []string{guardText(&w), w.Actor, w.Note}
 	})
 }
 
-func (g *Globals) printAllGuards(guards iter.Seq2[client.Guard, error]) error {
+func printAllGuards(t feature.Terminal, guards iter.Seq2[client.Guard, error]) error {
 	var reasons guardReasons
 	for w, err := range guards {
 		if err != nil {
@@ -38,9 +39,9 @@ func (g *Globals) printAllGuards(guards iter.Seq2[client.Guard, error]) error {
 		}
 		reasons.add(guardText(&w), w.Why)
 	}
-	t := newTable(g.Stdout, "GUARDED", "WHY")
-	reasons.each(func(guarded, why string) { t.row(guarded, why) })
-	return t.flush()
+	table := newTable(t, "GUARDED", "WHY")
+	reasons.each(func(guarded, why string) { table.row(guarded, why) })
+	return table.flush()
 }
 
 func guardText(w *client.Guard) string {
@@ -83,23 +84,23 @@ type GuardAddCmd struct {
 	Writing
 }
 
-func (c *GuardAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *GuardAddCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
-		return addGuard(ctx, g, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
+		return addGuard(ctx, t, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
 	})
 }
 
-func addGuard(ctx context.Context, g *Globals, api *client.Client, req client.GuardRequest, write client.Write) error {
+func addGuard(ctx context.Context, t feature.Terminal, api *client.Client, req client.GuardRequest, write client.Write) error {
 	w, err := api.AddGuard(ctx, req, write)
-	return g.printOutcome(write, err, func() error {
+	return printOutcome(t, write, err, func() error {
 		switch {
-		case g.JSON():
-			return g.PrintJSON(w)
+		case t.JSON():
+			return t.PrintJSON(w)
 		case w.Removed:
-			g.printf("%s is NOT protected: the protection that the first request with this key added was removed since; use a new --key\n",
+			printf(t, "%s is NOT protected: the protection that the first request with this key added was removed since; use a new --key\n",
 				cell(guardText(&w)))
 		default:
-			g.printf("%s is protected\n", cell(guardText(&w)))
+			printf(t, "%s is protected\n", cell(guardText(&w)))
 		}
 		return nil
 	})
@@ -113,7 +114,7 @@ type GuardRmCmd struct {
 	Writing
 }
 
-func (c *GuardRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *GuardRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
 		name, remove := target.Prefix, api.RemoveGuard
 		if target.VM != "" {
@@ -122,6 +123,6 @@ func (c *GuardRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		write := flags.write()
 		write.Force = c.Force
 		err := remove(ctx, name, write)
-		return g.printOutcome(write, err, func() error { return g.printDone("%s is no longer protected\n", cell(name)) })
+		return printOutcome(t, write, err, func() error { return printDone(t, "%s is no longer protected\n", cell(name)) })
 	})
 }

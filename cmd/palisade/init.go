@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -52,23 +53,23 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 }
 
 // repeat finishes an init that was interrupted. It leaves the fleet as it is.
-func (c *InitCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
-	started, err := n.finish(ctx, g)
+func (c *InitCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode) error {
+	started, err := n.finish(ctx, t)
 	if started && !c.IfMissing {
-		err = c.await(ctx, g, n)
+		err = c.await(ctx, t, n)
 	}
 	if err != nil {
 		return err
 	}
-	return g.alreadySo("node " + n.Node.ID + " is a member of a fleet; for an admin token: palisade token create NAME --scope admin")
+	return alreadySo(t, "node "+n.Node.ID+" is a member of a fleet; for an admin token: palisade token create NAME --scope admin")
 }
 
 // await waits until the agent is ready, and says which VMs it sees.
-func (*InitCmd) await(ctx context.Context, g *Globals, n *newNode) error {
+func (*InitCmd) await(ctx context.Context, t feature.Terminal, n *newNode) error {
 	if err := awaitLeader(ctx, n.API.Socket); err != nil {
 		return err
 	}
-	return g.reportVMs(ctx, &n.Config)
+	return reportVMs(ctx, t, &n.Config)
 }
 
 // awaitLeader returns once the agent that has just started accepts writes, so that the next command works.
@@ -89,23 +90,23 @@ func awaitLeader(ctx context.Context, socket string) error {
 	}
 }
 
-func (c *InitCmd) print(g *Globals, formed agent.Formed, started bool) error {
-	return show(g, formed, nil, func(f *agent.Formed) error {
-		g.printf("formed fleet %s with node %s\n", f.Fleet, cell(f.Node))
-		g.printf("  CA           SHA-256 %s\n", f.Authority)
-		g.printf("  CA file      %s (for --ca on other machines)\n", cell(f.CAFile))
-		g.printf("  certificate  until %s, renewed by itself\n", local(f.NotAfter))
-		g.printf("  admin token  %s\n", f.Token)
+func (c *InitCmd) print(t feature.Terminal, formed agent.Formed, started bool) error {
+	return show(t, formed, nil, func(f *agent.Formed) error {
+		printf(t, "formed fleet %s with node %s\n", f.Fleet, cell(f.Node))
+		printf(t, "  CA           SHA-256 %s\n", f.Authority)
+		printf(t, "  CA file      %s (for --ca on other machines)\n", cell(f.CAFile))
+		printf(t, "  certificate  until %s, renewed by itself\n", local(f.NotAfter))
+		printf(t, "  admin token  %s\n", f.Token)
 		if f.Page != "" {
-			g.printf("  web page     %s (to log in there: palisade user add NAME --scope admin)\n", cell(f.Page))
+			printf(t, "  web page     %s (to log in there: palisade user add NAME --scope admin)\n", cell(f.Page))
 		} else {
-			g.printf("  web page     none: api.listen in %s is empty\n", cell(c.Config))
+			printf(t, "  web page     none: api.listen in %s is empty\n", cell(c.Config))
 		}
-		g.printf("The token is shown once: keep it where only admins read. A lost one is replaced on this node with: palisade token create NAME --scope admin\n")
+		printf(t, "The token is shown once: keep it where only admins read. A lost one is replaced on this node with: palisade token create NAME --scope admin\n")
 		if !started {
-			g.printf("Start the agent if it does not run: systemctl start palisade\n")
+			printf(t, "Start the agent if it does not run: systemctl start palisade\n")
 		}
-		g.printf("Next, for the other nodes: palisade join-token create --uses 40\n")
+		printf(t, "Next, for the other nodes: palisade join-token create --uses 40\n")
 		return nil
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -93,7 +94,7 @@ func (c *JoinCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
 	if err != nil {
 		return err
 	}
-	return g.alreadySo("node " + n.Node.ID + " is a member")
+	return alreadySo(g, "node "+n.Node.ID+" is a member")
 }
 
 // reachFleet returns a member that answers, the given one or one of those in the token, and the local address of the connection to it.
@@ -159,7 +160,7 @@ func (g *Globals) progress() func(string, ...any) {
 	began := time.Now()
 	return func(format string, args ...any) {
 		if !g.JSON() {
-			g.printf("%6.1fs  "+format+"\n", append([]any{time.Since(began).Seconds()}, args...)...)
+			printf(g, "%6.1fs  "+format+"\n", append([]any{time.Since(began).Seconds()}, args...)...)
 		}
 	}
 }
@@ -196,7 +197,7 @@ func (g *Globals) joinToken(given string) (string, error) {
 const agentGrace = 3 * time.Second
 
 // await waits until the agent on this node has caught up and its kernel enforces the state. Then it says which VMs the agent sees.
-func (c *JoinCmd) await(ctx context.Context, g *Globals, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
+func (c *JoinCmd) await(ctx context.Context, t feature.Terminal, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
 	api, err := client.New(client.Options{Socket: cfg.API.Socket, RetryFor: -1})
 	if err != nil {
 		return err
@@ -220,7 +221,7 @@ func (c *JoinCmd) await(ctx context.Context, g *Globals, cfg agent.Config, out *
 			}
 			if caughtUp && n.Healthy && n.EnforcedIndex >= out.Index {
 				say("role %s; in force in the kernel up to index %d", n.Role, n.EnforcedIndex)
-				return g.reportVMs(ctx, &cfg)
+				return reportVMs(ctx, t, &cfg)
 			}
 			err = errors.New("the agent has not caught up yet")
 			if n.Problem != "" {

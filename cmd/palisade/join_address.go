@@ -5,12 +5,13 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 )
 
 // relocate gives a member its own new address, the address of another member, or both.
-func (c *JoinCmd) relocate(ctx context.Context, g *Globals, cfg agent.Config, member string) error {
+func (c *JoinCmd) relocate(ctx context.Context, t feature.Terminal, cfg agent.Config, member string) error {
 	if !c.Listen.IsValid() {
-		return meet(g, cfg, member)
+		return meet(t, cfg, member)
 	}
 	if err := setup.ChangeAddress(ctx, c.Config, cfg.Cluster.Listen, c.Listen); err != nil {
 		return err
@@ -19,29 +20,29 @@ func (c *JoinCmd) relocate(ctx context.Context, g *Globals, cfg agent.Config, me
 	if err != nil {
 		return err
 	}
-	if !g.JSON() {
-		g.printf("wrote %s: node %s at %s; its agent tells the other nodes\n", cell(c.Config), cell(cfg.Node.ID), c.Listen)
+	if !t.JSON() {
+		printf(t, "wrote %s: node %s at %s; its agent tells the other nodes\n", cell(c.Config), cell(cfg.Node.ID), c.Listen)
 		if !started {
-			g.printf("Restart the agent: systemctl restart palisade\n")
+			printf(t, "Restart the agent: systemctl restart palisade\n")
 		}
 	}
 	switch {
 	case member != "":
-		return meet(g, cfg, member)
-	case g.JSON():
-		return g.PrintJSON(map[string]string{"node": cfg.Node.ID, "listen": c.Listen.String()})
+		return meet(t, cfg, member)
+	case t.JSON():
+		return t.PrintJSON(map[string]string{"node": cfg.Node.ID, "listen": c.Listen.String()})
 	}
 	return nil
 }
 
 // meet gives this node, which is already a member, another address at which to look for its fleet.
-func meet(g *Globals, cfg agent.Config, address string) error {
+func meet(t feature.Terminal, cfg agent.Config, address string) error {
 	if err := agent.Meet(cfg, address); err != nil {
 		return err
 	}
-	if g.JSON() {
-		return g.PrintJSON(map[string]string{"node": cfg.Node.ID, "address": address})
+	if t.JSON() {
+		return t.PrintJSON(map[string]string{"node": cfg.Node.ID, "address": address})
 	}
-	g.printf("this node is a member of its fleet: while it hears no leader, it looks for the others at %s too\n", cell(address))
+	printf(t, "this node is a member of its fleet: while it hears no leader, it looks for the others at %s too\n", cell(address))
 	return nil
 }

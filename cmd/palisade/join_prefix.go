@@ -6,11 +6,12 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 )
 
 // pickPrefixes keeps the ids of a new node's VMs apart from those of other clusters. It writes the config before the node is admitted:
 // a join that is repeated after an interruption can't ask the fleet again, because its token is used.
-func (c *JoinCmd) pickPrefixes(ctx context.Context, g *Globals, n *newNode, o agent.JoinOptions) error {
+func (c *JoinCmd) pickPrefixes(ctx context.Context, t feature.Terminal, n *newNode, o agent.JoinOptions) error {
 	prefixes, found, err := setup.PickPrefixes(ctx, &n.Config, o)
 	if err != nil {
 		return err
@@ -18,8 +19,8 @@ func (c *JoinCmd) pickPrefixes(ctx context.Context, g *Globals, n *newNode, o ag
 	if err := failures(found); err != nil && !c.SkipCheck {
 		return fmt.Errorf("%w\nnothing was changed; --skip-check goes on all the same", err)
 	}
-	if !g.JSON() {
-		g.printFindings(found)
+	if !t.JSON() {
+		printFindings(t, found)
 	}
 	if len(prefixes) == 0 {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -18,16 +19,17 @@ type JoinTokenCmd struct {
 // JoinTokenLsCmd lists join tokens.
 type JoinTokenLsCmd struct{}
 
-func (c *JoinTokenLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return printList(g, api.JoinTokens(ctx), []string{"ID", "STATE", "NODE", "ZONE", "EXPIRES", "USED BY", "BY"},
-		func(t client.JoinToken) []string {
-			if t.Again {
-				t.Node += " (again)"
+func (c *JoinTokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+	items := recent(list.since, api.JoinTokens(ctx))
+	return printList(t, items, []string{"ID", "STATE", "NODE", "ZONE", "EXPIRES", "USED BY", "BY"},
+		func(token client.JoinToken) []string {
+			if token.Again {
+				token.Node += " (again)"
 			}
-			if t.Uses > 1 {
-				t.UsedBy = fmt.Sprintf("%d of %d nodes", t.Used, t.Uses)
+			if token.Uses > 1 {
+				token.UsedBy = fmt.Sprintf("%d of %d nodes", token.Used, token.Uses)
 			}
-			return []string{t.ID, t.State, t.Node, t.Zone, local(t.ExpiresAt), t.UsedBy, t.Actor}
+			return []string{token.ID, token.State, token.Node, token.Zone, local(token.ExpiresAt), token.UsedBy, token.Actor}
 		})
 }
 
@@ -40,15 +42,16 @@ type JoinTokenCreateCmd struct {
 	TTL   time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
 }
 
-func (c *JoinTokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	t, err := api.CreateJoinToken(ctx, client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()})
-	return show(g, t, err, func(t *client.NewJoinToken) error {
-		g.printf("%s\n", cell(t.Token))
+func (c *JoinTokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	request := client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()}
+	token, err := api.CreateJoinToken(ctx, request)
+	return show(t, token, err, func(token *client.NewJoinToken) error {
+		printf(t, "%s\n", cell(token.Token))
 		node := "the new node"
 		if c.Again {
 			node = c.Node
 		}
-		g.notef("until %s; on %s: palisade join TOKEN, or palisade join --token-file FILE\n", local(t.ExpiresAt), cell(node))
+		t.Note("until %s; on %s: palisade join TOKEN, or palisade join --token-file FILE\n", local(token.ExpiresAt), cell(node))
 		return nil
 	})
 }
@@ -58,8 +61,8 @@ type JoinTokenRmCmd struct {
 	IDs []string `arg:"" name:"id" help:"Ids, as join-token ls shows them."`
 }
 
-func (c *JoinTokenRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return g.doEach(ctx, c.IDs, api.DeleteJoinToken, "deleted %s\n")
+func (c *JoinTokenRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	return doEach(ctx, t, c.IDs, api.DeleteJoinToken, "deleted %s\n")
 }
 
 // CACmd has the commands for the fleet's certificate authority.
@@ -73,7 +76,7 @@ type CAShowCmd struct {
 	PEM bool `name:"pem" help:"Print the certificates alone, for --ca on other machines."`
 }
 
-func (c *CAShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *CAShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	f, err := api.Fleet(ctx)
 	if err != nil {
 		return err
@@ -81,22 +84,22 @@ func (c *CAShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 	switch {
 	case c.PEM:
 		for _, a := range f.Authorities {
-			g.printf("%s", a.Certificate)
+			printf(t, "%s", a.Certificate)
 		}
 		return nil
-	case g.JSON():
-		return g.PrintJSON(f)
+	case t.JSON():
+		return t.PrintJSON(f)
 	}
-	return g.printFleet(&f)
+	return printFleet(t, &f)
 }
 
-func (g *Globals) printFleet(f *client.Fleet) error {
-	g.printf("fleet %s, epoch %d, formed %s\n", cell(f.ID), f.Epoch, local(f.FormedAt))
-	t := newTable(g.Stdout, "CA SHA-256", "STATE", "UNTIL")
+func printFleet(t feature.Terminal, f *client.Fleet) error {
+	printf(t, "fleet %s, epoch %d, formed %s\n", cell(f.ID), f.Epoch, local(f.FormedAt))
+	table := newTable(t, "CA SHA-256", "STATE", "UNTIL")
 	for _, a := range f.Authorities {
-		t.row(a.SHA256, a.State, local(a.NotAfter))
+		table.row(a.SHA256, a.State, local(a.NotAfter))
 	}
-	if err := t.flush(); err != nil {
+	if err := table.flush(); err != nil {
 		return err
 	}
 	if len(f.Authorities) > 1 {
@@ -104,22 +107,22 @@ func (g *Globals) printFleet(f *client.Fleet) error {
 		if len(f.Awaiting) > 0 {
 			waiting = "waiting for a new certificate of " + some(f.Awaiting, 10)
 		}
-		g.printf("rotation: %s\n", cell(waiting))
+		printf(t, "rotation: %s\n", cell(waiting))
 	}
-	t = newTable(g.Stdout, "GOSSIP KEY", "STATE")
+	table = newTable(t, "GOSSIP KEY", "STATE")
 	for _, k := range f.GossipKeys {
-		t.row(k.ID, k.State)
+		table.row(k.ID, k.State)
 	}
-	return t.flush()
+	return table.flush()
 }
 
 // CARotateCmd begins a rotation of the authority.
 type CARotateCmd struct{ rotation }
 
-func (c *CARotateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	err := c.run(ctx, g, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
-	if err == nil && !g.JSON() {
-		g.notef("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, replace the secrets too;\n" +
+func (c *CARotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	err := c.run(ctx, t, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
+	if err == nil && !t.JSON() {
+		t.Note("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, replace the secrets too;\n" +
 			"palisade ca rotate --help lists them.\n")
 	}
 	return err
@@ -133,8 +136,8 @@ type GossipKeyCmd struct {
 // GossipKeyRotateCmd begins a rotation of the gossip key.
 type GossipKeyRotateCmd struct{ rotation }
 
-func (c *GossipKeyRotateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return c.run(ctx, g, api, api.RotateGossipKey, func(f *client.Fleet) bool { return len(f.GossipKeys) == 1 })
+func (c *GossipKeyRotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	return c.run(ctx, t, api, api.RotateGossipKey, func(f *client.Fleet) bool { return len(f.GossipKeys) == 1 })
 }
 
 // rotation has the flag and the code that both rotations share.
@@ -142,7 +145,7 @@ type rotation struct {
 	Wait time.Duration `default:"0s" help:"How long to wait until it has ended on every node; without it, it goes on by itself."`
 }
 
-func (c *rotation) run(ctx context.Context, g *Globals, api *client.Client, begin func(context.Context) (client.Fleet, error),
+func (c *rotation) run(ctx context.Context, t feature.Terminal, api *client.Client, begin func(context.Context) (client.Fleet, error),
 	ended func(*client.Fleet) bool) error {
 	f, err := begin(ctx)
 	if err != nil {
@@ -159,14 +162,14 @@ func (c *rotation) run(ctx context.Context, g *Globals, api *client.Client, begi
 			return err
 		}
 	}
-	if g.JSON() {
-		return g.PrintJSON(f)
+	if t.JSON() {
+		return t.PrintJSON(f)
 	}
-	if err := g.printFleet(&f); err != nil {
+	if err := printFleet(t, &f); err != nil {
 		return err
 	}
 	if !ended(&f) {
-		g.printf("the rotation goes on by itself; palisade ca show tells how far it is\n")
+		printf(t, "the rotation goes on by itself; palisade ca show tells how far it is\n")
 	}
 	return nil
 }

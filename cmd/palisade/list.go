@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
@@ -31,10 +32,11 @@ type ListCmd struct {
 // ListLsCmd lists lists.
 type ListLsCmd struct{}
 
-func (c *ListLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *ListLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"NAME", "ENTRIES", "BLOCKS", "LOADED", "FROM", "OWNER"}
-	return printList(g, api.Lists(ctx), head, func(l client.List) []string {
-		return []string{l.Name, strconv.Itoa(l.Size), g.some(l.Blocks, 4), optional(l.LoadedAt), listOrigin(&l), l.Owner}
+	items := recent(list.since, api.Lists(ctx))
+	return printList(t, items, head, func(l client.List) []string {
+		return []string{l.Name, strconv.Itoa(l.Size), list.some(l.Blocks, 4), optional(l.LoadedAt), listOrigin(&l), l.Owner}
 	})
 }
 
@@ -58,7 +60,7 @@ func (c *ListShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 		if err != nil {
 			return err
 		}
-		return g.printOneList(&l)
+		return printOneList(g, &l)
 	}
 	if g.JSON() {
 		list := wire.ListPrefixesRequest{Prefixes: []string{}}
@@ -80,38 +82,38 @@ func (c *ListShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 	return out.Flush()
 }
 
-func (g *Globals) printOneList(l *client.List) error {
-	if g.JSON() {
-		return g.PrintJSON(l)
+func printOneList(t feature.Terminal, l *client.List) error {
+	if t.JSON() {
+		return t.PrintJSON(l)
 	}
-	g.printf("%s  %s, loaded %s\n", cell(l.Name), count(l.Size, "entry"), local(l.LoadedAt))
+	printf(t, "%s  %s, loaded %s\n", cell(l.Name), count(l.Size, "entry"), local(l.LoadedAt))
 	for _, line := range [][2]string{{"owner", l.Owner}, {"note", l.Note}, {"origin", l.Origin}, {"hash", l.Hash}} {
 		if line[1] != "" {
-			g.printf("  %-8s %s\n", line[0], cell(line[1]))
+			printf(t, "  %-8s %s\n", line[0], cell(line[1]))
 		}
 	}
-	g.printf("  blocks   %s\n", cell(some(l.Blocks, 10)))
+	printf(t, "  blocks   %s\n", cell(some(l.Blocks, 10)))
 	if s := l.Source; s != nil {
-		g.printf("  source   %s every %s, at most %s\n", cell(s.URL), interval(s.Interval), text.Size(s.MaxBytes, text.Exact))
+		printf(t, "  source   %s every %s, at most %s\n", cell(s.URL), interval(s.Interval), text.Size(s.MaxBytes, text.Exact))
 		if s.Column != "" {
-			g.printf("  column   %s\n", cell(s.Column))
+			printf(t, "  column   %s\n", cell(s.Column))
 		}
 		if s.Header != "" {
-			g.printf("  header   %s\n", cell(s.Header))
+			printf(t, "  header   %s\n", cell(s.Header))
 		}
 		if s.AllowShrink {
-			g.printf("  shrink   allowed, also to an empty list\n")
+			printf(t, "  shrink   allowed, also to an empty list\n")
 		}
 		if s.OutsideOnly {
-			g.printf("  takes    only addresses outside the fleet\n")
+			printf(t, "  takes    only addresses outside the fleet\n")
 		}
 		if s.CheckedAt.IsZero() {
-			g.printf("  checked  not yet, as far as this node knows (the leader loads lists)\n")
+			printf(t, "  checked  not yet, as far as this node knows (the leader loads lists)\n")
 		} else {
-			g.printf("  checked  %s\n", local(s.CheckedAt))
+			printf(t, "  checked  %s\n", local(s.CheckedAt))
 		}
 		if s.LastError != "" {
-			g.printf("  error    %s\n", cell(s.LastError))
+			printf(t, "  error    %s\n", cell(s.LastError))
 		}
 	}
 	return nil
@@ -165,40 +167,40 @@ func (c *ListPutCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	if err != nil {
 		return err
 	}
-	return g.printListResult(c.Name, &r)
+	return printListResult(g, c.Name, &r)
 }
 
-func (g *Globals) printListResult(name string, r *client.ListResult) error {
+func printListResult(t feature.Terminal, name string, r *client.ListResult) error {
 	unconfirmed := func() error {
 		if len(r.Unconfirmed) > 0 {
 			return &unconfirmedError{r.Unconfirmed}
 		}
 		return nil
 	}
-	if g.JSON() {
-		if err := g.PrintJSON(r); err != nil {
+	if t.JSON() {
+		if err := t.PrintJSON(r); err != nil {
 			return err
 		}
 		return unconfirmed()
 	}
 	if r.DryRun {
-		g.printf("dry run: nothing was changed; with the new content the list\n")
+		printf(t, "dry run: nothing was changed; with the new content the list\n")
 		if r.Impact != nil {
-			g.printImpact(r.Impact)
+			printImpact(t, r.Impact)
 		}
 	}
 	if r.Refused != "" {
-		g.printf("it would be refused: %s\n", cell(r.Refused))
+		printf(t, "it would be refused: %s\n", cell(r.Refused))
 	}
-	g.printf("%s  %s: %d added, %d removed, %d merged\n", cell(name), count(r.Size, "entry"), r.Added, r.Removed, r.Merged)
+	printf(t, "%s  %s: %d added, %d removed, %d merged\n", cell(name), count(r.Size, "entry"), r.Added, r.Removed, r.Merged)
 	if r.Guarded > 0 {
-		g.printf("  overlapping what can never be blocked: %s; that part has no effect\n", count(r.Guarded, "entry"))
+		printf(t, "  overlapping what can never be blocked: %s; that part has no effect\n", count(r.Guarded, "entry"))
 	}
 	for _, p := range r.Problems {
-		g.printf("  line %d left out: %s\n", p.Line, cell(p.Detail))
+		printf(t, "  line %d left out: %s\n", p.Line, cell(p.Detail))
 	}
 	if more := r.Skipped - len(r.Problems); more > 0 {
-		g.printf("  and %d more\n", more)
+		printf(t, "  and %d more\n", more)
 	}
 	return unconfirmed()
 }
@@ -254,14 +256,14 @@ type ListPatchCmd struct {
 	Writing
 }
 
-func (c *ListPatchCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *ListPatchCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	body := client.ListPatchRequest{Add: c.Add, Remove: c.Remove, Owner: c.Owner, Note: c.Note}
 	r, err := api.PatchList(ctx, c.Name, body, client.ListPatch{SkipInvalid: c.SkipInvalid, Force: c.Force, DryRun: c.DryRun},
 		client.Write{Key: c.Key, IfMatch: c.IfMatch, Wait: c.Wait})
 	if err != nil {
 		return err
 	}
-	return g.printListResult(c.Name, &r)
+	return printListResult(t, c.Name, &r)
 }
 
 // ListRmCmd deletes a list.
@@ -271,11 +273,11 @@ type ListRmCmd struct {
 	Writing
 }
 
-func (c *ListRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *ListRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	write := c.write()
 	write.IfMatch = c.IfMatch
 	err := api.DeleteList(ctx, c.Name, write)
-	return g.printOutcome(write, err, func() error { return g.printDone("%s is deleted\n", cell(c.Name)) })
+	return printOutcome(t, write, err, func() error { return printDone(t, "%s is deleted\n", cell(c.Name)) })
 }
 
 // ListSourceCmd sets where a list is loaded from.
@@ -330,5 +332,5 @@ func (c *ListSourceCmd) Run(ctx context.Context, g *Globals) error {
 	} else {
 		l, err = api.PutListSource(ctx, c.Name, source, w)
 	}
-	return g.printOutcome(w, err, func() error { return g.printOneList(&l) })
+	return printOutcome(g, w, err, func() error { return printOneList(g, &l) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -33,13 +34,29 @@ func (g *Globals) setUpListing(kctx *kong.Context) error {
 		g.Stdout = &csvOutput{Writer: g.Stderr, records: csv.NewWriter(g.Stdout)}
 	}
 	if filtered && !g.JSON() {
-		g.notef("since %s\n", local(g.since.from.Time))
+		g.Note("since %s\n", local(g.since.from.Time))
 	}
 	// A default limit that suits a screen would cut off an export, or the time that was asked for.
 	if limit := flagNamed(command, "limit"); limit != nil && limit.Tag.Has("all") && (filtered || asCSV) && !isGiven(kctx, "limit") {
 		return limit.Parse(kong.Scan(limit.Tag.Get("all")), limit.Target)
 	}
 	return nil
+}
+
+// listing has the flags that all lists share. A command that needs them takes it as a parameter of Run.
+type listing struct {
+	since *sinceFilter
+	csv   bool
+}
+
+func (g *Globals) listing() listing { return listing{since: &g.since, csv: g.Output == "csv"} }
+
+// some joins the first items of a list for a table's cell. CSV has all of them.
+func (l listing) some(items []string, limit int) string {
+	if l.csv {
+		return strings.Join(items, ", ")
+	}
+	return some(items, limit)
 }
 
 // csvOutput is standard output under -o csv. It writes one table as CSV; all other text goes to standard error.
@@ -80,17 +97,9 @@ func (o *csvOutput) flush() error {
 	return o.records.Error()
 }
 
-// some joins the first items of a list for a table's cell. CSV has all of them.
-func (g *Globals) some(list []string, limit int) string {
-	if g.Output == "csv" {
-		return strings.Join(list, ", ")
-	}
-	return some(list, limit)
-}
-
 // printBlocksCSV prints blocks with whole texts and times, and the same columns in every state.
-func (g *Globals) printBlocksCSV(blocks []client.Block) error {
-	t := newTable(g.Stdout, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
+func printBlocksCSV(t feature.Terminal, blocks []client.Block) error {
+	table := newTable(t, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
 		"SINCE", "UNTIL", "LIFTED", "LIFTED BY", "NODES", "UNCONFIRMED", "DROPPED", "NOTE")
 	for _, b := range blocks {
 		var ports []string
@@ -104,9 +113,9 @@ func (g *Globals) printBlocksCSV(blocks []client.Block) error {
 		if b.Counters != nil {
 			dropped = strconv.FormatUint(b.Counters.Packets, 10)
 		}
-		t.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
+		table.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
 			b.State, b.Actor, optional(b.CreatedAt), optional(b.StartsAt), optional(b.Since), until(&b), optional(b.LiftedAt), b.LiftedBy,
 			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)
 	}
-	return t.flush()
+	return table.flush()
 }

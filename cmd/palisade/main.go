@@ -29,11 +29,11 @@ func versionText() string { return fmt.Sprintf("palisade %s (%s)", buildVersion(
 // VersionCmd is the command "palisade version".
 type VersionCmd struct{}
 
-func (c *VersionCmd) Run(g *Globals) error {
-	if g.JSON() {
-		return g.PrintJSON(map[string]string{"version": buildVersion(), "go": runtime.Version()})
+func (c *VersionCmd) Run(_ context.Context, t feature.Terminal) error {
+	if t.JSON() {
+		return t.PrintJSON(map[string]string{"version": buildVersion(), "go": runtime.Version()})
 	}
-	return g.PrintText(versionText() + "\n")
+	return t.PrintText(versionText() + "\n")
 }
 
 // cli is the grammar of the command line.
@@ -146,7 +146,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 		return run(ctx, args, stdout, stderr)
 	}
 	kctx.BindTo(ctx, (*context.Context)(nil))
-	kctx.Bind(&c.Globals, parser, feature.Arguments(kctx.Args))
+	kctx.Bind(&c.Globals, parser, c.listing(), feature.Arguments(kctx.Args))
 	kctx.BindTo(&c.Globals, (*feature.Terminal)(nil))
 	if err := c.setUpListing(kctx); err != nil {
 		return c.fail(stderr, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -30,23 +31,23 @@ type NodeCmd struct {
 // NodeLsCmd lists nodes.
 type NodeLsCmd struct{}
 
-func (c *NodeLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *NodeLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES", "PROBLEM"}
 	critical := map[string]bool{}
-	if !g.JSON() {
+	if !t.JSON() {
 		s, _ := api.Status(ctx) // if the API fails, the request for the list below reports it
 		for _, p := range s.Problems {
 			critical[p.Node] = critical[p.Node] || p.Severity == "critical"
 		}
 	}
-	return printList(g, api.Nodes(ctx), head, func(n client.Node) []string {
+	return printList(t, api.Nodes(ctx), head, func(n client.Node) []string {
 		role, clock, certificate := n.Role, clockText(n.ClockOffsetMS), certificateText(&n)
 		if n.State == "retired" {
 			role, clock, certificate = "-", "-", "-"
 		}
 		return []string{n.ID, role, n.State, yes(n.Healthy && !critical[n.ID]), strconv.FormatUint(n.AppliedIndex, 10),
 			strconv.FormatUint(n.EnforcedIndex, 10),
-			clock, certificate, strconv.Itoa(n.VMs), n.Version, g.some(n.Addresses, 2), n.Problem}
+			clock, certificate, strconv.Itoa(n.VMs), n.Version, list.some(n.Addresses, 2), n.Problem}
 	})
 }
 
@@ -55,30 +56,30 @@ type NodeShowCmd struct {
 	ID string `arg:"" help:"Id of the node."`
 }
 
-func (c *NodeShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *NodeShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.Node(ctx, c.ID)
-	return show(g, n, err, g.printNode)
+	return show(t, n, err, func(n *client.Node) error { return printNode(t, n) })
 }
 
-func (g *Globals) printNode(n *client.Node) error {
-	g.printf("%s  %s  %s  %s\n", cell(n.ID), cell(n.Name), n.Role, cell(n.Version))
-	g.printf("  addresses  %s\n", cell(strings.Join(n.Addresses, ", ")))
-	g.printf("  index      applied %d, in the kernel %d\n", n.AppliedIndex, n.EnforcedIndex)
-	g.printf("  clock      %s\n", clockText(n.ClockOffsetMS))
-	g.printf("  healthy    %s\n", yes(n.Healthy))
+func printNode(t feature.Terminal, n *client.Node) error {
+	printf(t, "%s  %s  %s  %s\n", cell(n.ID), cell(n.Name), n.Role, cell(n.Version))
+	printf(t, "  addresses  %s\n", cell(strings.Join(n.Addresses, ", ")))
+	printf(t, "  index      applied %d, in the kernel %d\n", n.AppliedIndex, n.EnforcedIndex)
+	printf(t, "  clock      %s\n", clockText(n.ClockOffsetMS))
+	printf(t, "  healthy    %s\n", yes(n.Healthy))
 	if n.Certificate != nil {
-		g.printf("  reached    peers %s, gossip %s, API %s\n", cell(n.Address), cell(n.Gossip), cell(cmp.Or(n.API, "only on the node")))
-		g.printf("  member     %s, zone %s, joined %s\n", cell(n.State), cell(cmp.Or(n.Zone, "none")), local(n.JoinedAt))
-		g.printf("  certified  %d until %s\n", n.Certificate.Serial, local(n.Certificate.NotAfter))
+		printf(t, "  reached    peers %s, gossip %s, API %s\n", cell(n.Address), cell(n.Gossip), cell(cmp.Or(n.API, "only on the node")))
+		printf(t, "  member     %s, zone %s, joined %s\n", cell(n.State), cell(cmp.Or(n.Zone, "none")), local(n.JoinedAt))
+		printf(t, "  certified  %d until %s\n", n.Certificate.Serial, local(n.Certificate.NotAfter))
 	}
 	if len(n.NeededBy) > 0 {
-		g.printf("  needed by  %s\n", neededText(n.NeededBy))
+		printf(t, "  needed by  %s\n", neededText(n.NeededBy))
 	}
 	if n.Problem != "" {
-		g.printf("  problem    %s\n", cell(n.Problem))
+		printf(t, "  problem    %s\n", cell(n.Problem))
 	}
 	if !n.LastHeard.IsZero() {
-		g.printf("  heard      %s\n", local(n.LastHeard))
+		printf(t, "  heard      %s\n", local(n.LastHeard))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/feature"
 )
 
 // NodeBypassCmd takes Palisade out of this node's packet path.
@@ -20,7 +21,7 @@ func (c *NodeBypassCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	cfg, err := agent.BootConfig(c.Config, features()...) // a broken config must not stand in the way of an emergency
 	if err != nil {
-		g.notef("%s; going on with the data directory %s\n", clean(err.Error()), cell(cfg.DataDir))
+		g.Note("%s; going on with the data directory %s\n", clean(err.Error()), cell(cfg.DataDir))
 	}
 	if c.Undo {
 		return c.undo(ctx, g, cfg)
@@ -32,26 +33,26 @@ func (c *NodeBypassCmd) Run(ctx context.Context, g *Globals) error {
 	case g.JSON():
 		return g.PrintJSON(map[string]any{"bypassed": true, "moved_vms": append([]string{}, moved...)})
 	}
-	g.printf("Palisade is bypassed on this node, also after a reboot: blocked VMs are ONLINE here. To end that: palisade node bypass --undo\n")
+	printf(g, "Palisade is bypassed on this node, also after a reboot: blocked VMs are ONLINE here. To end that: palisade node bypass --undo\n")
 	if len(moved) > 0 {
-		g.printf("Links stay for these moved VMs, which have no other way to their network: %s\n", cell(strings.Join(moved, ", ")))
+		printf(g, "Links stay for these moved VMs, which have no other way to their network: %s\n", cell(strings.Join(moved, ", ")))
 	}
 	return nil
 }
 
-func (c *NodeBypassCmd) undo(ctx context.Context, g *Globals, cfg agent.Config) error {
+func (c *NodeBypassCmd) undo(ctx context.Context, t feature.Terminal, cfg agent.Config) error {
 	was, enforces, err := agent.EndBypass(ctx, cfg)
 	switch {
 	case err != nil:
 		return err
-	case g.JSON():
-		return g.PrintJSON(map[string]bool{"bypassed": false, "enforces": enforces})
+	case t.JSON():
+		return t.PrintJSON(map[string]bool{"bypassed": false, "enforces": enforces})
 	case !enforces:
-		g.printf("this node is not bypassed, but it only watches: see palisade watch-only\n")
+		printf(t, "this node is not bypassed, but it only watches: see palisade watch-only\n")
 	case was:
-		g.printf("the bypass has ended: the blocks in this node's kernel are in force again\n")
+		printf(t, "the bypass has ended: the blocks in this node's kernel are in force again\n")
 	default:
-		g.printf("this node was not bypassed\n")
+		printf(t, "this node was not bypassed\n")
 	}
 	return nil
 }

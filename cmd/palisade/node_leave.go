@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -12,26 +13,26 @@ type NodeDrainCmd struct {
 	Key string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *NodeDrainCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *NodeDrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, false, client.Write{Key: c.Key})
-	return show(g, n, err, func(n *client.Node) error {
-		g.printf("%s is drained: it goes on enforcing, and votes no more once another node has taken its place\n", cell(n.ID))
+	return show(t, n, err, func(n *client.Node) error {
+		printf(t, "%s is drained: it goes on enforcing, and votes no more once another node has taken its place\n", cell(n.ID))
 		if len(n.NeededBy) > 0 {
-			g.printf("needed by %s\n", neededText(n.NeededBy))
-			g.printf("other nodes take over now where they can; stop this one when palisade node show %s names no VM that needs it\n", cell(n.ID))
+			printf(t, "needed by %s\n", neededText(n.NeededBy))
+			printf(t, "other nodes take over now where they can; stop this one when palisade node show %s names no VM that needs it\n", cell(n.ID))
 		}
 		if n.VMs == 0 {
-			g.printf("no VM is there; to end its membership: palisade node retire %s\n", cell(n.ID))
+			printf(t, "no VM is there; to end its membership: palisade node retire %s\n", cell(n.ID))
 			return nil
 		}
-		g.printf("%s there; migrate or stop what should not be lost before you retire it:\n", count(n.VMs, "VM"))
-		return g.printVMsOn(ctx, api, n.ID)
+		printf(t, "%s there; migrate or stop what should not be lost before you retire it:\n", count(n.VMs, "VM"))
+		return printVMsOn(ctx, t, api, n.ID)
 	})
 }
 
 // printVMsOn lists the VMs of a node.
-func (g *Globals) printVMsOn(ctx context.Context, api *client.Client, node string) error {
-	return printList(g, api.VMs(ctx, client.VMFilter{Node: node}), []string{"ID", "NAME", "STATE", "OWNER", "ON"},
+func printVMsOn(ctx context.Context, t feature.Terminal, api *client.Client, node string) error {
+	return printList(t, api.VMs(ctx, client.VMFilter{Node: node}), []string{"ID", "NAME", "STATE", "OWNER", "ON"},
 		func(vm client.VM) []string {
 			return []string{vm.ID, vm.Name, vm.State, vm.Owner, place(&vm)}
 		})
@@ -43,10 +44,10 @@ type NodeUndrainCmd struct {
 	Key string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *NodeUndrainCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *NodeUndrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, true, client.Write{Key: c.Key})
-	return show(g, n, err, func(n *client.Node) error {
-		g.printf("%s may vote again\n", cell(n.ID))
+	return show(t, n, err, func(n *client.Node) error {
+		printf(t, "%s may vote again\n", cell(n.ID))
 		return nil
 	})
 }
@@ -58,15 +59,15 @@ type NodeRetireCmd struct {
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *NodeRetireCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *NodeRetireCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.RetireNode(ctx, c.ID, c.Force, client.Write{Key: c.Key})
-	return show(g, n, err, func(n *client.Node) error {
-		g.printf("%s is retired: the other nodes refuse it now; if it still runs, its kernel continues to enforce the blocks that it has\n", cell(n.ID))
+	return show(t, n, err, func(n *client.Node) error {
+		printf(t, "%s is retired: the other nodes refuse it now; if it still runs, its kernel continues to enforce the blocks that it has\n", cell(n.ID))
 		if n.VMs == 0 {
 			return nil
 		}
-		g.printf("%s lost with it; blocks on them stay, and each VM is found again when a node reports it:\n", count(n.VMs, "VM"))
-		return g.printVMsOn(ctx, api, n.ID)
+		printf(t, "%s lost with it; blocks on them stay, and each VM is found again when a node reports it:\n", count(n.VMs, "VM"))
+		return printVMsOn(ctx, t, api, n.ID)
 	})
 }
 
@@ -76,13 +77,13 @@ type SettleCmd struct {
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *SettleCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *SettleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if err := api.SettleEpoch(ctx, c.Epoch, client.Write{Key: c.Key}); err != nil {
 		return err
 	}
-	if g.JSON() {
-		return g.PrintJSON(map[string]uint64{"settled": c.Epoch})
+	if t.JSON() {
+		return t.PrintJSON(map[string]uint64{"settled": c.Epoch})
 	}
-	g.printf("epoch %d is settled: nodes remove blocks that only their kernels still have\n", c.Epoch)
+	printf(t, "epoch %d is settled: nodes remove blocks that only their kernels still have\n", c.Epoch)
 	return nil
 }

@@ -4,61 +4,62 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
 // printOutcome ends a command that writes: it returns the error of the write, prints what a dry run would do, or calls show.
-func (g *Globals) printOutcome(w client.Write, err error, show func() error) error {
+func printOutcome(t feature.Terminal, w client.Write, err error, show func() error) error {
 	switch {
 	case err != nil:
 		return err
 	case w.Preview != nil:
-		return g.printPreview(w.Preview)
+		return printPreview(t, w.Preview)
 	}
 	return show()
 }
 
 // printPreview shows what a write would do. If the write would be refused, it returns the refusal as an error.
-func (g *Globals) printPreview(p *client.Preview) error {
-	if g.JSON() {
-		if err := g.PrintJSON(p); err != nil {
+func printPreview(t feature.Terminal, p *client.Preview) error {
+	if t.JSON() {
+		if err := t.PrintJSON(p); err != nil {
 			return err
 		}
 	} else {
-		g.printf("dry run: nothing was changed\n")
+		printf(t, "dry run: nothing was changed\n")
 		for _, b := range p.Would.Blocks {
-			g.printf("  would leave  %s %s %s\n", b.ID, cell(targetText(&b)), b.State)
+			printf(t, "  would leave  %s %s %s\n", b.ID, cell(targetText(&b)), b.State)
 		}
 		if b := p.Would.Block; b != nil {
 			state := b.State
 			if b.Unblock != nil {
 				state = unblockText(b)
 			}
-			g.printf("  would leave  %s %s %s, %s%s\n", b.ID, cell(targetText(b)), cell(what(b)), state, due(b))
+			printf(t, "  would leave  %s %s %s, %s%s\n", b.ID, cell(targetText(b)), cell(what(b)), state, due(b))
 			for _, warning := range consequences(b) {
-				g.printf("  warning      %s\n", clean(warning))
+				printf(t, "  warning      %s\n", clean(warning))
 			}
 			if b.Warning != "" {
-				g.printf("  warning      %s\n", cell(b.Warning))
+				printf(t, "  warning      %s\n", cell(b.Warning))
 			}
 			for _, vm := range b.NotCutOff {
-				g.printf("  NOT cut off  %s on %s: %s\n", cell(cmp.Or(vm.Name, vm.VM)), cell(vm.Node), cell(vm.Why))
+				printf(t, "  NOT cut off  %s on %s: %s\n", cell(cmp.Or(vm.Name, vm.VM)), cell(vm.Node), cell(vm.Why))
 			}
 		}
 		var err error
 		switch outcome := p.Would; {
 		case outcome.VM != nil:
-			err = g.printVM(outcome.VM)
+			err = printVM(t, outcome.VM)
 		case outcome.Account != nil:
-			err = g.printAccount(outcome.Account)
+			err = printAccount(t, outcome.Account)
 		case outcome.Settings != nil:
-			err = g.printSettings(outcome.Settings)
+			err = printSettings(t, outcome.Settings)
 		}
 		if err != nil {
 			return err
 		}
 		if p.Impact != nil && p.Would.VM == nil { // the impact describes the VM before the change
-			g.printImpact(p.Impact)
+			printImpact(t, p.Impact)
 		}
 	}
 	if p.Would.Problem != nil {
@@ -67,27 +68,27 @@ func (g *Globals) printPreview(p *client.Preview) error {
 	return nil
 }
 
-func (g *Globals) printImpact(i *client.Impact) {
-	g.printf("  covers       %s on %s: %s\n", count(i.CountVMs, "VM"), count(len(i.Nodes), "node"), cell(some(i.VMs, 10)))
+func printImpact(t feature.Terminal, i *client.Impact) {
+	printf(t, "  covers       %s on %s: %s\n", count(i.CountVMs, "VM"), count(len(i.Nodes), "node"), cell(some(i.VMs, 10)))
 	if len(i.Services) > 0 {
-		g.printf("  also         %s\n", cell(servicesText(i.Services)))
+		printf(t, "  also         %s\n", cell(servicesText(i.Services)))
 	}
 	if i.Addresses > 0 {
-		g.printf("  addresses    %d\n", i.Addresses)
+		printf(t, "  addresses    %d\n", i.Addresses)
 	}
-	for _, t := range i.ChangedHands {
-		g.printf("  CHANGED HANDS  %s\n", cell(t.Text(local)))
+	for _, target := range i.ChangedHands {
+		printf(t, "  CHANGED HANDS  %s\n", cell(target.Text(local)))
 	}
 	var reasons guardReasons
 	for _, w := range i.Guards {
 		reasons.add(w.Prefix, w.Why)
 	}
-	reasons.each(func(guarded, why string) { g.printf("  protected    %s (%s)\n", cell(guarded), why) })
+	reasons.each(func(guarded, why string) { printf(t, "  protected    %s (%s)\n", cell(guarded), why) })
 	if len(i.Overlaps) > 0 {
 		ids := make([]string, len(i.Overlaps))
 		for k := range i.Overlaps {
 			ids[k] = i.Overlaps[k].ID
 		}
-		g.printf("  blocked by   %s\n", strings.TrimSpace(some(ids, 10)))
+		printf(t, "  blocked by   %s\n", strings.TrimSpace(some(ids, 10)))
 	}
 }

@@ -63,7 +63,7 @@ func (c *BlockAddCmd) addRange(ctx context.Context, g *Globals, req client.Block
 		}
 	}
 	if !g.JSON() {
-		g.printf("%s is %s\n", cell(c.Target), strings.Join(names, ", "))
+		printf(g, "%s is %s\n", cell(c.Target), strings.Join(names, ", "))
 	}
 	return (&BlockBulkCmd{Atomic: true, Key: c.Key, DryRun: c.DryRun}).send(ctx, g, body.Bytes())
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/feature"
 )
 
 // RecoverCmd makes a surviving node the only voter of its fleet.
@@ -46,7 +47,7 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 		if g.JSON() {
 			plan.Stdout = g.Stderr
 		}
-		plan.printRecoverPlan(p)
+		printRecoverPlan(&plan, p)
 	}
 	if err := g.confirmText(c.LoseQuorum, p.Fleet, "--yes-lose-quorum", "Type the id of the fleet to go on"); err != nil {
 		return err
@@ -58,34 +59,34 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 	if g.JSON() {
 		return g.PrintJSON(map[string]any{"fleet": done.Fleet, "node": done.Node, "epoch": done.Epoch, "index": done.Index, "kept": done.Kept})
 	}
-	g.printf("fleet %s goes on from %s under epoch %d, at log index %d\n", done.Fleet, cell(done.Node), done.Epoch, done.Index)
-	g.printf("  what was here is kept in %s\n", cell(done.Kept))
-	g.printAfterRefound(done.Epoch)
+	printf(g, "fleet %s goes on from %s under epoch %d, at log index %d\n", done.Fleet, cell(done.Node), done.Epoch, done.Index)
+	printf(g, "  what was here is kept in %s\n", cell(done.Kept))
+	printAfterRefound(g, done.Epoch)
 	return nil
 }
 
-func (g *Globals) printRecoverPlan(p *agent.RecoverPlan) {
-	g.printf("fleet     %s\n", p.Fleet)
-	g.printf("this node %s; its disk ends with log index %d: %s, %s\n", cell(p.Node), p.Index,
+func printRecoverPlan(t feature.Terminal, p *agent.RecoverPlan) {
+	printf(t, "fleet     %s\n", p.Fleet)
+	printf(t, "this node %s; its disk ends with log index %d: %s, %s\n", cell(p.Node), p.Index,
 		count(p.Blocks, "active block"), count(p.VMs, "VM"))
-	g.printf("voters    %s\n", cell(strings.Join(p.Voters, ", ")))
-	g.printf("members   %s\n", cell(strings.Join(p.Members, ", ")))
+	printf(t, "voters    %s\n", cell(strings.Join(p.Voters, ", ")))
+	printf(t, "members   %s\n", cell(strings.Join(p.Members, ", ")))
 	if p.Gated {
-		g.printf("NOTE      this node lost its store once and was not filled since: it may lack what it acknowledged\n")
+		printf(t, "NOTE      this node lost its store once and was not filled since: it may lack what it acknowledged\n")
 	}
-	g.printf("\nIf a majority of the voters can still be brought back, do that instead: nothing is lost then.\n")
-	g.printf("What was written after log index %d, on %s, is given up: blocks and lifts that were acknowledged may be among it.\n", p.Index,
+	printf(t, "\nIf a majority of the voters can still be brought back, do that instead: nothing is lost then.\n")
+	printf(t, "What was written after log index %d, on %s, is given up: blocks and lifts that were acknowledged may be among it.\n", p.Index,
 		cell(some(p.Lost(), 8)))
-	g.printf("This node becomes the only voter, under epoch %d. The others put their data aside when they learn of it, and rejoin.\n",
+	printf(t, "This node becomes the only voter, under epoch %d. The others put their data aside when they learn of it, and rejoin.\n",
 		p.Epoch)
-	g.printf("What their kernels block stays blocked until somebody lifts it or settles the epoch.\n\n")
+	printf(t, "What their kernels block stays blocked until somebody lifts it or settles the epoch.\n\n")
 }
 
-func (g *Globals) printAfterRefound(epoch uint64) {
-	g.printf("Next: start the agent unless it runs (systemctl start palisade). The other nodes rejoin by themselves once they reach this one; retire those that are gone:\n")
-	g.printf("  palisade node ls\n  palisade node retire ID --force\n")
-	g.printf("Join tokens made before have ended: nobody knows any more which of them were used. Make new ones for nodes that are to join.\n")
-	g.printf("Then look at the blocks that only kernels still have (PROBLEM in node ls), block again what is to stay, and remove the rest:\n  palisade settle %d\n", epoch)
+func printAfterRefound(t feature.Terminal, epoch uint64) {
+	printf(t, "Next: start the agent unless it runs (systemctl start palisade). The other nodes rejoin by themselves once they reach this one; retire those that are gone:\n")
+	printf(t, "  palisade node ls\n  palisade node retire ID --force\n")
+	printf(t, "Join tokens made before have ended: nobody knows any more which of them were used. Make new ones for nodes that are to join.\n")
+	printf(t, "Then look at the blocks that only kernels still have (PROBLEM in node ls), block again what is to stay, and remove the rest:\n  palisade settle %d\n", epoch)
 }
 
 func (g *Globals) quietLogger() *slog.Logger {
@@ -100,7 +101,7 @@ func (g *Globals) confirmText(given, want, flag, question string) error {
 		}
 		return nil
 	}
-	g.notef("%s: ", question)
+	g.Note("%s: ", question)
 	in := bufio.NewScanner(g.Stdin)
 	in.Scan()
 	if got := strings.TrimSpace(in.Text()); got != want {

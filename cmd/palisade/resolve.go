@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -56,7 +57,7 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 		}
 		switch names {
 		case namesBlock, namesAnyBlock:
-			word, err = g.resolveBlock(ctx, api, word, names == namesAnyBlock)
+			word, err = resolveBlock(ctx, g, api, word, names == namesAnyBlock)
 		case namesExempt:
 			word, err = resolveExempt(ctx, api, word)
 		case namesVM:
@@ -194,7 +195,7 @@ func targetsNamed(ctx context.Context, api *client.Client, word string) (targets
 
 // resolveBlock returns the id of the only active or pending block on what a word names. If there is none, a wider block counts for
 // reading, such as one on the VM's account. Changing that would affect others, so it needs its id.
-func (g *Globals) resolveBlock(ctx context.Context, api *client.Client, word string, reading bool) (string, error) {
+func resolveBlock(ctx context.Context, t feature.Terminal, api *client.Client, word string, reading bool) (string, error) {
 	if blockID.MatchString(word) {
 		return word, nil
 	}
@@ -218,8 +219,8 @@ func (g *Globals) resolveBlock(ctx context.Context, api *client.Client, word str
 		return "", usagef("%s has no block of its own. Give the id of one that applies to it:%s", cell(word), blockLines(wider))
 	case exact == nil:
 		return "", notFoundf("%s has no active or pending block; for earlier ones: palisade block ls %[1]s --state all", word)
-	case wider != nil && !g.JSON():
-		g.notef("note: other blocks apply to %s, too:%s\n", cell(word), blockLines(wider))
+	case wider != nil && !t.JSON():
+		t.Note("note: other blocks apply to %s, too:%s\n", cell(word), blockLines(wider))
 	}
 	return exact[0].ID, nil
 }

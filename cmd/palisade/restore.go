@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/internal/filestore"
 )
@@ -110,13 +111,13 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 }
 
 // prepare checks a machine without config and identity, and gives it an id that the backup does not have.
-func (c *RestoreCmd) prepare(ctx context.Context, g *Globals, n *newNode, content *backup.Content) error {
+func (c *RestoreCmd) prepare(ctx context.Context, t feature.Terminal, n *newNode, content *backup.Content) error {
 	if n.blank == nil || agent.Belongs(n.Config) {
 		return nil
 	}
 	for name, number := n.Node.ID, 2; ; number++ {
 		if _, taken := content.Store.View().Node(n.Node.ID); !taken {
-			return (&joinFlags{SkipCheck: c.SkipCheck}).check(ctx, g, n.checkOptions())
+			return (&joinFlags{SkipCheck: c.SkipCheck}).check(ctx, t, n.checkOptions())
 		}
 		if err := n.renumber(name, number); err != nil {
 			return err
@@ -125,30 +126,30 @@ func (c *RestoreCmd) prepare(ctx context.Context, g *Globals, n *newNode, conten
 }
 
 // finishRestore writes the config of a new machine and starts its agent. On other nodes, the admin starts the agent.
-func (n *newNode) finishRestore(ctx context.Context, g *Globals, record *setup.Restore) error {
+func (n *newNode) finishRestore(ctx context.Context, t feature.Terminal, record *setup.Restore) error {
 	if !record.NewMachine {
 		return datadir.HandOver(n.DataDir)
 	}
-	if started, err := n.finish(ctx, g); !started {
+	if started, err := n.finish(ctx, t); !started {
 		return err
 	}
 	return awaitLeader(ctx, n.API.Socket)
 }
 
 // repeat finishes a restore that has already replaced the state.
-func (c *RestoreCmd) repeat(ctx context.Context, g *Globals, n *newNode, record *setup.Restore, files *filestore.Contents) error {
-	if err := n.finishRestore(ctx, g, record); err != nil {
+func (c *RestoreCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode, record *setup.Restore, files *filestore.Contents) error {
+	if err := n.finishRestore(ctx, t, record); err != nil {
 		return err
 	}
-	if g.JSON() {
-		return g.PrintJSON(restoreOutput{Fleet: record.Backup.Fleet, Node: n.Node.ID, Epoch: record.Epoch, Index: record.Index,
+	if t.JSON() {
+		return t.PrintJSON(restoreOutput{Fleet: record.Backup.Fleet, Node: n.Node.ID, Epoch: record.Epoch, Index: record.Index,
 			Lost: []string{}, Returning: []string{}, Done: true, Already: true, Files: files})
 	}
-	return g.alreadySo(fmt.Sprintf("this backup was restored as epoch %d. Later changes were not undone", record.Epoch))
+	return alreadySo(t, fmt.Sprintf("this backup was restored as epoch %d. Later changes were not undone", record.Epoch))
 }
 
 // restore carries out a plan that was confirmed.
-func (c *RestoreCmd) restore(ctx context.Context, g *Globals, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
+func (c *RestoreCmd) restore(ctx context.Context, t feature.Terminal, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
 	record := &setup.Restore{Backup: p.Header, Keep: c.Keep, NoFiles: c.NoFiles, Epoch: p.NewEpoch, NewMachine: n.blank != nil}
 	if err := record.Save(n.DataDir); err != nil {
 		return err
@@ -158,18 +159,18 @@ func (c *RestoreCmd) restore(ctx context.Context, g *Globals, n *newNode, p *age
 		return err
 	}
 	record.Index = done.Index
-	if err := errors.Join(record.Save(n.DataDir), n.finishRestore(ctx, g, record)); err != nil {
+	if err := errors.Join(record.Save(n.DataDir), n.finishRestore(ctx, t, record)); err != nil {
 		return err
 	}
 	out.Epoch, out.Index, out.Kept, out.Done = done.Epoch, done.Index, done.Kept, true
-	if g.JSON() {
-		return g.PrintJSON(out)
+	if t.JSON() {
+		return t.PrintJSON(out)
 	}
-	g.printf("fleet %s goes on from %s under epoch %d, at log index %d\n", done.Fleet, cell(done.Node), done.Epoch, done.Index)
+	printf(t, "fleet %s goes on from %s under epoch %d, at log index %d\n", done.Fleet, cell(done.Node), done.Epoch, done.Index)
 	if done.Kept != "" {
-		g.printf("  what was here is kept in %s\n", cell(done.Kept))
+		printf(t, "  what was here is kept in %s\n", cell(done.Kept))
 	}
-	g.printAfterRefound(done.Epoch)
+	printAfterRefound(t, done.Epoch)
 	return nil
 }
 
@@ -202,16 +203,16 @@ func (c *RestoreCmd) confirm(g *Globals, p *agent.RestorePlan, lost int) error {
 }
 
 func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestore.Contents) {
-	g.printf("backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, local(p.At), cell(p.Header.Node))
+	printf(g, "backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, local(p.At), cell(p.Header.Node))
 	printFiles(g.Stdout, files)
 	if c.NoFiles {
-		g.printf("          they are not restored, because of --no-files\n")
+		printf(g, "          they are not restored, because of --no-files\n")
 	}
 	role := "a member of it"
 	if p.New {
 		role = "would become a member of it"
 	}
-	g.printf("this node %s, %s; its disk ends with log index %d, its kernel has %s\n", cell(p.Node), role, p.DiskIndex,
+	printf(g, "this node %s, %s; its disk ends with log index %d, its kernel has %s\n", cell(p.Node), role, p.DiskIndex,
 		count(p.Kernel, "element"))
 	for _, l := range p.Losses {
 		what := "UNBLOCK"
@@ -220,11 +221,11 @@ func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestor
 		}
 		switch {
 		case l.Unkept != "":
-			g.printf("%-9s %s; can't be kept: %s\n", what, cell(l.String()), cell(l.Unkept))
+			printf(g, "%-9s %s; can't be kept: %s\n", what, cell(l.String()), cell(l.Unkept))
 		case !c.Keep:
-			g.printf("%-9s %s\n", what, cell(l.String()))
+			printf(g, "%-9s %s\n", what, cell(l.String()))
 		default:
-			g.printf("keep      %s\n", cell(l.String()))
+			printf(g, "keep      %s\n", cell(l.String()))
 		}
 	}
 	for _, r := range p.Returns {
@@ -232,13 +233,13 @@ func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestor
 		if r.Block == nil {
 			what = "RETURN"
 		}
-		g.printf("%-9s %s\n", what, cell(r.String()))
+		printf(g, "%-9s %s\n", what, cell(r.String()))
 	}
 	for _, id := range p.Retired {
-		g.printf("retired   %s stays retired\n", cell(id))
+		printf(g, "retired   %s stays retired\n", cell(id))
 	}
 	for _, id := range p.Replaced {
-		g.printf("retired   %s: this machine has its address now\n", cell(id))
+		printf(g, "retired   %s: this machine has its address now\n", cell(id))
 	}
-	g.printf("Tokens, users and settings become those of the backup: what was revoked since must be revoked again.\n\n")
+	printf(g, "Tokens, users and settings become those of the backup: what was revoked since must be revoked again.\n\n")
 }

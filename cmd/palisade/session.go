@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -17,9 +18,10 @@ type SessionLsCmd struct {
 	User string `help:"Only those of this user."`
 }
 
-func (c *SessionLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *SessionLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "USER", "SCOPE", "FROM", "SINCE", "LAST USED", "ENDS"}
-	return printList(g, api.Sessions(ctx, c.User), head, func(s client.Session) []string {
+	items := recent(list.since, api.Sessions(ctx, c.User))
+	return printList(t, items, head, func(s client.Session) []string {
 		end := local(s.ExpiresAt)
 		if s.Expired {
 			end = "ended"
@@ -34,13 +36,9 @@ type SessionRmCmd struct {
 	User string   `help:"All sessions of this user instead."`
 }
 
-func (c *SessionRmCmd) Run(ctx context.Context, g *Globals) error {
+func (c *SessionRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if (len(c.IDs) == 0) == (c.User == "") {
 		return usagef("give either ids or --user")
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	ids := c.IDs
 	if c.User != "" {
@@ -53,7 +51,7 @@ func (c *SessionRmCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	done, err := tryEach(ids, func(id string) error { return api.EndSession(ctx, id) })
 	if len(done) > 0 || err == nil {
-		_ = g.printDone("ended %s\n", count(len(done), "session"))
+		_ = printDone(t, "ended %s\n", count(len(done), "session"))
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -15,41 +16,41 @@ type SettingsCmd struct {
 // SettingsShowCmd shows the settings.
 type SettingsShowCmd struct{}
 
-func (c *SettingsShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *SettingsShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	s, err := api.Settings(ctx)
 	if err != nil {
 		return err
 	}
-	return g.printSettings(&s)
+	return printSettings(t, &s)
 }
 
-func (g *Globals) printSettings(s *client.Settings) error {
-	if g.JSON() {
-		return g.PrintJSON(s)
+func printSettings(t feature.Terminal, s *client.Settings) error {
+	if t.JSON() {
+		return t.PrintJSON(s)
 	}
-	g.printf("one block touches at most, without --confirm-within or --force:\n")
-	g.printf("  max-vms         %d\n", s.MaxVMs)
-	g.printf("  max-addresses   %d (IPv6: /64 networks)\n", s.MaxAddresses)
-	g.printf("a new content of a list that is blocked is taken without --force from:\n")
-	g.printf("  min-list-share  %d %% of its entries\n", s.MinListShare)
-	g.printf("visitors of a redirected VM see:\n")
-	g.printf("  redirect-title  %s\n", cell(s.Redirect.Title))
-	g.printf("  redirect-text   %s\n", cell(s.Redirect.Text))
-	g.printf("  redirect-link   %s\n", cell(s.Redirect.Link))
-	g.printf("the fleet agrees by:\n")
-	g.printf("  voters               %d nodes, if there are that many\n", s.Voters)
-	g.printf("  replace-voter-after  %s\n", plainSpan(s.ReplaceVoterAfter))
-	g.printf("VMs that their hypervisors no longer have are kept:\n")
-	g.printf("  forget-vms-after     %s\n", plainSpan(s.ForgetVMsAfter))
-	g.printf("who logs in with a password:\n")
-	g.printf("  session-idle         is logged out after %s without use\n", plainSpan(s.SessionIdle))
-	g.printf("  session-lifetime     is logged out after %s in any case\n", plainSpan(s.SessionLifetime))
-	g.printf("  admin-codes          %s: whether admins need one-time codes\n", s.AdminCodes)
-	g.printf("VMs may use their registered addresses alone:\n")
-	g.printf("  source-guard         %s, unless a VM says otherwise\n", s.SourceGuard)
-	g.printf("tokens and users with the scope billing may keep an account from being blocked for unpaid for:\n")
-	g.printf("  billing-grace        %s\n", plainSpan(s.BillingGrace))
-	g.printf("  operator-grace       %s\n", plainSpan(s.OperatorGrace))
+	printf(t, "one block touches at most, without --confirm-within or --force:\n")
+	printf(t, "  max-vms         %d\n", s.MaxVMs)
+	printf(t, "  max-addresses   %d (IPv6: /64 networks)\n", s.MaxAddresses)
+	printf(t, "a new content of a list that is blocked is taken without --force from:\n")
+	printf(t, "  min-list-share  %d %% of its entries\n", s.MinListShare)
+	printf(t, "visitors of a redirected VM see:\n")
+	printf(t, "  redirect-title  %s\n", cell(s.Redirect.Title))
+	printf(t, "  redirect-text   %s\n", cell(s.Redirect.Text))
+	printf(t, "  redirect-link   %s\n", cell(s.Redirect.Link))
+	printf(t, "the fleet agrees by:\n")
+	printf(t, "  voters               %d nodes, if there are that many\n", s.Voters)
+	printf(t, "  replace-voter-after  %s\n", plainSpan(s.ReplaceVoterAfter))
+	printf(t, "VMs that their hypervisors no longer have are kept:\n")
+	printf(t, "  forget-vms-after     %s\n", plainSpan(s.ForgetVMsAfter))
+	printf(t, "who logs in with a password:\n")
+	printf(t, "  session-idle         is logged out after %s without use\n", plainSpan(s.SessionIdle))
+	printf(t, "  session-lifetime     is logged out after %s in any case\n", plainSpan(s.SessionLifetime))
+	printf(t, "  admin-codes          %s: whether admins need one-time codes\n", s.AdminCodes)
+	printf(t, "VMs may use their registered addresses alone:\n")
+	printf(t, "  source-guard         %s, unless a VM says otherwise\n", s.SourceGuard)
+	printf(t, "tokens and users with the scope billing may keep an account from being blocked for unpaid for:\n")
+	printf(t, "  billing-grace        %s\n", plainSpan(s.BillingGrace))
+	printf(t, "  operator-grace       %s\n", plainSpan(s.OperatorGrace))
 	return nil
 }
 
@@ -74,16 +75,12 @@ type SettingsSetCmd struct {
 }
 
 // Run implements the command. It reads the settings and writes them back on the condition that nobody changed them in between.
-func (c *SettingsSetCmd) Run(ctx context.Context, g *Globals) error {
+func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if *c == (SettingsSetCmd{Writing: c.Writing}) {
 		return usagef("nothing to change: see palisade settings set --help")
 	}
 	if c.MinListShare != nil && *c.MinListShare == 0 { // the API would take 0 for a missing value
 		return usagef("--min-list-share is a percentage, 1 to 100")
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	s, err := api.Settings(ctx)
 	if err != nil {
@@ -108,7 +105,7 @@ func (c *SettingsSetCmd) Run(ctx context.Context, g *Globals) error {
 	write := c.write()
 	write.IfMatch = s.Revision
 	s, err = change(write, s, func(w client.Write) (client.Settings, error) { return api.PutSettings(ctx, body, w) })
-	return g.printOutcome(write, err, func() error { return g.printSettings(&s) })
+	return printOutcome(t, write, err, func() error { return printSettings(t, &s) })
 }
 
 func replace[T any](to, with *T) {

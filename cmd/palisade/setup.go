@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/datadir"
 )
 
@@ -98,21 +99,21 @@ func (n *newNode) checkOptions() setup.Options {
 }
 
 // finish does the steps that are left once this node has its identity, and reports whether systemd runs the agent. It can be repeated.
-func (n *newNode) finish(ctx context.Context, g *Globals) (started bool, err error) {
+func (n *newNode) finish(ctx context.Context, t feature.Terminal) (started bool, err error) {
 	if id := setup.MemberID(&n.Config); id != n.Node.ID {
 		return false, fmt.Errorf("this node belongs to a fleet already, as %q and not as %q; see %s", id, n.Node.ID, n.DataDir)
 	}
 	if err := errors.Join(setup.Retired(&n.Config), datadir.HandOver(n.DataDir)); err != nil {
 		return false, err
 	}
-	if err := n.save(g); err != nil {
+	if err := n.save(t); err != nil {
 		return false, err
 	}
 	if !setup.IsService(ctx, n.flags.Config) {
 		return false, nil
 	}
 	changes := setup.GrantAccess(ctx, &n.Inventory)
-	g.reportFindings(changes...)
+	reportFindings(t, changes...)
 	if slices.ContainsFunc(changes, func(f setup.Finding) bool { return f.Result == setup.OK }) {
 		return setup.RestartService(ctx, n.flags.Config) // a process gets its groups when it starts
 	}
@@ -127,15 +128,15 @@ func (n *newNode) parse() (err error) {
 }
 
 // save writes a config that was filled in. It is called once the node is a member, so that a failed attempt leaves the file as it was.
-func (n *newNode) save(g *Globals) error {
+func (n *newNode) save(t feature.Terminal) error {
 	if n.blank == nil {
 		return nil
 	}
 	if err := setup.Write(n.flags.Config, n.blank.Filled(n.values)); err != nil {
 		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w; mend that, and repeat the command", n.Node.ID, err)
 	}
-	if !g.JSON() {
-		g.printf("wrote %s: node %s at %s, hypervisor %v\n", cell(n.flags.Config), cell(n.Node.ID), n.values.Address, n.Inventory.Driver)
+	if !t.JSON() {
+		printf(t, "wrote %s: node %s at %s, hypervisor %v\n", cell(n.flags.Config), cell(n.Node.ID), n.values.Address, n.Inventory.Driver)
 	}
 	return nil
 }
@@ -148,14 +149,14 @@ type joinFlags struct {
 }
 
 // check refuses a machine that can't work as a member.
-func (f *joinFlags) check(ctx context.Context, g *Globals, o setup.Options) error {
+func (f *joinFlags) check(ctx context.Context, t feature.Terminal, o setup.Options) error {
 	if f.SkipCheck {
 		return nil
 	}
 	o.GrantsAccess = setup.IsService(ctx, f.Config)
 	found := setup.Check(ctx, o)
-	if !g.JSON() {
-		g.printFindings(slices.DeleteFunc(slices.Clone(found), func(f setup.Finding) bool { return f.Result == setup.Failed }))
+	if !t.JSON() {
+		printFindings(t, slices.DeleteFunc(slices.Clone(found), func(f setup.Finding) bool { return f.Result == setup.Failed }))
 	}
 	if err := failures(found); err != nil {
 		return fmt.Errorf("%w\nnothing was changed; --skip-check goes on all the same", err)
@@ -164,11 +165,11 @@ func (f *joinFlags) check(ctx context.Context, g *Globals, o setup.Options) erro
 }
 
 // alreadySo says that a command had nothing to do.
-func (g *Globals) alreadySo(what string) error {
-	if g.JSON() {
-		return g.PrintJSON(map[string]bool{"already": true})
+func alreadySo(t feature.Terminal, what string) error {
+	if t.JSON() {
+		return t.PrintJSON(map[string]bool{"already": true})
 	}
-	g.notef("already so: %s\n", cell(what))
+	t.Note("already so: %s\n", cell(what))
 	return nil
 }
 
@@ -181,8 +182,8 @@ func failures(found []setup.Finding) (err error) {
 	return err
 }
 
-func (g *Globals) printFindings(found []setup.Finding) {
+func printFindings(t feature.Terminal, found []setup.Finding) {
 	for _, f := range found {
-		g.printf("%-8s %-11s %s\n", f.Result, f.Check, cell(f.Text))
+		printf(t, "%-8s %-11s %s\n", f.Result, f.Check, cell(f.Text))
 	}
 }

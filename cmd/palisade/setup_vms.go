@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
@@ -21,7 +22,7 @@ import (
 const inventoryWait = 40 * time.Second
 
 // reportVMs says which VMs the running agent sees. Only the agent knows that: it has fewer rights than this command.
-func (g *Globals) reportVMs(ctx context.Context, cfg *agent.Config) error {
+func reportVMs(ctx context.Context, t feature.Terminal, cfg *agent.Config) error {
 	if cfg.Inventory.Driver == "none" {
 		return nil
 	}
@@ -42,19 +43,19 @@ func (g *Globals) reportVMs(ctx context.Context, cfg *agent.Config) error {
 		}
 		final = final || !loop.Sleep(limit, 250*time.Millisecond)
 	}
-	g.reportFindings(finding)
+	reportFindings(t, finding)
 	return ctx.Err()
 }
 
 // reportFindings prints findings. With JSON output it prints only the warnings, to standard error.
-func (g *Globals) reportFindings(found ...setup.Finding) {
-	if !g.JSON() {
-		g.printFindings(found)
+func reportFindings(t feature.Terminal, found ...setup.Finding) {
+	if !t.JSON() {
+		printFindings(t, found)
 		return
 	}
 	for _, f := range found {
 		if f.Result != setup.OK {
-			g.notef("%s: %s\n", f.Result, cell(f.Text))
+			t.Note("%s: %s\n", f.Result, cell(f.Text))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"iter"
 	"reflect"
 	"strings"
 	"time"
@@ -59,6 +60,26 @@ func (s *sinceFilter) apply(list any) (int, error) {
 	}
 	items.SetLen(kept)
 	return kept, nil
+}
+
+// recent is apply for the lists of client.Client, which do not pass through Terminal.Get.
+func recent[T any](s *sinceFilter, items iter.Seq2[T, error]) iter.Seq2[T, error] {
+	if s.from.IsZero() {
+		return items
+	}
+	return func(yield func(T, error) bool) {
+		matches, err := s.matcher(reflect.TypeFor[T]())
+		if err != nil {
+			var none T
+			yield(none, err)
+			return
+		}
+		for item, err := range items {
+			if (err != nil || matches(reflect.ValueOf(item))) && !yield(item, err) {
+				return
+			}
+		}
+	}
 }
 
 // matcher returns a function that reports whether an item of a type is recent enough.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -26,14 +27,15 @@ func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) (err 
 			return err
 		}
 	}
+	asText := func(s *client.Status) error { return printStatus(g, s) }
 	s, err := api.Status(ctx)
 	for end := time.Now().Add(c.Timeout); c.Wait && mayPass(err) && (err != nil || c.unwell(&s) != ""); {
 		if time.Now().After(end) || !loop.Sleep(ctx, 200*time.Millisecond) {
-			return errors.Join(show(g, s, err, g.printStatus), fmt.Errorf("this node is not well after %v: %s", c.Timeout, c.unwell(&s)))
+			return errors.Join(show(g, s, err, asText), fmt.Errorf("this node is not well after %v: %s", c.Timeout, c.unwell(&s)))
 		}
 		s, err = api.Status(ctx)
 	}
-	return show(g, s, err, g.printStatus)
+	return show(g, s, err, asText)
 }
 
 // bypassedElsewhere reports whether a problem is only about the bypass of other nodes. All nodes report a bypass, and one that is bypassed
@@ -64,65 +66,65 @@ func (c *StatCmd) unwell(s *client.Status) string {
 	return ""
 }
 
-func (g *Globals) printStatus(s *client.Status) error {
+func printStatus(t feature.Terminal, s *client.Status) error {
 	quorum := "yes"
 	if !s.Quorum {
 		quorum = "NO: nothing can be written; everything that is blocked stays blocked"
 	}
-	g.printf("node      %s (%s)\n", cell(s.Node), cell(s.Version))
-	g.printf("quorum    %s\n", quorum)
+	printf(t, "node      %s (%s)\n", cell(s.Node), cell(s.Version))
+	printf(t, "quorum    %s\n", quorum)
 	if s.StateHash == "" { // the caller may not see the nodes, for example a billing system
-		g.printf("state     %s\n", age(s.AgeMS))
+		printf(t, "state     %s\n", age(s.AgeMS))
 		return nil
 	}
-	g.printf("leader    %s, term %d\n", cell(cmp.Or(s.Leader, "unknown")), s.Term)
+	printf(t, "leader    %s, term %d\n", cell(cmp.Or(s.Leader, "unknown")), s.Term)
 	behind := fmt.Sprintf("of %d committed", s.CommitIndex)
 	if s.CaughtUp { // the commit index may be higher, because an idle leader writes entries without a command
 		behind = "with all that is committed"
 	}
-	g.printf("state     index %d %s, %s; hash %.16s\n", s.Index, behind, age(s.AgeMS), s.StateHash)
-	g.printf("kernel    index %d here, %d on the slowest node\n", s.NodeEnforcedIndex, s.EnforcedIndex)
+	printf(t, "state     index %d %s, %s; hash %.16s\n", s.Index, behind, age(s.AgeMS), s.StateHash)
+	printf(t, "kernel    index %d here, %d on the slowest node\n", s.NodeEnforcedIndex, s.EnforcedIndex)
 	n := s.Counts
 	lost := ""
 	if n.LostVMs > 0 {
 		lost = fmt.Sprintf(" (%d LOST with retired nodes)", n.LostVMs)
 	}
-	g.printf("fleet     %s (%d alive), %s%s, %s, %d pending, %s\n", count(n.Nodes, "node"), n.Alive, count(n.VMs, "VM"), lost,
+	printf(t, "fleet     %s (%d alive), %s%s, %s, %d pending, %s\n", count(n.Nodes, "node"), n.Alive, count(n.VMs, "VM"), lost,
 		count(n.ActiveBlocks, "active block"), n.PendingBlocks, count(n.Guards, "protected target"))
 	if n.Nodes == 2 {
-		g.printf("          %s\n", twoNodes)
+		printf(t, "          %s\n", twoNodes)
 	}
 	if n.VMsWithoutOwner+n.VMsWithoutAddress > 0 {
-		g.printf("VMs       %d without an owner, %d without an address\n", n.VMsWithoutOwner, n.VMsWithoutAddress)
+		printf(t, "VMs       %d without an owner, %d without an address\n", n.VMsWithoutOwner, n.VMsWithoutAddress)
 	}
 	if n.VMsGoneKept > 0 {
-		g.printf("gone      the settings of %s are kept; palisade vm rm removes them\n", count(n.VMsGoneKept, "VM"))
+		printf(t, "gone      the settings of %s are kept; palisade vm rm removes them\n", count(n.VMsGoneKept, "VM"))
 	}
 	if n.VMsGoneExpiring > 0 {
-		g.printf("gone      the settings of %s will be removed when forget-vms-after has passed\n", count(n.VMsGoneExpiring, "VM"))
+		printf(t, "gone      the settings of %s will be removed when forget-vms-after has passed\n", count(n.VMsGoneExpiring, "VM"))
 	}
 	if len(s.NeededBy) > 0 {
-		g.printf("needed by %s\n", neededText(s.NeededBy))
+		printf(t, "needed by %s\n", neededText(s.NeededBy))
 	}
 	if s.Upgrade != nil {
-		g.printf("upgrade   %s\n", cell(s.Upgrade.Text()))
+		printf(t, "upgrade   %s\n", cell(s.Upgrade.Text()))
 	}
-	g.printProblems(s.Problems)
+	printProblems(t, s.Problems)
 	return nil
 }
 
-func (g *Globals) printProblems(list []client.NodeProblem) {
+func printProblems(t feature.Terminal, list []client.NodeProblem) {
 	if len(list) == 0 {
-		g.printf("problems  none\n")
+		printf(t, "problems  none\n")
 		return
 	}
-	g.printf("problems  %d\n", len(list))
+	printf(t, "problems  %d\n", len(list))
 	for _, p := range list {
 		since := ""
 		if !p.Since.IsZero() {
 			since = " since " + local(p.Since)
 		}
-		g.printf("  %s  %s  %s%s\n      %s\n", p.Severity, cell(p.Node), p.Code, since, cell(p.Text))
+		printf(t, "  %s  %s  %s%s\n      %s\n", p.Severity, cell(p.Node), p.Code, since, cell(p.Text))
 	}
 }
 

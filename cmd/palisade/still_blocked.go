@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -74,7 +75,7 @@ func together(blocks []client.Block) *client.Block {
 
 // warnStillBlocked names the VMs that are still blocked, or may be, after the lifts in a bulk request. "block lift" gives the same
 // warnings.
-func warnStillBlocked(g *Globals, results []client.BulkResult) {
+func warnStillBlocked(t feature.Terminal, results []client.BulkResult) {
 	var lifted []client.Block
 	for _, r := range results {
 		if lifted = append(lifted, r.Blocks...); r.Block != nil {
@@ -84,7 +85,7 @@ func warnStillBlocked(g *Globals, results []client.BulkResult) {
 	all := together(lifted)
 	for _, text := range []string{stillBlocked(all), stillHeld(all).Error()} {
 		if text != "" {
-			fmt.Fprintln(g.Stderr, "palisade: warning:", clean(text))
+			t.Note("palisade: warning: %s\n", clean(text))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -80,7 +81,7 @@ type tableWriter interface {
 
 type textTable struct{ w *tabwriter.Writer }
 
-func newTable(w io.Writer, head ...string) tableWriter {
+func newTableWriter(w io.Writer, head ...string) tableWriter {
 	if out, ok := w.(*csvOutput); ok && out.begin(head) {
 		return out
 	}
@@ -204,16 +205,17 @@ func delay(changed, at time.Time) string {
 }
 
 // printBlock shows one block, where it is in force and where not.
-func (g *Globals) printBlock(b *client.Block) {
-	g.printf("%s  %s  %s  reason %s  by %s  %s\n", b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), local(b.CreatedAt))
+func printBlock(t feature.Terminal, b *client.Block) {
+	printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
+		b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), local(b.CreatedAt))
 	if b.Note != "" {
-		g.printf("  note: %s\n", cell(b.Note))
+		printf(t, "  note: %s\n", cell(b.Note))
 	}
 	if b.PublicNote != "" {
-		g.printf("  public note: %s\n", cell(b.PublicNote))
+		printf(t, "  public note: %s\n", cell(b.PublicNote))
 	}
 	if b.TargetGone && (b.State == "active" || b.State == "pending") {
-		g.printf("  cuts nobody: the VM is gone\n")
+		printf(t, "  cuts nobody: the VM is gone\n")
 	}
 	changed, verb := b.Since, "in force on"
 	switch b.State {
@@ -221,13 +223,13 @@ func (g *Globals) printBlock(b *client.Block) {
 		changed, verb = b.CreatedAt, "agreed with"
 		if b.Paused {
 			verb = "paused on"
-			g.printf("  paused, returns %s\n", local(b.StartsAt))
+			printf(t, "  paused, returns %s\n", local(b.StartsAt))
 		} else {
-			g.printf("  starts %s\n", local(b.StartsAt))
+			printf(t, "  starts %s\n", local(b.StartsAt))
 		}
 	case "active":
 		if !b.StartsAt.IsZero() {
-			g.printf("  started %s\n", local(b.StartedAt))
+			printf(t, "  started %s\n", local(b.StartedAt))
 		}
 	case "ended":
 		changed, verb = b.LiftedAt, "lifted on"
@@ -235,16 +237,16 @@ func (g *Globals) printBlock(b *client.Block) {
 		if b.LiftedBy == "schedule:unconfirmed" {
 			why = "because nobody confirmed it"
 		}
-		g.printf("  ended %s, %s\n", local(b.LiftedAt), why)
+		printf(t, "  ended %s, %s\n", local(b.LiftedAt), why)
 	default:
 		changed, verb = b.LiftedAt, "lifted on"
-		g.printf("  lifted by %s  %s\n", cell(b.LiftedBy), local(b.LiftedAt))
+		printf(t, "  lifted by %s  %s\n", cell(b.LiftedBy), local(b.LiftedAt))
 	}
 	if end := until(b); end != "" {
-		g.printf("  ends %s\n", end)
+		printf(t, "  ends %s\n", end)
 	}
 	for _, e := range b.Exceptions {
-		g.printf("  except %s, by %s\n", exceptionText(e), cell(e.Actor))
+		printf(t, "  except %s, by %s\n", exceptionText(e), cell(e.Actor))
 	}
 	if b.OverriddenAt.After(changed) {
 		changed = b.OverriddenAt
@@ -254,29 +256,29 @@ func (g *Globals) printBlock(b *client.Block) {
 		for _, r := range b.Receipts {
 			on = append(on, cell(r.Node)+" "+delay(changed, r.At))
 		}
-		g.printf("  %s %s\n", verb, strings.Join(on, ", "))
+		printf(t, "  %s %s\n", verb, strings.Join(on, ", "))
 	}
 	for _, u := range b.Unconfirmed {
-		g.printf("  not confirmed on %s since %s%s\n", cell(u.Node), local(u.Since), because(u.Why))
+		printf(t, "  not confirmed on %s since %s%s\n", cell(u.Node), local(u.Since), because(u.Why))
 	}
-	g.printUpstream(b)
+	printUpstream(t, b)
 	if b.Counters != nil && b.Counters.Packets > 0 {
-		g.printf("  dropped %s, %s\n", count(b.Counters.Packets, "packet"), count(b.Counters.Bytes, "byte"))
+		printf(t, "  dropped %s, %s\n", count(b.Counters.Packets, "packet"), count(b.Counters.Bytes, "byte"))
 	}
 }
 
 // printUpstream says what routers outside of the fleet discard for a block.
-func (g *Globals) printUpstream(b *client.Block) {
+func printUpstream(t feature.Terminal, b *client.Block) {
 	for _, r := range b.Upstream {
 		switch {
 		case r.Node == "":
-			g.printf("  upstream: no router was sent %s%s\n", cell(r.Route), because(r.Why))
+			printf(t, "  upstream: no router was sent %s%s\n", cell(r.Route), because(r.Why))
 		case r.Why != "":
-			g.printf("  upstream: router %s does not discard %s%s\n", cell(r.Peer), cell(r.Route), because(r.Why))
+			printf(t, "  upstream: router %s does not discard %s%s\n", cell(r.Peer), cell(r.Route), because(r.Why))
 		case r.At.IsZero():
-			g.printf("  upstream: router %s is told to discard %s, and has not acknowledged it yet\n", cell(r.Peer), cell(r.Route))
+			printf(t, "  upstream: router %s is told to discard %s, and has not acknowledged it yet\n", cell(r.Peer), cell(r.Route))
 		default:
-			g.printf("  upstream: router %s was sent %s by %s %s\n", cell(r.Peer), cell(r.Route), cell(r.Node), delay(b.Since, r.At))
+			printf(t, "  upstream: router %s was sent %s by %s %s\n", cell(r.Peer), cell(r.Route), cell(r.Node), delay(b.Since, r.At))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -20,22 +21,24 @@ type TokenCmd struct {
 // TokenLsCmd lists tokens.
 type TokenLsCmd struct{}
 
-func (c *TokenLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *TokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	first := false
-	err := printList(g, api.Tokens(ctx), []string{"NAME", "SCOPE", "EXPIRES", "CREATED", "BY", "LAST USED", "LAST FROM", "ONLY FROM"},
-		func(t client.Token) []string {
-			end := optional(t.ExpiresAt)
+	items := recent(list.since, api.Tokens(ctx))
+	err := printList(t, items, []string{"NAME", "SCOPE", "EXPIRES", "CREATED", "BY", "LAST USED", "LAST FROM", "ONLY FROM"},
+		func(token client.Token) []string {
+			end := optional(token.ExpiresAt)
 			switch {
-			case t.Expired:
+			case token.Expired:
 				end = "expired"
-			case t.ExpiresAt.IsZero():
+			case token.ExpiresAt.IsZero():
 				end = "never"
 			}
-			first = first || t.Name == firstToken
-			return []string{t.Name, t.Scope, end, local(t.CreatedAt), t.Actor, day(t.LastUsed), t.LastFrom, strings.Join(t.From, " ")}
+			first = first || token.Name == firstToken
+			return []string{token.Name, token.Scope, end, local(token.CreatedAt), token.Actor, day(token.LastUsed), token.LastFrom,
+				strings.Join(token.From, " ")}
 		})
-	if first && err == nil && !g.JSON() {
-		g.notef("the token %s was made with the fleet and may do everything: delete it once admins have users or tokens of their own (palisade token rm %s)\n", firstToken, firstToken)
+	if first && err == nil && !t.JSON() {
+		t.Note("the token %s was made with the fleet and may do everything: delete it once admins have users or tokens of their own (palisade token rm %s)\n", firstToken, firstToken)
 	}
 	return err
 }
@@ -52,14 +55,14 @@ type TokenCreateCmd struct {
 	IfMissing bool     `help:"If a valid token has this name, scope and --from, say so and exit with 0; no secret is printed."`
 }
 
-func (c *TokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *TokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if c.IfMissing {
-		for t, err := range api.Tokens(ctx) {
+		for token, err := range api.Tokens(ctx) {
 			if err != nil {
 				return err
 			}
-			if t.Name == c.Name && t.Scope == c.Scope && !t.Expired && c.sameSources(t.From) {
-				return g.alreadySo("there is a token " + c.Name)
+			if token.Name == c.Name && token.Scope == c.Scope && !token.Expired && c.sameSources(token.From) {
+				return alreadySo(t, "there is a token "+c.Name)
 			}
 		}
 	}
@@ -67,13 +70,13 @@ func (c *TokenCreateCmd) Run(ctx context.Context, g *Globals, api *client.Client
 	if c.Expires != nil {
 		ends = c.Expires.Time
 	}
-	t, err := api.CreateToken(ctx, client.TokenRequest{Name: c.Name, Scope: c.Scope, ExpiresAt: ends, From: c.From})
-	return show(g, t, err, func(t *client.NewToken) error {
-		g.printf("%s\n", cell(t.Secret))
+	token, err := api.CreateToken(ctx, client.TokenRequest{Name: c.Name, Scope: c.Scope, ExpiresAt: ends, From: c.From})
+	return show(t, token, err, func(token *client.NewToken) error {
+		printf(t, "%s\n", cell(token.Secret))
 		if c.Expires == nil {
-			g.notef("the token %s ends at %s; --expires says when, or never\n", cell(t.Name), local(t.ExpiresAt))
-		} else if !t.ExpiresAt.IsZero() {
-			g.notef("the token %s ends at %s\n", cell(t.Name), local(t.ExpiresAt))
+			t.Note("the token %s ends at %s; --expires says when, or never\n", cell(token.Name), local(token.ExpiresAt))
+		} else if !token.ExpiresAt.IsZero() {
+			t.Note("the token %s ends at %s\n", cell(token.Name), local(token.ExpiresAt))
 		}
 		return nil
 	})
@@ -118,6 +121,6 @@ type TokenRmCmd struct {
 	Names []string `arg:"" name:"name" help:"Names, as token ls shows them."`
 }
 
-func (c *TokenRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return g.doEach(ctx, c.Names, api.DeleteToken, "deleted %s\n")
+func (c *TokenRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	return doEach(ctx, t, c.Names, api.DeleteToken, "deleted %s\n")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -26,8 +27,8 @@ type UnblockCmd struct {
 }
 
 // Run implements the command.
-func (c *UnblockCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	id, err := c.choose(ctx, g, api)
+func (c *UnblockCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	id, err := c.choose(ctx, t, api)
 	if err != nil {
 		return err
 	}
@@ -39,18 +40,18 @@ func (c *UnblockCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		request.Only = new(c.target(c.Target))
 	}
 	if request == (wire.UnblockRequest{}) { // agents of every release can do this
-		return (&BlockLiftCmd{IDs: []string{id}, Waiting: c.Waiting}).Run(ctx, g)
+		return (&BlockLiftCmd{IDs: []string{id}, Waiting: c.Waiting}).Run(ctx, t, api)
 	}
 	write := c.write()
 	w, err := api.Unblock(ctx, id, request, write)
-	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, unblockText(&w.Block)) })
+	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, unblockText(&w.Block)) })
 }
 
 // choose returns the id of the block that is meant. It never picks one of several, or one that is on more than the target: each block
 // has its own reason, and somebody else may have made it.
-func (c *UnblockCmd) choose(ctx context.Context, g *Globals, api *client.Client) (string, error) {
+func (c *UnblockCmd) choose(ctx context.Context, t feature.Terminal, api *client.Client) (string, error) {
 	if c.From != "" {
-		return g.resolveBlock(ctx, api, c.From, false)
+		return resolveBlock(ctx, t, api, c.From, false)
 	}
 	name := cell(c.Target)
 	if c.Sort == (Sort{}) && blockID.MatchString(c.Target) {
@@ -79,8 +80,8 @@ func (c *UnblockCmd) choose(ctx context.Context, g *Globals, api *client.Client)
 			name, blockLines(wider))
 	case len(exact) == 0:
 		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted", name, c.withReason())
-	case !g.JSON():
-		if err := g.printBlocks(exact, "all", time.Now()); err != nil {
+	case !t.JSON():
+		if err := printBlocks(t, exact, "all", time.Now()); err != nil {
 			return "", err
 		}
 	}

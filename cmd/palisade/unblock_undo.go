@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -15,11 +16,11 @@ type BlockUndoCmd struct {
 }
 
 // Run implements the command.
-func (c *BlockUndoCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockUndoCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	write := c.write()
 	write.Force = c.Force
 	w, err := api.UndoUnblock(ctx, c.ID, write)
-	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, "is "+w.Block.State+" as before") })
+	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, "is "+w.Block.State+" as before") })
 }
 
 // resolveUnblocked returns the id of the only block on what a word names whose unblock the caller can undo.
@@ -64,7 +65,7 @@ type BlockResumeCmd struct {
 }
 
 // Run implements the command.
-func (c *BlockResumeCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *BlockResumeCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	request, done := wire.ResumeRequest{}, "is in force again"
 	if c.Only != "" {
 		request.Only, done = new(new(Sort).target(c.Only)), "applies to "+cell(c.Only)+" again"
@@ -75,5 +76,5 @@ func (c *BlockResumeCmd) Run(ctx context.Context, g *Globals, api *client.Client
 	if !w.Block.LiftedAt.IsZero() {
 		done = "stays " + w.Block.State + ", and its grace period is over"
 	}
-	return g.printOutcome(write, err, func() error { return g.printWritten(w, c.Wait, done) })
+	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, done) })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/hook"
@@ -51,7 +52,7 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 		return usagef("node %s runs here, but not with %s; choose its config with --config", cell(id), c.Config)
 	}
 	steps := uninstall.Node{Config: c.Config, DataDir: cfg.DataDir, Socket: g.Socket, Service: service}.Steps(ctx)
-	g.printf("All blocks, limits and anti-spoofing end on this machine.\n")
+	printf(g, "All blocks, limits and anti-spoofing end on this machine.\n")
 	moved, obstacle := uninstall.MovedVMs()
 	if len(moved) > 0 {
 		obstacle = fmt.Errorf("these moved VMs lose their network unless you migrate them first: %s", strings.Join(moved, ", "))
@@ -64,12 +65,12 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 		}
 		steps = append(leaving, steps...)
 	}
-	g.printf("Steps:\n")
+	printf(g, "Steps:\n")
 	for _, s := range steps {
-		g.printf("  %s\n", cell(s.Text))
+		printf(g, "  %s\n", cell(s.Text))
 	}
 	if obstacle != nil {
-		g.notef("%s\n", clean(obstacle.Error()))
+		g.Note("%s\n", clean(obstacle.Error()))
 	}
 	switch {
 	case obstacle != nil && !c.Force:
@@ -82,7 +83,7 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 			return fmt.Errorf("%s: %w", s.Text, err)
 		}
 	}
-	return g.printDone("Palisade is removed from this node\n")
+	return printDone(g, "Palisade is removed from this node\n")
 }
 
 const quorumWarning = "If this node votes, the others may lose their QUORUM for good. If it is the only voter, they then need a backup."
@@ -111,28 +112,28 @@ func (c *UninstallCmd) planLeaving(ctx context.Context, g *Globals) ([]uninstall
 	if err != nil {
 		return nil, err
 	}
-	g.printf("The fleet has %s and %d pending; palisade blocks lists them.\n", count(s.Counts.ActiveBlocks, "active block"),
+	printf(g, "The fleet has %s and %d pending; palisade blocks lists them.\n", count(s.Counts.ActiveBlocks, "active block"),
 		s.Counts.PendingBlocks)
 	for vm, err := range api.VMs(ctx, client.VMFilter{Node: s.Node}) {
 		if err != nil {
 			return nil, err
 		}
 		if vm.Blocked {
-			g.printf("  UNBLOCKED here: %s (%s), now %s\n", cell(vm.ID), cell(vm.Name), cell(vm.Restriction.Text()))
+			printf(g, "  UNBLOCKED here: %s (%s), now %s\n", cell(vm.ID), cell(vm.Name), cell(vm.Restriction.Text()))
 		}
 	}
 	switch {
 	case !s.Quorum:
 		return nil, errors.New("this node has no quorum")
 	case s.Counts.Nodes == 1:
-		g.printf("This is the LAST node: the fleet ends, with its blocks, users and records.\n" +
+		printf(g, "This is the LAST node: the fleet ends, with its blocks, users and records.\n"+
 			"To keep them, first run palisade backup, and copy the file to another machine.\n")
 		return nil, nil
 	case s.Counts.Nodes == 3:
-		g.printf("Two nodes stay: %s.\n", twoNodes)
+		printf(g, "Two nodes stay: %s.\n", twoNodes)
 	}
 	for _, id := range silentNodes(&s) {
-		g.printf("Node %s does not answer.\n", cell(id))
+		printf(g, "Node %s does not answer.\n", cell(id))
 	}
 	return []uninstall.Step{{Text: "drain and retire " + s.Node + "; the other nodes keep all blocks", Do: func() error {
 		if len(silentNodes(&s)) >= s.Counts.Nodes-1 {
@@ -152,7 +153,7 @@ func silentNodes(s *client.Status) (ids []string) {
 }
 
 // leaveFleet retires this node, once the others have a quorum without it. force gives up the links of moved VMs, never the quorum.
-func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string, force bool) error {
+func leaveFleet(ctx context.Context, t feature.Terminal, api *client.Client, id string, force bool) error {
 	if _, err := api.DrainNode(ctx, id, false, client.Write{}); err != nil {
 		return err
 	}
@@ -163,7 +164,7 @@ func leaveFleet(ctx context.Context, g *Globals, api *client.Client, id string, 
 	}
 	_, err := api.RetireNode(ctx, id, force, client.Write{})
 	if exitCode(err) == exitUnknown && ctx.Err() == nil { // the others refuse a retired node, maybe before they have answered it
-		g.notef("%s\n", retireHint(id))
+		t.Note("%s\n", retireHint(id))
 		return nil
 	}
 	return err

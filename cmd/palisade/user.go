@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -28,8 +29,9 @@ type UserCmd struct {
 // UserLsCmd lists users.
 type UserLsCmd struct{}
 
-func (c *UserLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return printList(g, api.Users(ctx), []string{"NAME", "SCOPE", "CREATED", "CHANGED BY", "LAST LOGIN", "FROM", "CODES"},
+func (c *UserLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+	items := recent(list.since, api.Users(ctx))
+	return printList(t, items, []string{"NAME", "SCOPE", "CREATED", "CHANGED BY", "LAST LOGIN", "FROM", "CODES"},
 		func(u client.User) []string {
 			return []string{u.Name, u.Scope, local(u.CreatedAt), u.Actor, optional(u.LastLogin), u.LastFrom, yes(!u.CodesSince.IsZero())}
 		})
@@ -88,7 +90,7 @@ type UserAddCmd struct {
 func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	switch u, err := api.User(ctx, c.Name); {
 	case err == nil && c.IfMissing && u.Scope == c.Scope:
-		return g.alreadySo("there is a user " + c.Name)
+		return alreadySo(g, "there is a user "+c.Name)
 	case err == nil:
 		return usagef("there is a user %q; passwd and scope change it", c.Name)
 	case !isNotFound(err):
@@ -99,7 +101,7 @@ func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 		return err
 	}
 	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Scope, Password: password, ChangePassword: c.ChangePassword}, 0)
-	return show(g, u, err, g.printUser)
+	return show(g, u, err, func(u *client.User) error { return printUser(g, u) })
 }
 
 // UserPasswdCmd sets a password.
@@ -118,7 +120,7 @@ func (c *UserPasswdCmd) Run(ctx context.Context, g *Globals, api *client.Client)
 		return err
 	}
 	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Password: password, ChangePassword: c.ChangePassword}, current.Revision)
-	return show(g, u, err, g.printUser)
+	return show(g, u, err, func(u *client.User) error { return printUser(g, u) })
 }
 
 // UserScopeCmd sets a scope.
@@ -127,17 +129,17 @@ type UserScopeCmd struct {
 	Scope string `arg:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 }
 
-func (c *UserScopeCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *UserScopeCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	current, err := api.User(ctx, c.Name)
 	if err != nil {
 		return err
 	}
 	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Scope}, current.Revision)
-	return show(g, u, err, g.printUser)
+	return show(t, u, err, func(u *client.User) error { return printUser(t, u) })
 }
 
-func (g *Globals) printUser(u *client.User) error {
-	g.printf("%s  scope %s\n", cell(u.Name), cell(u.Scope))
+func printUser(t feature.Terminal, u *client.User) error {
+	printf(t, "%s  scope %s\n", cell(u.Name), cell(u.Scope))
 	return nil
 }
 
@@ -146,8 +148,8 @@ type UserCodesCmd struct {
 	Names []string `arg:"" name:"name" help:"Names, as user ls shows them."`
 }
 
-func (c *UserCodesCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return g.doEach(ctx, c.Names, api.ResetCodes, "%s: the password is enough now, and all sessions have ended\n")
+func (c *UserCodesCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	return doEach(ctx, t, c.Names, api.ResetCodes, "%s: the password is enough now, and all sessions have ended\n")
 }
 
 // UserRmCmd deletes users.
@@ -156,8 +158,8 @@ type UserRmCmd struct {
 	Tokens bool     `help:"Also delete the API tokens and join tokens that the users made. Without it, they are named and go on working: a program may need one."`
 }
 
-func (c *UserRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	return g.doEach(ctx, c.Names, func(ctx context.Context, name string, w client.Write) error {
+func (c *UserRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	return doEach(ctx, t, c.Names, func(ctx context.Context, name string, w client.Write) error {
 		u, err := api.User(ctx, name)
 		if err != nil {
 			return err
@@ -168,14 +170,14 @@ func (c *UserRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 			err = api.DeleteUser(ctx, name, w)
 		}
 		if err == nil {
-			g.printLeft(&u, c.Tokens)
+			printLeft(t, &u, c.Tokens)
 		}
 		return err
 	}, "deleted %s\n")
 }
 
 // printLeft names the tokens that a deleted user made.
-func (g *Globals) printLeft(u *client.User, deleted bool) {
+func printLeft(t feature.Terminal, u *client.User, deleted bool) {
 	for _, kind := range []struct {
 		what, remove string
 		ids          []string
@@ -183,9 +185,9 @@ func (g *Globals) printLeft(u *client.User, deleted bool) {
 		switch list := strings.Join(kind.ids, " "); {
 		case list == "":
 		case deleted:
-			g.notef("the %s that %s made are deleted, too: %s\n", kind.what, u.Name, list)
+			t.Note("the %s that %s made are deleted, too: %s\n", kind.what, u.Name, list)
 		default:
-			g.notef("warning: %s that %s made go on working: %s; to delete them: palisade %s rm %s\n", kind.what, u.Name, list, kind.remove, list)
+			t.Note("warning: %s that %s made go on working: %s; to delete them: palisade %s rm %s\n", kind.what, u.Name, list, kind.remove, list)
 		}
 	}
 }

@@ -35,18 +35,18 @@ type VMLsCmd struct {
 	At      when.PastFlag `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
 }
 
-func (c *VMLsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *VMLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	if c.Address != "" || !c.At.IsZero() {
-		return c.had(ctx, g)
+		return c.had(ctx, t, list)
 	}
 	f := client.VMFilter{Node: c.Node, Owner: c.Owner, Name: c.Name}
 	if c.Blocked {
 		f.Blocked = &c.Blocked
 	}
 	head := []string{"ID", "NAME", "NODE", "STATE", "OWNER", "ADDRESSES", "BLOCKED BY"}
-	return printList(g, api.VMs(ctx, f), head, func(v client.VM) []string {
-		blockedBy := strings.TrimPrefix(g.some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
-		return []string{v.ID, v.Name, place(&v), v.State, v.Owner, g.some(v.Addresses, 3), blockedBy}
+	return printList(t, api.VMs(ctx, f), head, func(v client.VM) []string {
+		blockedBy := strings.TrimPrefix(list.some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
+		return []string{v.ID, v.Name, place(&v), v.State, v.Owner, list.some(v.Addresses, 3), blockedBy}
 	})
 }
 
@@ -88,12 +88,12 @@ type VMShowCmd struct {
 	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
 }
 
-func (c *VMShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *VMShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	v, err := api.VM(ctx, c.VM)
 	if err != nil {
 		return err
 	}
-	return g.printVM(&v)
+	return printVM(t, &v)
 }
 
 // openText returns a warning for an interface on which blocks can't be enforced.
@@ -104,22 +104,22 @@ func openText(enforceable bool) string {
 	return "  NOT ENFORCEABLE: its packets do not pass the node's kernel"
 }
 
-func (g *Globals) printVM(v *client.VM) error {
-	if g.JSON() {
-		return g.PrintJSON(v)
+func printVM(t feature.Terminal, v *client.VM) error {
+	if t.JSON() {
+		return t.PrintJSON(v)
 	}
 	location := "on no node"
 	if p := place(v); p != "" {
 		location = "on " + cell(p)
 	}
-	g.printf("%s  %s  %s %s\n", cell(v.ID), cell(v.Name), v.State, location)
-	g.printf("  owner      %s\n", cell(v.Owner))
-	g.printf("  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
+	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(v.Name), v.State, location)
+	printf(t, "  owner      %s\n", cell(v.Owner))
+	printf(t, "  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
 	if len(v.Declared) > 0 {
-		g.printf("  declared   %s\n", cell(strings.Join(v.Declared, ", ")))
+		printf(t, "  declared   %s\n", cell(strings.Join(v.Declared, ", ")))
 	}
 	for _, n := range v.NICs {
-		g.printf("  nic        %s  %s  %s  %s%s\n", n.MAC, cell(n.Tap), cell(n.Network), cell(strings.Join(n.Addresses, ", ")),
+		printf(t, "  nic        %s  %s  %s  %s%s\n", n.MAC, cell(n.Tap), cell(n.Network), cell(strings.Join(n.Addresses, ", ")),
 			openText(n.Enforceable))
 	}
 	for _, d := range v.Devices {
@@ -127,31 +127,31 @@ func (g *Globals) printVM(v *client.VM) error {
 		if !d.Enforceable {
 			note = "can't be blocked: " + cell(d.Why)
 		}
-		g.printf("  device     %s  %s  %s  (traffic is not counted)\n", cell(d.Name), cell(d.Type), note)
+		printf(t, "  device     %s  %s  %s  (traffic is not counted)\n", cell(d.Name), cell(d.Type), note)
 	}
 	if m := v.Migration; m != nil {
-		g.printf("  migration  %s since %s, begun %s\n", cell(migrationText(m)), local(m.ChangedAt), local(m.StartedAt))
+		printf(t, "  migration  %s since %s, begun %s\n", cell(migrationText(m)), local(m.ChangedAt), local(m.StartedAt))
 	}
 	if s := v.Sighting; s != nil {
-		g.printf("  seen       %s on %s, %s (not committed yet)\n", cell(s.Phase), cell(s.Node), local(s.At))
+		printf(t, "  seen       %s on %s, %s (not committed yet)\n", cell(s.Phase), cell(s.Node), local(s.At))
 	}
 	if !v.DoNotBlockUntil.IsZero() {
-		g.printf("  protect    not blocked for unpaid before %s\n", local(v.DoNotBlockUntil))
+		printf(t, "  protect    not blocked for unpaid before %s\n", local(v.DoNotBlockUntil))
 	}
 	if v.SourceGuard != "inherit" || v.GuardedSource != nil {
-		g.printf("  anti-spoof %s%s\n", v.SourceGuard, boundTo(v.GuardedSource))
+		printf(t, "  anti-spoof %s%s\n", v.SourceGuard, boundTo(v.GuardedSource))
 	}
 	if v.SynProxy != nil {
-		g.printf("  SYN proxy  %s\n", proxyText(v.SynProxy))
+		printf(t, "  SYN proxy  %s\n", proxyText(v.SynProxy))
 	}
 	for _, fact := range factsOf(v.Details) {
-		g.printf("  %-10s %s\n", fact.Name, cell(fact.Text))
+		printf(t, "  %-10s %s\n", fact.Name, cell(fact.Text))
 	}
 	effect := restrictionText(&v.Restriction)
 	if v.State == "gone" && len(v.Blocks) > 0 {
 		effect = ", which cuts nobody: the VM is gone"
 	}
-	g.printf("  blocked    %s%s\n", blockedBy(v.Blocks, v.OtherReasons), effect)
+	printf(t, "  blocked    %s%s\n", blockedBy(v.Blocks, v.OtherReasons), effect)
 	return nil
 }
 
@@ -241,17 +241,13 @@ type VMSetCmd struct {
 }
 
 // Run implements the command. It reads the VM and writes it back on the condition that nobody changed it in between.
-func (c *VMSetCmd) Run(ctx context.Context, g *Globals) error {
+func (c *VMSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if c.NoAddresses && len(c.Address) > 0 {
 		return usagef("--no-addresses and --address exclude each other")
 	}
 	if !c.Create && c.Name == nil && c.Owner == nil && len(c.Address) == 0 && !c.NoAddresses && c.SourceGuard == nil &&
 		c.Protection == (Protection{}) {
 		return usagef("nothing to change: see palisade vm set --help")
-	}
-	api, err := g.Client()
-	if err != nil {
-		return err
 	}
 	v, err := api.VM(ctx, c.VM)
 	if isNotFound(err) && c.Create {
@@ -277,16 +273,16 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals) error {
 		after = write.Preview.Would.VM
 	}
 	if err == nil && after != nil && len(c.Address) > 0 {
-		g.noteReplaced(before, after.Declared)
+		noteReplaced(t, before, after.Declared)
 	}
-	return g.printOutcome(write, err, func() error { return g.printVM(&v) })
+	return printOutcome(t, write, err, func() error { return printVM(t, &v) })
 }
 
 // noteReplaced names the declared addresses that --address has removed, because a user who wanted to add an address does not expect that.
-func (g *Globals) noteReplaced(before, after []string) {
+func noteReplaced(t feature.Terminal, before, after []string) {
 	lost := slices.DeleteFunc(slices.Clone(before), func(address string) bool { return slices.Contains(after, address) })
 	if len(lost) > 0 {
-		g.notef("note: no longer declared: %s (--address replaces all; repeat it for each that is to stay)\n", cell(strings.Join(lost, ", ")))
+		t.Note("note: no longer declared: %s (--address replaces all; repeat it for each that is to stay)\n", cell(strings.Join(lost, ", ")))
 	}
 }
 
@@ -296,8 +292,8 @@ type VMRmCmd struct {
 	Writing
 }
 
-func (c *VMRmCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *VMRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	write := c.write()
 	err := api.ForgetVM(ctx, c.VM, write)
-	return g.printOutcome(write, err, func() error { return g.printDone("%s is forgotten\n", cell(c.VM)) })
+	return printOutcome(t, write, err, func() error { return printDone(t, "%s is forgotten\n", cell(c.VM)) })
 }

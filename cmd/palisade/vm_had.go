@@ -10,7 +10,7 @@ import (
 )
 
 // had lists which VMs had an address, and when.
-func (c *VMLsCmd) had(ctx context.Context, g *Globals) error {
+func (c *VMLsCmd) had(ctx context.Context, t feature.Terminal, list listing) error {
 	if only := (VMLsCmd{Address: c.Address, At: c.At}); c.Address == "" || *c != only {
 		return usagef("--at needs --address, and both exclude the other flags")
 	}
@@ -23,25 +23,25 @@ func (c *VMLsCmd) had(ctx context.Context, g *Globals) error {
 			query["until"] = until.UTC().Format(time.RFC3339)
 			asked = "between " + local(c.At.Time) + " and " + local(until)
 		}
-		g.notef("who had %s %s\n", cell(c.Address), asked)
+		t.Note("who had %s %s\n", cell(c.Address), asked)
 	}
-	return feature.Show(ctx, g, "/v1/owners", query, func(out *owners.Owners) error {
+	return feature.Show(ctx, t, "/v1/owners", query, func(out *owners.Owners) error {
 		var rows [][]string
-		for _, t := range out.Items {
-			from, until := local(t.From), "now"
-			if t.Earlier {
+		for _, tenancy := range out.Items {
+			from, until := local(tenancy.From), "now"
+			if tenancy.Earlier {
 				from = "before " + from
 			}
-			if !t.Until.IsZero() {
-				until = local(t.Until)
+			if !tenancy.Until.IsZero() {
+				until = local(tenancy.Until)
 			}
-			rows = append(rows, []string{t.VM, t.Name, cmp.Or(t.Owner, "-"), g.some(t.Addresses, 3), from, until})
+			rows = append(rows, []string{tenancy.VM, tenancy.Name, cmp.Or(tenancy.Owner, "-"), list.some(tenancy.Addresses, 3), from, until})
 		}
-		if err := g.PrintTable([]string{"ID", "NAME", "OWNER", "ADDRESSES", "FROM", "UNTIL"}, rows); err != nil {
+		if err := t.PrintTable([]string{"ID", "NAME", "OWNER", "ADDRESSES", "FROM", "UNTIL"}, rows); err != nil {
 			return err
 		}
 		if len(rows) == 0 || c.At.Before(out.Since) && !c.At.IsZero() {
-			g.notef("who had an address before %s, and no longer then, is not known\n", local(out.Since))
+			t.Note("who had an address before %s, and no longer then, is not known\n", local(out.Since))
 		}
 		return nil
 	})
