@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/websocket"
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
 
 	"github.com/palisade/palisade/inventory/output"
 )
@@ -47,8 +48,13 @@ type event struct {
 	Action string `json:"action"`
 }
 
-func dial(ctx context.Context, socket string) (net.Conn, error) {
-	return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+func transportTo(socket string) *http.Transport {
+	return &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		},
+	}
 }
 
 // get returns the metadata of an answer. An answer without metadata is an error, so that it is never taken for an empty list.
@@ -59,11 +65,7 @@ func get[T any](ctx context.Context, socket, path string) (*T, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, socket) },
-	}
-	answer, err := transport.RoundTrip(request)
+	answer, err := transportTo(socket).RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
@@ -84,27 +86,19 @@ func follow(ctx context.Context, socket string, changed func()) error {
 	if err != nil {
 		return err
 	}
-	config, err := websocket.NewConfig("ws://incus"+eventsPath, "http://incus")
+	events, _, err := websocket.Dial(ctx, "ws://incus"+eventsPath, &websocket.DialOptions{ //nolint:bodyclose // Dial owns the body
+		HTTPClient: &http.Client{Transport: transportTo(socket), Timeout: timeout}, // for the handshake only
+		HTTPHeader: http.Header{"Origin": {"http://incus"}},                        // a relay of release 0.5 requires it
+	})
 	if err != nil {
 		return err
 	}
-	conn, err := dial(ctx, socket)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	handshake := time.AfterFunc(timeout, func() { conn.Close() })
-	stream, err := websocket.NewClient(config, conn)
-	handshake.Stop()
-	if err != nil {
-		return err
-	}
+	defer func() { _ = events.CloseNow() }()
+	events.SetReadLimit(output.MaxBytes) // an event can contain a whole command line
 	changed()
-	// A long event comes in several frames, so the frames are read as one stream.
-	for events := json.NewDecoder(stream); ; {
+	for {
 		var e response[event]
-		if err := events.Decode(&e); err != nil {
+		if err := wsjson.Read(ctx, events, &e); err != nil {
 			return err
 		}
 		if e.Metadata != nil && e.Metadata.changesList(s.isOtherMember(e.Location)) {

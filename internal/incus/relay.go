@@ -4,14 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"maps"
 	"net"
 	"net/http"
 	"os"
 	"strings"
 
-	"golang.org/x/net/websocket"
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
 )
 
 // DaemonSocket returns the socket of Incus or LXD on this machine.
@@ -58,7 +58,7 @@ func relay(daemon func() (string, error)) http.HandlerFunc {
 			}
 			reply(w, all, err)
 		case "GET " + eventsPath:
-			websocket.Handler(func(caller *websocket.Conn) { relayEvents(ctx, socket, caller) }).ServeHTTP(w, r)
+			relayEvents(w, r, socket)
 		default:
 			http.Error(w, "this socket only lists instances", http.StatusForbidden)
 		}
@@ -91,13 +91,12 @@ func reply[T any](w http.ResponseWriter, metadata *T, err error) {
 }
 
 // relayEvents tells the caller that something has changed, but not what. After an error it hangs up, and the caller polls instead.
-func relayEvents(ctx context.Context, socket string, caller *websocket.Conn) {
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		defer cancel()
-		_, _ = io.Copy(io.Discard, caller)
-	}()
-	_ = follow(ctx, socket, func() { _ = websocket.JSON.Send(caller, response[event]{Metadata: &event{Action: "instance-updated"}}) })
-	_ = caller.Close()
-	<-ctx.Done()
+func relayEvents(w http.ResponseWriter, r *http.Request, socket string) {
+	caller, err := websocket.Accept(w, r, nil)
+	if err != nil {
+		return // Accept has sent the error
+	}
+	defer func() { _ = caller.CloseNow() }()
+	ctx := caller.CloseRead(r.Context()) // ends when the caller hangs up
+	_ = follow(ctx, socket, func() { _ = wsjson.Write(ctx, caller, response[event]{Metadata: &event{Action: "instance-updated"}}) })
 }

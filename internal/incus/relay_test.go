@@ -2,7 +2,6 @@ package incus
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/net/websocket"
+	"github.com/coder/websocket"
 
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/inventory/poll"
@@ -28,7 +27,20 @@ func serve(t *testing.T, h http.HandlerFunc) (socket string) {
 	return socket
 }
 
-// relayToMember returns a relay to the member m1 of a cluster. The member sends one event.
+// sendEvent serves one event and hangs up. Like the daemon, it drops a subscriber that does not answer its ping.
+func sendEvent(w http.ResponseWriter, r *http.Request, event string) {
+	c, err := websocket.Accept(w, r, nil)
+	if err != nil {
+		return
+	}
+	if ctx := c.CloseRead(r.Context()); c.Ping(ctx) == nil {
+		_ = c.Write(ctx, websocket.MessageText, []byte(event+"\n"))
+	}
+	_ = c.Close(websocket.StatusNormalClosure, "")
+}
+
+// relayToMember returns a relay to the member m1 of a cluster. The member sends one event, which is longer than the default
+// limit of the WebSocket library.
 func relayToMember(t *testing.T, instances string) http.HandlerFunc {
 	socket := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.RequestURI {
@@ -37,10 +49,7 @@ func relayToMember(t *testing.T, instances string) http.HandlerFunc {
 		case instancesPath:
 			fmt.Fprintf(w, `{"metadata": %s}`, instances)
 		case eventsPath:
-			websocket.Handler(func(c *websocket.Conn) {
-				fmt.Fprint(c, `{"metadata": {"action": "instance-renamed"}}`)
-				_, _ = io.Copy(io.Discard, c)
-			}).ServeHTTP(w, r)
+			sendEvent(w, r, `{"metadata": {"action": "instance-renamed", "context": "`+strings.Repeat("x", 100_000)+`"}}`)
 		default:
 			t.Errorf("the daemon got %s", r.RequestURI)
 		}
@@ -96,9 +105,7 @@ func TestOtherMembersEvents(t *testing.T) {
 				fmt.Fprint(w, `{"metadata": {"environment": {"server_name": "m1", "server_clustered": true}}}`)
 				return
 			}
-			websocket.Handler(func(c *websocket.Conn) {
-				fmt.Fprintf(c, `{"location": %q, "metadata": {"action": "instance-%s"}}`, member, verb)
-			}).ServeHTTP(w, r)
+			sendEvent(w, r, fmt.Sprintf(`{"location": %q, "metadata": {"action": "instance-%s"}}`, member, verb))
 		})
 		hints := -1 // the first is for the subscription
 		if err := follow(t.Context(), socket, func() { hints++ }); hints != want {
