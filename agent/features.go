@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/pki"
 )
@@ -162,6 +163,8 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 	out.screens, out.checks = append(out.screens, limits.screen), append(out.checks, limits.problem())
 	out.files = w.newReplicator(out)
 	maps.Copy(out.answers, w.reports.Answers())
+	loops := reconcile.NewMonitor(w.metrics)
+	out.checks = append(out.checks, loops.Problem())
 	for _, f := range w.cfg.Features {
 		p := f.New(feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
@@ -230,10 +233,10 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		}
 		out.checks = append(out.checks, p.Problems...)
 		for _, l := range p.Loops {
-			w.plan.add(stageFleet, f.Name+" "+l.Name, m.afterLoad(l.Run))
+			w.plan.add(stageFleet, f.Name+" "+l.Name, m.afterLoad(loops.Observe(f.Name, l)))
 		}
 		for _, l := range p.Leading {
-			w.plan.add(stageFleet, f.Name+" "+l.Name, m.asLeader(l.Run))
+			w.plan.add(stageFleet, f.Name+" "+l.Name, m.asLeader(loops.Observe(f.Name, l)))
 		}
 	}
 	return out

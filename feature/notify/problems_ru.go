@@ -68,6 +68,7 @@ func russianProblems() map[string]string {
 		"upgrade_unfinished":    "обновление не завершено",
 		"files_not_copied":      "у файлов слишком мало копий",
 		"records_full":          "достигнут предел числа записей",
+		"loop_failing":          "фоновая задача постоянно завершается ошибкой",
 		"ceilings_unreported":   "не все превышения порогов трафика учтены",
 		"uplink_full":           "внешний канал заполнен",
 		"upstream_failing":      "внешний маршрутизатор не отбрасывает то, что должен",

@@ -1,0 +1,98 @@
+// Package reconcile runs the loops of features. A feature supplies triggers and one function; the runner decides when to call it, retries
+// and logs its failures, and reports them in the metrics and the node's status. See DESIGN.md.
+package reconcile
+
+import (
+	"context"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+)
+
+// Loop declares a loop. Node and Reconcile are required. All its functions are called from the goroutine of Run, so they can share
+// variables without a lock.
+type Loop struct {
+	Node *feature.Node
+
+	// Reconcile is one round: it reads the current state and does what is due. It returns the time after which it must run again even
+	// without a trigger, or Idle, or Again. That time also counts if there is an error.
+	Reconcile func(ctx context.Context) (next time.Duration, err error)
+
+	Kinds  []string              // trigger: an object of one of these kinds is written or deleted
+	Events func(*fsm.Event) bool // trigger: any other change of the state for which it returns true
+	Wake   <-chan struct{}       // trigger: a value arrives; see loop.Wake
+	Every  time.Duration         // trigger: a period, counted from the start of Run so that nodes do not tick together
+	// While limits Every to the time in which the feature is in use, plus one round for cleaning up. Once it has returned false, it is
+	// called at each change of the state, so it must be cheap. A round starts as soon as it returns true.
+	While func(*fsm.View) bool
+
+	Pause      time.Duration // the least time between the end of a round and the start of the next
+	Retry      time.Duration // the first delay of the backoff; a second if 0
+	OwnProblem bool          // the feature reports this loop's failures under a problem code of its own
+}
+
+// Special results of Loop.Reconcile.
+const (
+	Idle  time.Duration = 0  // nothing is due before the next trigger
+	Again time.Duration = -1 // more is due now
+)
+
+// Until returns the result of Loop.Reconcile for work that is due at a time. It is Idle for the zero time.
+func Until(due, now time.Time) time.Duration {
+	if due.IsZero() {
+		return Idle
+	}
+	return max(due.Sub(now), time.Millisecond)
+}
+
+// HasObjects returns a function for Loop.While that reports whether the state has an object of one of the kinds.
+func HasObjects(kinds ...string) func(*fsm.View) bool {
+	return func(view *fsm.View) bool {
+		for _, kind := range kinds {
+			for range view.Objects(kind) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// Run calls Reconcile at once, and then after each trigger, until ctx ends. Triggers that fire during a round cause one more round.
+// Run always returns nil; its signature is that of feature.Loop.Run.
+func (l Loop) Run(ctx context.Context) error {
+	results := newTracker(ctx, &l)
+	defer results.clear()
+	origin := time.Now().Truncate(loop.BaseTick)
+	for ctx.Err() == nil {
+		changes := l.subscribe(ctx)
+		wasInUse := l.inUse()
+		next, err := l.Reconcile(ctx)
+		if ctx.Err() != nil {
+			break // the agent stops or has lost the leadership, which is no failure of the loop
+		}
+		next = sooner(next, results.record(err))
+		suspended := !wasInUse && !l.inUse()
+		if l.Every > 0 && !suspended {
+			elapsed := (time.Since(origin)%l.Every + l.Every) % l.Every // the clock may have been set back
+			next = sooner(next, l.Every-elapsed)
+		}
+		earliest := time.Now().Add(l.Pause)
+		l.wait(ctx, changes, next, suspended)
+		if rest := time.Until(earliest); rest > 0 {
+			loop.Sleep(ctx, rest)
+		}
+	}
+	return nil
+}
+
+func (l Loop) inUse() bool { return l.While == nil || l.While(l.Node.View()) }
+
+// sooner returns the shorter of two delays, of which Idle is the longest.
+func sooner(a, b time.Duration) time.Duration {
+	if a == Idle || b != Idle && b < a {
+		return b
+	}
+	return a
+}
