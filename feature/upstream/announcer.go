@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -90,8 +90,7 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 	}
 	var last *basis
 	var sure time.Time // when the state was last without doubt
-	wait := k.node.Waiter(concerns)
-	for ctx.Err() == nil {
+	round := func(context.Context) (time.Duration, error) {
 		view := k.node.View()
 		now := basis{view.Index(), k.node.Doubt()}
 		if now.doubt == "" {
@@ -107,8 +106,9 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 			k.announce(s, view, now.doubt)
 			last = &now
 		}
-		wait(ctx, lookEvery) // other changes can wait that long
+		return lookEvery, nil // other changes can wait that long
 	}
+	_ = reconcile.Loop{Node: &k.node, Events: concerns, Reconcile: round}.Run(ctx)
 }
 
 func concerns(e *fsm.Event) bool {
@@ -189,20 +189,20 @@ func (k *announcer) problem(time.Time) string {
 
 // tidy deletes marks of blocks that are over and can no longer be put back by an undo. It runs on the leader.
 func (k *announcer) tidy(ctx context.Context) error {
-	for loop.Sleep(ctx, tidyEvery) {
-		view := k.node.View()
-		var ops []fsm.Op
-		for o := range view.Objects(kindMark) {
-			if b, known := view.Block(o.ID); !known || b.State.Over() && k.node.Now().Sub(b.LiftedAt) > fsm.UndoWindow {
-				ops = append(ops, fsm.DeleteObject{Kind: kindMark, ID: o.ID, IfRevision: o.Revision})
-			}
-		}
-		if len(ops) == 0 {
-			continue
-		}
-		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, ops[:min(len(ops), fsm.MaxBatchOps)]...); err != nil && ctx.Err() == nil {
-			k.node.Log.Warn("old marks of routes can't be deleted yet", "err", err)
+	return reconcile.Loop{Node: &k.node, Every: tidyEvery, While: reconcile.HasObjects(kindMark), Reconcile: k.deleteOldMarks}.Run(ctx)
+}
+
+func (k *announcer) deleteOldMarks(ctx context.Context) (time.Duration, error) {
+	view := k.node.View()
+	var ops []fsm.Op
+	for o := range view.Objects(kindMark) {
+		if b, known := view.Block(o.ID); !known || b.State.Over() && k.node.Now().Sub(b.LiftedAt) > fsm.UndoWindow {
+			ops = append(ops, fsm.DeleteObject{Kind: kindMark, ID: o.ID, IfRevision: o.Revision})
 		}
 	}
-	return nil
+	if len(ops) == 0 {
+		return reconcile.Idle, nil
+	}
+	_, err := k.node.Commit(ctx, "node:"+k.node.ID, ops[:min(len(ops), fsm.MaxBatchOps)]...)
+	return reconcile.Idle, err
 }
