@@ -31,12 +31,13 @@ func mayImport() map[string][]string {
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
 			"feature/sense/count", "internal/loop", "inventory", "backup", "cluster", "cluster/members", "fsm", "internal/files",
 			"internal/idscope"},
-		"internal/listfile": {"fsm", "feature/lists", "internal/text"},
-		"internal/objects":  {"fsm", "feature/incident", "feature/tenancy"},
-		"internal/fanout":   {"fsm", "httpapi/wire"},
-		"internal/datadir":  {},
-		"internal/when":     {"internal/configtype"},
-		"internal/incus":    {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
+		"internal/listfile":  {"fsm", "feature/lists", "internal/text"},
+		"internal/objects":   {"fsm", "feature/incident", "feature/tenancy"},
+		"internal/reconcile": {"fsm", "feature", "internal/loop", "internal/text"},
+		"internal/fanout":    {"fsm", "httpapi/wire"},
+		"internal/datadir":   {},
+		"internal/when":      {"internal/configtype"},
+		"internal/incus":     {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
@@ -338,6 +339,9 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			allowed := table[r]
 			if to == "internal/objects" { // the typed form of what is in fsm
 				to = "fsm"
+			}
+			if to == "internal/reconcile" { // runs what package feature declares
+				to = "feature"
 			}
 			if to != r && !slices.Contains(allowed, to) && !slices.Contains(allowed, "*") {
 				t.Errorf("%s imports %s; %s may import only %v", name, dep, r, allowed)
