@@ -25,7 +25,7 @@ func (*HookIncusCmd) Run(ctx context.Context) error {
 	if err != nil {
 		return usagef("this command needs a socket from systemd: systemctl enable --now palisade-incus.socket")
 	}
-	return incus.Relay(ctx, l, incus.DaemonSocket)
+	return incus.Relay(ctx, l)
 }
 
 // HookLibvirtCmd is libvirt's hook for QEMU guests. It has a single flag, because libvirt sets the arguments.

@@ -14,8 +14,8 @@ import (
 	"github.com/coder/websocket/wsjson"
 )
 
-// DaemonSocket returns the socket of Incus or LXD on this machine.
-func DaemonSocket() (string, error) {
+// daemonSocket returns the socket of Incus or LXD on this machine.
+func daemonSocket() (string, error) {
 	paths := []string{
 		"/var/lib/incus/unix.socket", "/run/incus/unix.socket", "/var/snap/lxd/common/lxd/unix.socket", "/var/lib/lxd/unix.socket",
 	}
@@ -27,10 +27,11 @@ func DaemonSocket() (string, error) {
 	return "", errors.New("neither Incus nor LXD has a socket at " + strings.Join(paths, ", "))
 }
 
-// Relay answers the driver's requests on l until ctx ends. daemon returns the daemon's socket. Access to that socket is as good as root, so
+// Relay answers the driver's requests on l until ctx ends. Access to the daemon's socket is as good as root, so
 // no byte of a caller is passed on, and answers have only the fields that the driver reads.
-func Relay(ctx context.Context, l net.Listener, daemon func() (string, error)) error {
-	s := http.Server{Handler: relay(daemon), ReadHeaderTimeout: timeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+func Relay(ctx context.Context, l net.Listener) error {
+	s := http.Server{Handler: relay(daemonSocket), ReadHeaderTimeout: timeout}
+	s.BaseContext = func(net.Listener) context.Context { return ctx }
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
