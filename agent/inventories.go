@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/incus"
 	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/exec"
+	"github.com/palisade/palisade/inventory/incus"
 	"github.com/palisade/palisade/inventory/libvirt"
 	"github.com/palisade/palisade/inventory/openvz"
 	"github.com/palisade/palisade/inventory/proxmox"

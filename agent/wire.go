@@ -19,9 +19,9 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/incus"
 	"github.com/palisade/palisade/internal/logs"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/inventory/incus"
 	"github.com/palisade/palisade/web"
 )
 

@@ -23,6 +23,7 @@ apidiff=$(go -C test/tools tool -n apidiff)
 without_moves() {
 	awk '{
 		line = $0
+		sub(/internal\/incus\./, "inventory/incus.", line) # programs could not import it from its old place
 		gsub(/[a-z\/]+\/internal\/[a-z]+\./, "", line)
 		gsub(/(httpapi|feature\/move)\./, "", line)
 		gsub(/\[A any\]/, "[A]", line)

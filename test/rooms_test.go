@@ -19,7 +19,7 @@ const module = "github.com/palisade/palisade/"
 // line of their own. CONTRIBUTING.md says what each is for.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"cmd/palisade": {"internal/listfile", "cmd/palisade/internal/setup", "internal/incus", "internal/when",
+		"cmd/palisade": {"internal/listfile", "cmd/palisade/internal/setup", "inventory/incus", "internal/when",
 			"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
@@ -37,7 +37,6 @@ func mayImport() map[string][]string {
 		"internal/fanout":    {"fsm", "httpapi/wire"},
 		"internal/datadir":   {},
 		"internal/when":      {"internal/configtype"},
-		"internal/incus":     {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
 
 		"cmd/libvirt-hook":  {"internal/hook"},
 		"billing":           {},
@@ -118,7 +117,7 @@ func mayImport() map[string][]string {
 			"agent/certs", "agent/enforcing", "agent/guests", "agent/links", "agent/ruleset", "agent/schedule", "agent/trail",
 			"agent/watchdog", "internal/links", "internal/loop", "internal/memory", "fsm", "feature", "pki", "audit", "backup", "recovery",
 			"cluster", "enforce", "enforce/canary", "enforce/nft", "enforce/page", "inventory", "inventory/exec", "inventory/libvirt",
-			"internal/incus", "internal/platform",
+			"inventory/incus", "internal/platform",
 			"inventory/openvz", "inventory/proxmox", "inventory/static", "httpapi", "httpapi/login", "web", "internal/configtype", "internal/files",
 			"internal/hook", "internal/logs", "internal/netdump", "httpapi/wire", "agent/internal/standin", "agent/internal/passive",
 			"internal/restrict", "enforce/table", "internal/text",
@@ -160,6 +159,7 @@ func mayImport() map[string][]string {
 		"enforce/canary":    {"enforce", "enforce/internal/testpacket", "fsm"},
 		"enforce/page":      {},
 		"enforce/table":     {"enforce"},
+		"inventory/incus":   {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
 		"inventory": {"fsm", "internal/configtype", "internal/idscope", "internal/loop", "internal/platform", "internal/text",
 			"internal/vmdevice"},
 		"httpapi": {"fsm", "pki", "httpapi/login", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "httpapi/internal/access",

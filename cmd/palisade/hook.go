@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/incus"
+	"github.com/palisade/palisade/inventory/incus"
 )
 
 // HookCmd has the commands that other programs of the node call.
