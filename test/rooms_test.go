@@ -261,6 +261,7 @@ func adapts() map[string][]string {
 		"github.com/digitalocean/go-libvirt": {"inventory/libvirt"},
 		"libvirt.org/go/libvirtxml":          {"inventory/libvirt"},
 		"github.com/danielgtaylor/huma":      {"httpapi"},
+		"github.com/coder/websocket":         {"inventory/incus"},
 		"github.com/go-chi/chi":              {"httpapi"},
 		"github.com/coreos/go-oidc":          {"httpapi/login"},
 		"golang.org/x/oauth2":                {"httpapi/login"},
