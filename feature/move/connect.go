@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -54,7 +53,7 @@ func (m *mover) store(ctx context.Context, l *state.StoredLink) error {
 			return fmt.Errorf("the addresses for links must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
 				l.Home.Node, l.Home.Address, m.node.ID, address)
 		}
-		l.Away, l.Replaces = state.End{Node: m.node.ID, Address: address}, ""
+		l.Away, l.Replaces, l.Object = state.End{Node: m.node.ID, Address: address}, "", nil
 		if l.Number, err = m.freeNumber(); err != nil {
 			return err
 		}
@@ -64,14 +63,15 @@ func (m *mover) store(ctx context.Context, l *state.StoredLink) error {
 		return nil
 	}
 	l.Since = now
-	return m.put(ctx, l, 0)
+	op := l.Put()
+	op.IfRevision = 0 // the VM needs the link, even if the leader has just deleted it
+	return m.put(ctx, op)
 }
 
-// put stores a link. Unless ifRevision is 0, the stored link must still have that revision.
-func (m *mover) put(ctx context.Context, l *state.StoredLink, ifRevision uint64) error {
+// put stores a link.
+func (m *mover) put(ctx context.Context, op fsm.PutObject) error {
 	key := ether.NewToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
-	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: feature.PutObject(state.Object, l.ID(), l.Link,
-		ifRevision)}
+	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: op}
 	res, err := m.node.Propose(ctx, cmd)
 	return errors.Join(err, refusal(res.Err))
 }
@@ -85,7 +85,7 @@ func (m *mover) amendLink(ctx context.Context, number uint32, change func(*state
 		}
 		l := &found[0]
 		change(&l.Link)
-		err = m.commit(ctx, feature.PutObject(state.Object, l.ID(), l.Link, l.Revision))
+		err = m.commit(ctx, l.Put())
 		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, protocol.HearTime) {
 			break
 		}
@@ -199,8 +199,7 @@ func (m *mover) configured() (a netip.Addr, host string) {
 
 // remove deletes a link from the replicated state, unless it was renewed.
 func (m *mover) remove(ctx context.Context, l *state.StoredLink) error {
-	res, err := m.node.Propose(ctx,
-		fsm.Command{Actor: "node:" + m.node.ID, Op: fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}})
+	res, err := m.node.Propose(ctx, fsm.Command{Actor: "node:" + m.node.ID, Op: l.Delete()})
 	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {
 		return err
 	}

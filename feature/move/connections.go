@@ -85,7 +85,7 @@ func (m *mover) mayCopy(view *fsm.View) bool {
 			return true
 		}
 	}
-	return idle.HasObjects(state.Object)(view)
+	return idle.HasObjects(state.LinkKind.Name())(view)
 }
 
 // leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,

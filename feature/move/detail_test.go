@@ -59,7 +59,7 @@ func TestShownLinks(t *testing.T) {
 			f := apitest.New(t, "n2", "n3")
 			f.RunVM("vm-1", "web", "n2", "192.0.2.7")
 			for _, l := range []state.StoredLink{old, current} {
-				f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
+				f.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
 			}
 			c.change(f)
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})

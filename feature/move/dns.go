@@ -13,7 +13,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -103,20 +102,20 @@ const leadPause = 10 * time.Second
 
 // update is a change that the DNS name of a VM needs.
 type update struct {
-	move     migrate.Move
-	revision uint64     // of the object that has the move
-	second   netip.Addr // second address to which the name leads afterwards; not valid if it leads to none
-	address  netip.Addr // for the name; not valid if the VM does not exist any more
+	move    migrate.Move
+	stored  *fsm.Object // has the move
+	second  netip.Addr  // second address to which the name leads afterwards; not valid if it leads to none
+	address netip.Addr  // for the name; not valid if the VM does not exist any more
 }
 
 // updates returns the changes of DNS that a node has to make after moves from it and to it. A name leads to the VM's second address if the
 // VM has one, otherwise to its own.
 func updates(node string, view *fsm.View, all []state.StoredLink, now time.Time) (list []update) {
-	for o, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+	for o, move := range migrate.Moves.All(view) {
 		if move.Open() || move.To != node && (move.From != node || now.Sub(move.Ended) < leadPause) {
 			continue
 		}
-		u := update{move: move, revision: o.Revision}
+		u := update{move: move, stored: o}
 		vm, known := view.VM(move.VM)
 		if known {
 			if vm.State != fsm.VMRunning {
@@ -151,7 +150,7 @@ func (m *mover) leadClients(ctx context.Context, all []state.StoredLink) {
 			}
 			m.node.Log.Info("changed the DNS name of a VM", "vm", vm, "address", u.address)
 			u.move.Second = u.second
-			_, err := m.node.Commit(ctx, "node:"+m.node.ID, feature.PutObject(migrate.Object, vm, u.move, u.revision))
+			_, err := m.node.Commit(ctx, "node:"+m.node.ID, migrate.Moves.Put(vm, u.move, u.stored))
 			return err
 		})
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -123,7 +122,7 @@ func TestDNSFollowsTheVM(t *testing.T) {
 			f.RunVM("vm-1", "web", c.runsOn, own.String())
 		}
 		c.move.VM, c.move.State, c.move.Ended = "vm-1", migrate.Done, now.Add(-c.age)
-		f.Apply(feature.PutObject(migrate.Object, "vm-1", c.move, 0))
+		f.Apply(migrate.Moves.Put("vm-1", c.move, nil))
 		l := linktest.LinkTo(7, c.runsOn, 1)
 		l.VM = "vm-1"
 		if c.link.IsValid() {

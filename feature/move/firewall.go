@@ -106,7 +106,7 @@ const firewallInterval = time.Minute
 // watchFirewall repeats the test with one link in use until ctx ends, because a firewall may be installed or reloaded later. It tests only
 // while br_netfilter shows bridged packets to iptables.
 func (m *mover) watchFirewall(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
 	for pause := firewallInterval; pacer.Sleep(ctx, pause); {
 		why := ""
 		used := inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All()))

@@ -67,9 +67,6 @@ func (c *Config) Validate() error {
 
 func (c *Config) migrates() bool { return c.Migrate && c.Mode != off }
 
-// maxMovedVMs is the number of VMs whose last move is kept. All VMs of a large fleet may move within a month.
-const maxMovedVMs = 40_000
-
 // New returns the feature.
 func New() feature.Feature {
 	cfg := &Config{Mode: on, Port: defaultPort}
@@ -88,9 +85,8 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		VMDetail: httpapi.Detail(homeapi.Detail),
 		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),
 
-		MaxObjects: map[string]int{migrate.Object: maxMovedVMs},
-		Steps:      []feature.Step{policystep.New(m.node)},
-		NeededBy:   neededBy,
+		Steps:    []feature.Step{policystep.New(m.node)},
+		NeededBy: neededBy,
 	}
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }
 	answer(migrate.AskMigrate.By(moves.Can))

@@ -79,7 +79,7 @@ func (m *mover) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wait := m.node.Waiter(func(e *fsm.Event) bool {
-		return e.VM != nil || e.Object != nil && (e.Object.Kind == state.Object || e.Object.Kind == state.ObjectHome)
+		return e.VM != nil || state.LinkKind.ChangedBy(e) || state.NoteKind.ChangedBy(e)
 	})
 	m.node.Links.Subscribe(func([]links.Change) {
 		m.ports.changed()

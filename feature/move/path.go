@@ -35,7 +35,7 @@ type outage struct {
 // for example by a new firewall rule. All links to one bridge of a home node take the same path, so only the oldest is tested.
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
 	for pause := pathInterval; pacer.Sleep(ctx, pause); {
 		paths := map[state.Home][]state.StoredLink{}
 		for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {

@@ -137,7 +137,7 @@ func (m *mover) record(ctx context.Context, id string) error {
 
 // changes returns what an outcome changes in the state.
 func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
-	note, revision := state.NoteOf(view, vm.ID)
+	note, old := state.NoteOf(view, vm.ID)
 	wasKept := slices.ContainsFunc(note.Kept, func(l state.Link) bool { return len(state.WithoutMACs(l.MACs, o.cards)) < len(l.MACs) })
 	note.Forget(o.cards...)
 	for _, mac := range o.ended {
@@ -147,7 +147,7 @@ func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
 		note.Settled = state.StayOf(vm)
 	}
 	if wasKept || o.unlinked {
-		ops = append(ops, feature.PutObject(state.ObjectHome, vm.ID, note, revision))
+		ops = append(ops, state.NoteKind.Put(vm.ID, note, old))
 	}
 	return append(ops, state.ReplaceOffers(view, vm, o.cards, o.offers)...)
 }
@@ -160,7 +160,7 @@ func (m *mover) doubts(now time.Time) string {
 	const shown = 3
 	view := m.node.View()
 	var texts []string
-	for o := range view.Objects(state.ObjectOffer) {
+	for o := range state.OfferKind.Objects(view) {
 		if now.Sub(o.ChangedAt) > doubtTime {
 			continue
 		}

@@ -117,7 +117,7 @@ func (m *mover) verify(ctx context.Context) {
 	if address, _ := m.configured(); address.IsValid() && m.caughtUp() {
 		for i := range all {
 			if l := &all[i]; l.Correct(m.node.ID, address, m.cfg.Port) {
-				m.tasks.Try(ctx, taskCorrect+l.ID(), func(ctx context.Context) error { return m.put(ctx, l, l.Revision) })
+				m.tasks.Try(ctx, taskCorrect+l.ID(), func(ctx context.Context) error { return m.put(ctx, l.Put()) })
 			}
 		}
 	}

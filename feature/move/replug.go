@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
@@ -92,9 +91,9 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 	if !known || vm.Node != m.node.ID || !m.caughtUp() { // a migration to here may still be aborted
 		return nil
 	}
-	note, revision := state.NoteOf(view, vm.ID)
+	note, old := state.NoteOf(view, vm.ID)
 	note.End(vm, state.Links(view), c.mac, place)
-	if err := m.commit(ctx, feature.PutObject(state.ObjectHome, vm.ID, note, revision)); err != nil {
+	if err := m.commit(ctx, state.NoteKind.Put(vm.ID, note, old)); err != nil {
 		return fmt.Errorf("VM %s is in %s now, and its link has not ended: %w", vm.ID, place, err)
 	}
 	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its link", "vm", vm.ID, "bridge", place)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -34,7 +33,7 @@ func unused(view *fsm.View, pool []netip.Prefix) (left []netip.Addr) {
 			taken[l.Second.Address] = true
 		}
 	}
-	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+	for _, move := range migrate.Moves.All(view) {
 		taken[move.Second] = true
 	}
 	for _, p := range pool {
@@ -73,7 +72,7 @@ type grant struct {
 // grants returns a grant for each VM that was moved to a node on request, and that has a link but no second address yet.
 func grants(node string, view *fsm.View, all []state.StoredLink, pool []netip.Prefix) (list []grant) {
 	for _, l := range all {
-		move, asked := feature.GetObject[migrate.Move](view, migrate.Object, l.VM)
+		move, asked := migrate.Moves.Get(view, l.VM)
 		if l.Away.Node == node && l.Second == nil && l.Gateway == nil && asked && move.To == node && move.State != migrate.Failed {
 			list = append(list, grant{StoredLink: l})
 		}

@@ -22,7 +22,7 @@ const repeatTime = 3 * time.Second
 // clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
 // so the real router comes first while it can be reached.
 func (m *mover) standInForRouters(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
 	for pacer.Tick(ctx, checkInterval) {
 		if err := m.standIn(ctx); err != nil {
 			m.node.Log.Warn("second addresses of VMs may not work while their home is cut off", "err", err)

@@ -67,8 +67,8 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 	nics := []fsm.NIC{{MAC: mac, Tap: "tap0", Network: fsm.NetworkBridge, Addresses: []netip.Addr{netip.MustParseAddr("10.8.0.2")}}}
 	f := apitest.New(t)
 	f.Apply(fsm.ObserveVM{ID: "web", Name: "web", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
-	f.Apply(feature.PutObject(state.Object, b.link.ID(), b.link.Link, 0))
-	f.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", From: "a", To: "b", State: migrate.Done}, 0))
+	f.Apply(state.LinkKind.Put(b.link.ID(), b.link.Link, nil))
+	f.Apply(migrate.Moves.Put("web", migrate.Move{VM: "web", From: "a", To: "b", State: migrate.Done}, nil))
 	m := b.reconcile(t, f, nics)
 	if mtu, err := m.kernel.MTU("br1"); err != nil || mtu != 9000 {
 		t.Errorf("the node's own bridge has the MTU %d, want 9000; %v", mtu, err)
@@ -222,12 +222,12 @@ func TestGrants(t *testing.T) {
 			l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65")}
 		}
 		all = append(all, l)
-		f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
-		f.Apply(feature.PutObject(migrate.Object, id, migrate.Move{VM: id, To: "n1", State: migrate.Done}, 0))
+		f.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
+		f.Apply(migrate.Moves.Put(id, migrate.Move{VM: id, To: "n1", State: migrate.Done}, nil))
 	}
 	// DNS still leads clients of a VM that is gone to its second address.
 	gone := migrate.Move{VM: "gone", To: "n2", State: migrate.Done, Second: netip.MustParseAddr("198.51.100.66")}
-	f.Apply(feature.PutObject(migrate.Object, "gone", gone, 0))
+	f.Apply(migrate.Moves.Put("gone", gone, nil))
 	pool, err := (&Config{Pool: []string{"198.51.100.64/29"}}).pool()
 	if err != nil {
 		t.Fatal(err)
@@ -270,7 +270,7 @@ func TestASecondAddressStaysInItsNetwork(t *testing.T) {
 	l := linktest.LinkTo(7, "n2", 1)
 	l.VM, l.MACs = "vm-1", []fsm.MAC{apitest.MAC("vm-1")}
 	l.Second = &state.Second{Address: netip.MustParseAddr("198.51.100.65"), Bridge: "br0"}
-	f.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
+	f.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
 	for node, want := range map[string]bool{"n2": true, "n3": false} {
 		m := &mover{node: featuretest.Node(f, feature.Node{ID: node, Links: links.New(slog.New(slog.DiscardHandler))})}
 		homes, err := m.homes(t.Context(), feature.Guest{ID: "vm-1", NICs: []fsm.NIC{{MAC: apitest.MAC("vm-1")}}})

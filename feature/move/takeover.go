@@ -35,7 +35,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 	homes := map[string]*health{}      // by node
 	places := map[state.Home]*health{} // whether the home nodes are still in their segments
 	looked := map[uint32]time.Time{}   // when spares were looked for, by link
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
 	for pacer.Tick(ctx, homeInterval) {
 		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[state.Home]bool{}
 		for _, l := range inUse(m.node.ID, state.InForce(view, state.Links(view)), topology.New(m.node.Links.All())) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/cleanup"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
@@ -23,22 +22,22 @@ func (m *mover) tidy(ctx context.Context) error {
 			m.node.Log.Warn("a link or home that no VM needs stays for now", "err", err)
 		}
 	}
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.Object, state.ObjectHome, state.ObjectOffer))
+	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name(), state.NoteKind.Name(), state.OfferKind.Name()))
 	for swept := time.Now(); pacer.Tick(ctx, checkInterval); {
 		all := state.Links(m.node.View())
 		for i := range all {
 			commit(cleanup.Link(&all[i], all, m.node.View(), m.node.Now()))
 		}
-		for o := range m.node.View().Objects(state.ObjectHome) {
+		for o := range state.NoteKind.Objects(m.node.View()) {
 			commit(cleanup.Note(o.ID, all, m.node.View(), m.node.Now()))
 		}
 		if time.Since(swept) < migrate.TidyInterval {
 			continue
 		}
 		swept = time.Now()
-		for o, stored := range feature.Objects[state.Offers](m.node.View(), state.ObjectOffer) {
+		for o, stored := range state.OfferKind.All(m.node.View()) {
 			if vm, known := m.node.View().VM(o.ID); !known || vm.Node != stored.Node && !state.Runs(vm) {
-				commit([]fsm.Op{fsm.DeleteObject{Kind: state.ObjectOffer, ID: o.ID, IfRevision: o.Revision}})
+				commit([]fsm.Op{state.OfferKind.Delete(o.ID, o.Revision)})
 			}
 		}
 	}

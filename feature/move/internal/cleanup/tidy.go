@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -30,18 +29,18 @@ func deletable(l *state.StoredLink, view *fsm.View, now time.Time) bool {
 // clientsMayCome reports whether DNS may still send clients to the link's second address, although the VM has left the link's away node.
 func clientsMayCome(l *state.StoredLink, vm *fsm.VM, view *fsm.View, now time.Time) bool {
 	const lifetime = state.RecordTTL*time.Second + state.IdleTime
-	o, moved := view.Object(migrate.Object, vm.ID)
+	o, moved := migrate.Moves.Object(view, vm.ID)
 	if l.Second == nil || !moved || !state.Runs(vm) {
 		return false
 	}
-	move, _ := feature.ReadObject[migrate.Move](o) // it changes when the DNS name has changed
+	move, _ := migrate.Moves.Decode(o) // it changes when the DNS name has changed
 	return move.Second == l.Second.Address || now.Sub(o.ChangedAt) < lifetime ||
 		vm.Migration != nil && now.Sub(vm.Migration.ChangedAt) < lifetime
 }
 
 // Link returns the changes that a link needs.
 func Link(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
-	remove := []fsm.Op{fsm.DeleteObject{Kind: state.Object, ID: l.ID(), IfRevision: l.Revision}}
+	remove := []fsm.Op{l.Delete()}
 	vm, known := view.VM(l.VM)
 	left := *l
 	left.MACs = state.CardsInForce(view, l)
@@ -59,7 +58,7 @@ func Link(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.
 	}
 	switch {
 	case !deletable(l, view, now) && len(left.MACs) < len(l.MACs):
-		return []fsm.Op{feature.PutObject(state.Object, l.ID(), left.Link, l.Revision)}
+		return []fsm.Op{left.Put()}
 	case !deletable(l, view, now):
 		return nil
 	case known && !replaced && needsKeeping(&left, all, vm, view):
@@ -78,18 +77,18 @@ func needsKeeping(l *state.StoredLink, all []state.StoredLink, vm *fsm.VM, view 
 }
 
 func keepOp(view *fsm.View, l *state.Link) fsm.Op {
-	note, revision := state.NoteOf(view, l.VM)
+	note, old := state.NoteOf(view, l.VM)
 	note.Keep(*l)
-	return feature.PutObject(state.ObjectHome, l.VM, note, revision)
+	return state.NoteKind.Put(l.VM, note, old)
 }
 
 // Note returns the changes that the note about a VM needs.
 func Note(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
-	o, found := view.Object(state.ObjectHome, id)
+	o, found := state.NoteKind.Object(view, id)
 	if !found {
 		return nil
 	}
-	note, _ := feature.ReadObject[state.HomeNote](o)
+	note, _ := state.NoteKind.Decode(o)
 	for _, kept := range note.Kept {
 		inherited, found := inherit(view, &kept)
 		if !found {
@@ -97,9 +96,9 @@ func Note(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fs
 		}
 		if note.Forget(kept.MACs...); inherited.VM == id {
 			note.Keep(inherited)
-			return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision)}
+			return []fsm.Op{state.NoteKind.Put(id, note, o)}
 		}
-		return []fsm.Op{feature.PutObject(state.ObjectHome, id, note, o.Revision), keepOp(view, &inherited)}
+		return []fsm.Op{state.NoteKind.Put(id, note, o), keepOp(view, &inherited)}
 	}
 	_, known := view.VM(id)
 	ends := slices.ContainsFunc(note.Ended, func(e state.Ending) bool {
@@ -108,5 +107,5 @@ func Note(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fs
 	if now.Sub(o.ChangedAt) < state.Recent || known && (len(note.Kept) > 0 || ends) {
 		return nil
 	}
-	return []fsm.Op{fsm.DeleteObject{Kind: state.ObjectHome, ID: id, IfRevision: o.Revision}}
+	return []fsm.Op{state.NoteKind.Delete(id, o.Revision)}
 }

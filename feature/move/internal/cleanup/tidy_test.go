@@ -38,11 +38,11 @@ func TestOver(t *testing.T) {
 		}
 		sees("a", fsm.PhaseRunning, epoch)
 		l := linktest.LinkTo(7, "b", time.Now().Unix())
-		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
+		s.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
 		check("just made", false)
 		time.Sleep(state.IdleTime)
 		check("the VM never came", true)
-		s.Apply(feature.PutObject(state.Object, l.ID(), state.Link{VM: "web", Away: l.Away, Since: time.Now()}, 0))
+		s.Apply(state.LinkKind.Put(l.ID(), state.Link{VM: "web", Away: l.Away, Since: time.Now()}, nil))
 		check("renewed", false)
 		sees("b", fsm.PhaseIncoming, epoch+1)
 		time.Sleep(time.Hour)
@@ -71,8 +71,8 @@ func TestALinkStaysForDNS(t *testing.T) {
 		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 		s.Apply(fsm.ObserveVM{ID: "web", Name: "web", Kind: "kvm", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1,
 			NICs: []fsm.NIC{{MAC: linktest.Web}}})
-		s.Apply(feature.PutObject(state.Object, l.ID(), l.Link, 0))
-		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web", Second: l.Second.Address}, 0))
+		s.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
+		s.Apply(migrate.Moves.Put("web", migrate.Move{VM: "web", Second: l.Second.Address}, nil))
 		after := func(d time.Duration) bool {
 			time.Sleep(d)
 			return deletable(&state.Links(s.View())[0], s.View(), time.Now())
@@ -80,7 +80,7 @@ func TestALinkStaysForDNS(t *testing.T) {
 		if after(time.Hour) {
 			t.Error("the link goes while DNS leads to its second address")
 		}
-		s.Apply(feature.PutObject(migrate.Object, "web", migrate.Move{VM: "web"}, 0))
+		s.Apply(migrate.Moves.Put("web", migrate.Move{VM: "web"}, nil))
 		if after(state.RecordTTL*time.Second) || !after(state.IdleTime) {
 			t.Error("the link does not go just after the record has expired")
 		}

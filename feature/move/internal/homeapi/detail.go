@@ -63,7 +63,7 @@ type VMLink struct {
 // Detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
 func Detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	view, out := f.View(), cmp.Or(segments(ctx, f, vm), &VMLinks{Links: []VMLink{}})
-	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, vm.ID); moved {
+	if move, moved := migrate.Moves.Get(view, vm.ID); moved {
 		out.Moved = &move
 	}
 	for _, o := range state.OffersOf(view, vm) {

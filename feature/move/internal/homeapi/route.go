@@ -71,7 +71,7 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 			return err
 		}
 	}
-	before, revision := state.NoteOf(view, vm.ID)
+	before, old := state.NoteOf(view, vm.ID)
 	note, _ := state.NoteOf(view, vm.ID)
 	var ops []fsm.Op
 	if body.Here {
@@ -82,7 +82,7 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 	if err != nil {
 		return err
 	}
-	ops = append(ops, feature.PutObject(state.ObjectHome, vm.ID, note, revision))
+	ops = append(ops, state.NoteKind.Put(vm.ID, note, old))
 	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
 	if err != nil {
 		return err
@@ -235,10 +235,10 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 
 // undoHome puts back the note about a VM, and removes the VM's links that are not among the earlier ones.
 func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.HomeNote, earlier []state.StoredLink) error {
-	ops := []fsm.Op{feature.PutObject(state.ObjectHome, vm, before, 0)}
+	ops := []fsm.Op{state.NoteKind.Put(vm, *before, nil)}
 	for _, l := range state.Links(f.View()) {
 		if l.VM == vm && !slices.ContainsFunc(earlier, func(o state.StoredLink) bool { return o.Number == l.Number }) {
-			ops = append(ops, fsm.DeleteObject{Kind: state.Object, ID: l.ID()})
+			ops = append(ops, state.LinkKind.Delete(l.ID(), 0))
 		}
 	}
 	_, err := f.Commit(ctx, fsm.Batch{Ops: ops})

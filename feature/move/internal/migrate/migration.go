@@ -8,9 +8,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Object is the kind of the objects that describe moves. The id of such an object is the id of the VM, so only the last move is stored.
-const Object = "move"
-
 // States of a move.
 const (
 	Asked     = "asked"     // the VM's node has not begun the migration yet

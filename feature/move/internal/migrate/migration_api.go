@@ -48,7 +48,7 @@ func Routes(n feature.Node) []httpapi.Route {
 				if err != nil {
 					return nil, err
 				}
-				move, known := feature.GetObject[Move](f.View(), Object, vm.ID)
+				move, known := Moves.Get(f.View(), vm.ID)
 				if !known {
 					return nil, httpapi.Refuse(wire.CodeNotFound, "nobody has asked Palisade to move VM %s in the last 30 days", vm.ID)
 				}
@@ -62,7 +62,7 @@ func postMove(ctx context.Context, f httpapi.Fleet, in *moveInput, now time.Time
 	if err != nil {
 		return nil, err
 	}
-	move, revision, why := Plan(f.View(), vm, in.Body.To, now)
+	move, old, why := Plan(f.View(), vm, in.Body.To, now)
 	if why != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
 	}
@@ -74,35 +74,35 @@ func postMove(ctx context.Context, f httpapi.Fleet, in *moveInput, now time.Time
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
 	}
 	move.By = f.Caller(ctx)
-	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(Object, vm.ID, move, revision), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, Moves.Put(vm.ID, move, old), httpapi.Fields{}); err != nil {
 		return nil, err
 	}
 	return &moveOutput{Body: move}, nil
 }
 
-// Plan returns a new move of a VM to a node, with the revision of the object that has the VM's last move. The error says why the move is
+// Plan returns a new move of a VM to a node, with the object that has the VM's last move. The error says why the move is
 // not possible.
-func Plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, revision uint64, why error) {
+func Plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, old *fsm.Object, why error) {
 	node, known := view.Node(to)
 	switch {
 	case vm.State != fsm.VMRunning:
-		return move, 0, fmt.Errorf("VM %s is %s; only running VMs can move", vm.ID, vm.State)
+		return move, nil, fmt.Errorf("VM %s is %s; only running VMs can move", vm.ID, vm.State)
 	case !known || node.State == fsm.NodeRetired:
-		return move, 0, fmt.Errorf("there is no node %q", to)
+		return move, nil, fmt.Errorf("there is no node %q", to)
 	case node.State == fsm.NodeDrained:
-		return move, 0, fmt.Errorf("%s is drained", to)
+		return move, nil, fmt.Errorf("%s is drained", to)
 	case vm.Node == to:
-		return move, 0, fmt.Errorf("VM %s runs on %s already", vm.ID, to)
+		return move, nil, fmt.Errorf("VM %s runs on %s already", vm.ID, to)
 	}
 	move = Move{VM: vm.ID, From: vm.Node, To: to, State: Asked, Began: now, Phases: []MovePhase{}}
-	if o, moved := view.Object(Object, vm.ID); moved {
-		last, _ := feature.ReadObject[Move](o)
+	if o, moved := Moves.Object(view, vm.ID); moved {
+		last, _ := Moves.Decode(o)
 		if last.UnderWay(now) {
-			return move, 0, fmt.Errorf("VM %s is on its way to %s", vm.ID, last.To)
+			return move, nil, fmt.Errorf("VM %s is on its way to %s", vm.ID, last.To)
 		}
-		revision, move.Second = o.Revision, last.Second
+		old, move.Second = o, last.Second
 	}
-	return move, revision, nil
+	return move, old, nil
 }
 
 // Command is `palisade vm move`.

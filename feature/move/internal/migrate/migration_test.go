@@ -101,7 +101,7 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 				t.Errorf("a move to %s: %s", c.to, answer)
 			}
 		}
-		if _, moved := f.View().Object(migrate.Object, "vm-1"); moved {
+		if _, moved := migrate.Moves.Object(f.View(), "vm-1"); moved {
 			t.Error("a refused move is in the state")
 		}
 		host.fail = errors.New("no space")
@@ -152,8 +152,8 @@ func TestEachMoveEnds(t *testing.T) {
 				f := apitest.New(t, "n1", "n2")
 				f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Format: fsm.Format}})
 				f.RunVM("vm-1", "web", c.runsOn)
-				f.Apply(feature.PutObject(migrate.Object, "vm-1",
-					migrate.Move{VM: "vm-1", From: "n1", To: "n2", State: c.state, Began: time.Now().Add(-c.age)}, 0))
+				f.Apply(migrate.Moves.Put("vm-1",
+					migrate.Move{VM: "vm-1", From: "n1", To: "n2", State: c.state, Began: time.Now().Add(-c.age)}, nil))
 				caughtUp, began := make(chan struct{}), time.Now()
 				close(caughtUp)
 				f.FailWith = func(fsm.Command) error {
@@ -174,7 +174,7 @@ func TestEachMoveEnds(t *testing.T) {
 				if err := <-done; err != nil {
 					t.Error(err)
 				}
-				move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, "vm-1")
+				move, _ := migrate.Moves.Get(f.View(), "vm-1")
 				state := map[bool]string{true: migrate.Done, false: migrate.Failed}[c.want == ""]
 				if move.State != state || !strings.Contains(move.Why, c.want) {
 					t.Errorf("the move is %s, %q, want %s, %q", move.State, move.Why, state, c.want)
@@ -205,7 +205,7 @@ func TestOldMoves(t *testing.T) {
 				f.Apply(fsm.ObserveVM{ID: id, Name: id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 			}
 			c.move.VM = id
-			f.Apply(feature.PutObject(migrate.Object, id, c.move, 0))
+			f.Apply(migrate.Moves.Put(id, c.move, nil))
 		}
 		g := migrate.New(featuretest.Node(f, feature.Node{}), func() bool { return false })
 		ctx, stop := context.WithTimeout(t.Context(), 3*time.Hour+time.Minute)
@@ -214,7 +214,7 @@ func TestOldMoves(t *testing.T) {
 			t.Fatal(err)
 		}
 		for id, c := range moves {
-			if move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, id); move.State != c.want {
+			if move, _ := migrate.Moves.Get(f.View(), id); move.State != c.want {
 				t.Errorf("the move %q is %q, want %q", id, move.State, c.want)
 			}
 		}

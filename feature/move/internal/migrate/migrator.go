@@ -86,12 +86,12 @@ func (g *Migrator) Run(ctx context.Context) error {
 	case <-g.node.CaughtUp:
 	}
 	begun := map[string]time.Time{} // Move.Began of the last move of each VM that was begun here
-	wait := g.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == Object })
+	wait := g.node.Waiter(Moves.ChangedBy)
 	for ctx.Err() == nil {
-		for o, move := range feature.Objects[Move](g.node.View(), Object) {
+		for o, move := range Moves.All(g.node.View()) {
 			if move.From == g.node.ID && move.Open() && !begun[move.VM].Equal(move.Began) {
 				begun[move.VM] = move.Began
-				g.moves.Go(func() { g.carryOut(ctx, &move, o.Revision) })
+				g.moves.Go(func() { g.carryOut(ctx, &move, o) })
 			}
 		}
 		wait(ctx, 0)
@@ -100,8 +100,8 @@ func (g *Migrator) Run(ctx context.Context) error {
 }
 
 // carryOut migrates a VM and writes the outcome. If the agent stops meanwhile, its next start goes on with the move.
-func (g *Migrator) carryOut(ctx context.Context, move *Move, revision uint64) {
-	r := &recorder{node: &g.node, move: *move, revision: revision, began: time.Now().Add(move.Began.Sub(g.node.Now()))}
+func (g *Migrator) carryOut(ctx context.Context, move *Move, stored *fsm.Object) {
+	r := &recorder{node: &g.node, move: *move, stored: stored, began: time.Now().Add(move.Began.Sub(g.node.Now()))}
 	if move.State == Migrating {
 		r.end(ctx, g.outcome(ctx, move, "the agent was restarted meanwhile"), nil)
 		return
@@ -180,14 +180,14 @@ const TidyInterval = time.Hour
 func (g *Migrator) Tidy(ctx context.Context) error {
 	for loop.Sleep(ctx, TidyInterval) {
 		view, now := g.node.View(), g.node.Now()
-		for o, move := range feature.Objects[Move](view, Object) {
+		for o, move := range Moves.All(view) {
 			var op fsm.Op
 			switch {
 			case move.obsolete(view, now):
-				op = fsm.DeleteObject{Kind: Object, ID: o.ID, IfRevision: o.Revision}
+				op = Moves.Delete(o.ID, o.Revision)
 			case move.Open() && now.Sub(move.Began) > 2*moveTimeout:
 				move.State, move.Ended, move.Why = Failed, now.UTC(), move.From+" has not reported how it ended"
-				op = feature.PutObject(Object, o.ID, move, o.Revision)
+				op = Moves.Put(o.ID, move, o)
 			default:
 				continue
 			}
@@ -201,23 +201,23 @@ func (g *Migrator) Tidy(ctx context.Context) error {
 
 // recorder writes the progress of a move into the replicated state.
 type recorder struct {
-	node     *feature.Node
-	move     Move
-	revision uint64         // of the object that has the move
-	began    time.Time      // by this node's clock
-	before   *fsm.Migration // the VM's last one, nil if there was none
+	node   *feature.Node
+	move   Move
+	stored *fsm.Object    // has the move
+	began  time.Time      // by this node's clock
+	before *fsm.Migration // the VM's last one, nil if there was none
 }
 
 func (r *recorder) write(ctx context.Context) error {
 	// An earlier write may have succeeded although its answer was lost.
-	if o, known := r.node.View().Object(Object, r.move.VM); known && o.Revision > r.revision {
-		if stored, ok := feature.ReadObject[Move](o); ok && stored.Began.Equal(r.move.Began) {
-			r.revision = o.Revision
+	if o, known := Moves.Object(r.node.View(), r.move.VM); known && o.Revision > r.stored.Revision {
+		if stored, ok := Moves.Decode(o); ok && stored.Began.Equal(r.move.Began) {
+			r.stored = o
 		}
 	}
-	res, err := r.node.Commit(ctx, "node:"+r.node.ID, feature.PutObject(Object, r.move.VM, r.move, r.revision))
+	res, err := r.node.Commit(ctx, "node:"+r.node.ID, Moves.Put(r.move.VM, r.move, r.stored))
 	if err == nil && res.Items[0].Object != nil {
-		r.revision = res.Items[0].Object.Revision
+		r.stored = res.Items[0].Object
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func (g *moveStep) take(ctx context.Context, incident, id, to string) error {
 	if !known {
 		return fmt.Errorf("there is no VM %s", id)
 	}
-	if move, moved := feature.GetObject[migrate.Move](view, migrate.Object, id); moved && move.Incident == incident &&
+	if move, moved := migrate.Moves.Get(view, id); moved && move.Incident == incident &&
 		move.State != migrate.Failed {
 		return nil // an earlier leader has done this
 	}
@@ -84,12 +84,12 @@ func (g *moveStep) take(ctx context.Context, incident, id, to string) error {
 		return fmt.Errorf("the move is only proposed, because the VM would have no second address there, and the flood follows its own. "+
 			"To move it, run palisade vm move %s %s", cmp.Or(vm.Name, id), to)
 	}
-	move, revision, err := migrate.Plan(view, vm, to, g.node.Now().UTC())
+	move, old, err := migrate.Plan(view, vm, to, g.node.Now().UTC())
 	if err != nil {
 		return err
 	}
 	move.By, move.Incident = "policy", incident
-	_, err = g.node.Commit(ctx, "node:"+g.node.ID, feature.PutObject(migrate.Object, id, move, revision))
+	_, err = g.node.Commit(ctx, "node:"+g.node.ID, migrate.Moves.Put(id, move, old))
 	return err
 }
 
@@ -106,7 +106,7 @@ func (g *moveStep) ask(ctx context.Context, vm *fsm.VM) (*migrate.CanMigrate, er
 // mayMove returns why a policy must not move a VM now, or nil.
 func mayMove(view *fsm.View, vm *fsm.VM, now time.Time) error {
 	moves := 0
-	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+	for _, move := range migrate.Moves.All(view) {
 		switch {
 		case move.UnderWay(now):
 			moves++
@@ -126,7 +126,7 @@ func mayMove(view *fsm.View, vm *fsm.VM, now time.Time) error {
 // busyNodes returns the nodes from which and to which VMs are being moved, with the id of the VM.
 func busyNodes(view *fsm.View, now time.Time) map[string]string {
 	busy := map[string]string{}
-	for _, move := range feature.Objects[migrate.Move](view, migrate.Object) {
+	for _, move := range migrate.Moves.All(view) {
 		if move.UnderWay(now) {
 			busy[move.From], busy[move.To] = move.VM, move.VM
 		}

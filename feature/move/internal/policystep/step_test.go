@@ -53,7 +53,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	free["n2"] = protocol.Capacity{Memory: 4 << 30}
 	propose("palisade vm move web n2") // in another network
 	move := func(vm, from, to, state string, ended time.Time) {
-		f.Apply(feature.PutObject(migrate.Object, vm, migrate.Move{VM: vm, From: from, To: to, State: state, Began: time.Now(), Ended: ended}, 0))
+		f.Apply(migrate.Moves.Put(vm, migrate.Move{VM: vm, From: from, To: to, State: state, Began: time.Now(), Ended: ended}, nil))
 	}
 	move("vm-2", "n2", "n5", migrate.Migrating, time.Time{})
 	propose("palisade vm move web n3")
@@ -67,8 +67,8 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	move("vm-1", "n2", "n1", migrate.Done, time.Now().Add(-time.Minute))
 	propose("stays there for an hour")
 
-	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-1"})
-	f.Apply(fsm.DeleteObject{Kind: migrate.Object, ID: "vm-3"})
+	f.Apply(migrate.Moves.Delete("vm-1", 0))
+	f.Apply(migrate.Moves.Delete("vm-3", 0))
 	free["n3"] = protocol.Capacity{Memory: 4 << 30, Second: 3}
 	propose("palisade vm move web n2") // n3 can't translate the VM's address, which is not known
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
@@ -80,7 +80,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if move, _ := feature.GetObject[migrate.Move](f.View(), migrate.Object, "vm-1"); move.To != "n3" || move.State != migrate.Asked ||
+	if move, _ := migrate.Moves.Get(f.View(), "vm-1"); move.To != "n3" || move.State != migrate.Asked ||
 		move.Incident != "i1" {
 		t.Errorf("the move to a node with a second address is %+v", move)
 	}

@@ -64,7 +64,7 @@ func outdated(l *StoredLink, all []StoredLink, view *fsm.View) bool {
 // FormerHome returns the segment that cards left, without getting a link, when the VM came to the node g.From; nil if there is none. If
 // they now return to that segment, a link to the segment of g.From would take them offline.
 func FormerHome(view *fsm.View, g feature.Guest, macs []fsm.MAC) *Home {
-	stored, _ := feature.GetObject[Offers](view, ObjectOffer, g.ID)
+	stored, _ := OfferKind.Get(view, g.ID)
 	for _, o := range stored.Items {
 		if stored.Node == g.From && o.Home != "" && slices.Contains(o.MACs, macs[0]) {
 			return &Home{End: End{Node: o.Home}, Bridge: o.Place}

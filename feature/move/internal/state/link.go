@@ -8,14 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
 )
-
-// Object is the kind of the objects in the replicated state that describe links. The id of such an object is the number of the link.
-const Object = feature.ObjectLink
 
 // Link connects a VM with its home segment while the VM runs on a node in another segment. A VM with interfaces in several bridges needs a
 // link for each of them.
@@ -71,9 +67,9 @@ type Home struct {
 // StoredLink is a link as the replicated state has it.
 type StoredLink struct {
 	Link
-	Number   uint32 // the VXLAN network identifier; every link has a new one, so that no node hears packets of an earlier link
-	Revision uint64
-	Changed  time.Time
+	Number  uint32      // the VXLAN network identifier; every link has a new one, so that no node hears packets of an earlier link
+	Object  *fsm.Object // nil if the link was not read from the state
+	Changed time.Time
 
 	// These fields are only for a link that is not in the state.
 	First      bool   // the VM leaves its segment now
@@ -89,9 +85,9 @@ const MaxNumber = 1<<24 - 1
 // Links returns all links, ordered by age: the oldest first.
 func Links(v *fsm.View) []StoredLink {
 	var all []StoredLink
-	for o, l := range feature.Objects[Link](v, Object) {
+	for o, l := range LinkKind.All(v) {
 		if n, err := strconv.ParseUint(o.ID, 10, 32); err == nil && n > 0 && n <= MaxNumber {
-			all = append(all, StoredLink{Link: l, Number: uint32(n), Revision: o.Revision, Changed: o.ChangedAt})
+			all = append(all, StoredLink{Link: l, Number: uint32(n), Object: o, Changed: o.ChangedAt})
 		}
 	}
 	slices.SortFunc(all, func(a, b StoredLink) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Number, b.Number)) })
@@ -100,6 +96,17 @@ func Links(v *fsm.View) []StoredLink {
 
 // ID returns the id of the link's object.
 func (l StoredLink) ID() string { return strconv.FormatUint(uint64(l.Number), 10) }
+
+// Put returns the op that stores the link, unless its Object has changed meanwhile.
+func (l *StoredLink) Put() fsm.PutObject { return LinkKind.Put(l.ID(), l.Link, l.Object) }
+
+// Delete returns the op that deletes the link, unless its Object has changed meanwhile.
+func (l *StoredLink) Delete() fsm.DeleteObject {
+	if l.Object == nil {
+		return LinkKind.Delete(l.ID(), 0)
+	}
+	return LinkKind.Delete(l.ID(), l.Object.Revision)
+}
 
 // FilterLinks returns the links that fulfil a condition.
 func FilterLinks(all []StoredLink, matches func(*StoredLink) bool) []StoredLink {

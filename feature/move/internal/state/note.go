@@ -5,15 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
-)
-
-// The home of a card outlasts its link. These kinds of objects have what the fleet knows beyond links. Their id is that of the VM.
-const (
-	ObjectHome  = "home"       // a HomeNote
-	ObjectOffer = "home_offer" // a list of offers
 )
 
 // HomeNote says which cards of a VM are to get a link, and which links have ended.
@@ -68,18 +61,16 @@ type Offers struct {
 	Items []Offer `json:"items"`
 }
 
-// NoteOf returns the note about a VM, and the revision of its object. Both are zero if there is none.
-func NoteOf(view *fsm.View, vm string) (note HomeNote, revision uint64) {
-	if o, found := view.Object(ObjectHome, vm); found {
-		note, _ = feature.ReadObject[HomeNote](o)
-		revision = o.Revision
-	}
-	return note, revision
+// NoteOf returns the note about a VM, and its object. Both are zero if there is none.
+func NoteOf(view *fsm.View, vm string) (note HomeNote, stored *fsm.Object) {
+	stored, _ = NoteKind.Object(view, vm)
+	note, _ = NoteKind.Decode(stored)
+	return note, stored
 }
 
 // OffersOf returns the offers for a VM on its present node.
 func OffersOf(view *fsm.View, vm *fsm.VM) []Offer {
-	if stored, found := feature.GetObject[Offers](view, ObjectOffer, vm.ID); found && stored.Node == vm.Node {
+	if stored, found := OfferKind.Get(view, vm.ID); found && stored.Node == vm.Node {
 		return stored.Items
 	}
 	return nil
@@ -159,10 +150,10 @@ func ReplaceOffers(view *fsm.View, vm *fsm.VM, cards []fsm.MAC, made []Offer) []
 		}
 	}
 	if items = append(items, made...); len(items) > 0 {
-		return []fsm.Op{feature.PutObject(ObjectOffer, vm.ID, Offers{Node: vm.Node, Items: items}, 0)}
+		return []fsm.Op{OfferKind.Put(vm.ID, Offers{Node: vm.Node, Items: items}, nil)}
 	}
-	if _, found := view.Object(ObjectOffer, vm.ID); found {
-		return []fsm.Op{fsm.DeleteObject{Kind: ObjectOffer, ID: vm.ID}}
+	if _, found := OfferKind.Object(view, vm.ID); found {
+		return []fsm.Op{OfferKind.Delete(vm.ID, 0)}
 	}
 	return nil
 }
