@@ -28,6 +28,7 @@ type Loop struct {
 	// called at each change of the state, so it must be cheap. A round starts as soon as it returns true.
 	While func(*fsm.View) bool
 
+	Delay      time.Duration // the time before the first round
 	Pause      time.Duration // the least time between the end of a round and the start of the next
 	Retry      time.Duration // the first delay of the backoff; a second if 0
 	OwnProblem bool          // the feature reports this loop's failures under a problem code of its own
@@ -59,12 +60,15 @@ func HasObjects(kinds ...string) func(*fsm.View) bool {
 	}
 }
 
-// Run calls Reconcile at once, and then after each trigger, until ctx ends. Triggers that fire during a round cause one more round.
+// Run calls Reconcile after Delay, and then after each trigger, until ctx ends. Triggers that fire during a round cause one more round.
 // Run always returns nil; its signature is that of feature.Loop.Run.
 func (l Loop) Run(ctx context.Context) error {
 	results := newTracker(ctx, &l)
 	defer results.clear()
 	origin := time.Now().Truncate(loop.BaseTick)
+	if l.Delay > 0 {
+		loop.Sleep(ctx, l.Delay)
+	}
 	for ctx.Err() == nil {
 		changes := l.subscribe(ctx)
 		wasInUse := l.inUse()

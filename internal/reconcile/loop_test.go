@@ -61,7 +61,10 @@ func (f *fixture) start(l Loop) {
 	ctx, stop := context.WithCancel(f.Context())
 	f.stop = stop
 	go func() { _ = f.monitor.Observe("demo", feature.Loop{Name: "rules", Run: l.Run})(ctx) }()
-	f.expect("at the start", 0, 1)
+	if l.Delay > 0 {
+		f.expect("before the delay", 0, 0)
+	}
+	f.expect("at the start", l.Delay, 1)
 }
 
 func (f *fixture) set(change func()) {
@@ -168,7 +171,7 @@ func TestPauseMergesTriggersAndDelaysNoneAfterAQuietTime(t *testing.T) {
 func TestARoundSchedulesTheNext(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		f.next = time.Minute
-		f.start(Loop{})
+		f.start(Loop{Delay: time.Hour})
 		f.expect("every minute", time.Hour, 60)
 		f.set(func() {
 			f.next, f.during = Again, func() { f.during = func() { f.next = Until(time.Now(), time.Now()) } }
