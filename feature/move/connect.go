@@ -71,7 +71,7 @@ func (m *mover) store(ctx context.Context, l *state.StoredLink) error {
 // put stores a link.
 func (m *mover) put(ctx context.Context, op fsm.PutObject) error {
 	key := ether.NewToken() // the failed home node may be the leader, and only a command with a key is sent again to the next one
-	cmd := fsm.Command{Actor: "node:" + m.node.ID, Key: hex.EncodeToString(key[:]), Op: op}
+	cmd := fsm.Command{Actor: m.actor(), Key: hex.EncodeToString(key[:]), Op: op}
 	res, err := m.node.Propose(ctx, cmd)
 	return errors.Join(err, refusal(res.Err))
 }
@@ -85,7 +85,7 @@ func (m *mover) amendLink(ctx context.Context, number uint32, change func(*state
 		}
 		l := &found[0]
 		change(&l.Link)
-		err = m.commit(ctx, l.Put())
+		_, err = m.node.Commit(ctx, m.actor(), l.Put())
 		if _, refused := errors.AsType[*fsm.Error](err); !refused || !loop.Sleep(ctx, protocol.HearTime) {
 			break
 		}
@@ -199,7 +199,7 @@ func (m *mover) configured() (a netip.Addr, host string) {
 
 // remove deletes a link from the replicated state, unless it was renewed.
 func (m *mover) remove(ctx context.Context, l *state.StoredLink) error {
-	res, err := m.node.Propose(ctx, fsm.Command{Actor: "node:" + m.node.ID, Op: l.Delete()})
+	res, err := m.node.Propose(ctx, fsm.Command{Actor: m.actor(), Op: l.Delete()})
 	if res.Err != nil && res.Err.Code == fsm.CodeNotFound {
 		return err
 	}

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // A node whose firewall tracks connections (strict rules, br_netfilter, Proxmox VE's firewall) may drop packets of connections that it did
@@ -54,27 +55,29 @@ func (m *mover) onNeutron(vm *fsm.VM) bool {
 
 // copyConnections copies the connections of VMs whose packets begin to pass this node, until ctx ends.
 func (m *mover) copyConnections(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, m.mayCopy)
-	for pause := copyInterval; pacer.Sleep(ctx, pause); {
+	round := func(ctx context.Context) (time.Duration, error) {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(ctx, copyTime)
-		var round sync.WaitGroup
+		var copying sync.WaitGroup
 		view, now := m.node.View(), m.node.Now()
 		for vm := range view.VMsOn(m.node.ID) {
 			if copies, replace := copied(vm, m.node.ID, now); copies {
-				round.Go(func() { m.copy(limited, vm.ID, vm.Migration.From, replace) })
+				copying.Go(func() { m.copy(limited, vm.ID, vm.Migration.From, replace) })
 			}
 		}
 		for _, l := range state.Links(view) {
 			if l.Home.Node == m.node.ID && (now.Sub(l.Changed) < lastMoment || leftLately(view, &l, now)) { // this node may have taken over
-				round.Go(func() { m.copy(limited, l.VM, l.Away.Node, false) })
+				copying.Go(func() { m.copy(limited, l.VM, l.Away.Node, false) })
 			}
 		}
-		round.Wait()
+		copying.Wait()
 		cancel()
-		pause = max(copyInterval, time.Since(began)) // many connections must not keep both nodes busy
+		if excess := time.Since(began) - copyInterval; excess > 0 {
+			loop.Sleep(ctx, excess) // many connections must not keep both nodes busy
+		}
+		return reconcile.Idle, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: copyInterval, Pause: copyInterval, While: m.mayCopy}.Run(ctx)
 }
 
 // mayCopy reports whether a VM migrates to this node, or the fleet has a link.
@@ -85,7 +88,7 @@ func (m *mover) mayCopy(view *fsm.View) bool {
 			return true
 		}
 	}
-	return idle.HasObjects(state.LinkKind.Name())(view)
+	return hasLinks(view)
 }
 
 // leftLately reports whether the VM of a link has just migrated from its home node. Proxmox VE then deletes the VM's entries there,

@@ -150,7 +150,7 @@ func (m *mover) leadClients(ctx context.Context, all []state.StoredLink) {
 			}
 			m.node.Log.Info("changed the DNS name of a VM", "vm", vm, "address", u.address)
 			u.move.Second = u.second
-			_, err := m.node.Commit(ctx, "node:"+m.node.ID, migrate.Moves.Put(vm, u.move, u.stored))
+			_, err := m.node.Commit(ctx, m.actor(), migrate.Moves.Put(vm, u.move, u.stored))
 			return err
 		})
 	}

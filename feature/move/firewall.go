@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // Test frames begin and end at a bridge, and are not IP. A node's firewall may let them pass and still drop what the bridge of a link
@@ -106,25 +106,22 @@ const firewallInterval = time.Minute
 // watchFirewall repeats the test with one link in use until ctx ends, because a firewall may be installed or reloaded later. It tests only
 // while br_netfilter shows bridged packets to iptables.
 func (m *mover) watchFirewall(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
-	for pause := firewallInterval; pacer.Sleep(ctx, pause); {
-		why := ""
+	round := func(ctx context.Context) (time.Duration, error) {
+		why, next := "", reconcile.Idle
 		used := inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All()))
 		if len(used) > 0 && (isOn("/proc/sys/net/bridge/bridge-nf-call-iptables") || isOn("/proc/sys/net/bridge/bridge-nf-call-ip6tables")) {
 			end := m.alone(used[0].VM)
 			if err := m.passesFirewall(ctx, &used[0]); errors.Is(err, errFirewall) {
-				why = err.Error()
+				why, next = err.Error(), pathInterval
 			}
 			end()
-		}
-		if pause = firewallInterval; why != "" {
-			pause = pathInterval
 		}
 		m.mu.Lock()
 		m.firewall = why
 		m.mu.Unlock()
+		return next, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: firewallInterval, While: hasLinks}.Run(ctx)
 }
 
 func (m *mover) firewallProblem() string {

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // Config is the section [move] of the config file.
@@ -80,7 +81,13 @@ func New() feature.Feature {
 func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	// These parts work on the state of the whole fleet, so each node has them, even one that makes no links.
 	p := feature.Parts{
-		Leading:  []feature.Loop{{Name: "links", Run: m.tidy}, {Name: "old moves", Run: moves.Tidy}},
+		Leading: []feature.Loop{
+			{Name: "old links", Run: reconcile.Loop{Node: &m.node, Reconcile: m.tidy, Every: checkInterval, While: hasHomes}.Run},
+			{Name: "old offers", Run: reconcile.Loop{
+				Node: &m.node, Reconcile: m.tidyOffers, Every: migrate.TidyInterval, While: reconcile.HasObjects(state.OfferKind.Name()),
+			}.Run},
+			{Name: "old moves", Run: moves.Tidy},
+		},
 		Answers:  map[string]fsm.Answerer{},
 		VMDetail: httpapi.Detail(homeapi.Detail),
 		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),

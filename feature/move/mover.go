@@ -1,7 +1,6 @@
 package move
 
 import (
-	"context"
 	"net"
 	"sync"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -34,6 +32,8 @@ type mover struct {
 	second   feature.Table
 	seconds  string // key of the rules in the table second
 
+	verifyAt    time.Time // when verify is due
+	repairErr   error     // the last result of verify
 	ports       portCache
 	plugs       plugs
 	unplugged   netdev.Unplugged
@@ -67,48 +67,6 @@ func newMover(n feature.Node, cfg *Config) *mover {
 	}
 	m.free = sync.NewCond(&m.mu)
 	return m
-}
-
-// checkInterval is the longest time between two comparisons of links and interfaces.
-const checkInterval = time.Second
-
-// Run follows the replicated state and the interfaces of this node until ctx ends. All links stay after that.
-func (m *mover) Run(ctx context.Context) error {
-	defer m.extras.Wait()
-	defer m.tasks.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	wait := m.node.Waiter(func(e *fsm.Event) bool {
-		return e.VM != nil || state.LinkKind.ChangedBy(e) || state.NoteKind.ChangedBy(e)
-	})
-	m.node.Links.Subscribe(func([]links.Change) {
-		m.ports.changed()
-		loop.Wake(m.wake)
-	})
-	go func() {
-		for ctx.Err() == nil {
-			wait(ctx, 0)
-			loop.Wake(m.wake)
-		}
-	}()
-	tick := time.NewTimer(loop.UntilTick(checkInterval))
-	defer tick.Stop()
-	select {
-	case <-ctx.Done():
-	case <-m.node.Links.Listed():
-	}
-	for ctx.Err() == nil {
-		m.reconcile(ctx)
-		m.receive(ctx)
-		select {
-		case <-ctx.Done():
-		case <-m.wake:
-		case <-tick.C:
-			tick.Reset(loop.UntilTick(checkInterval))
-			m.verify(ctx)
-		}
-	}
-	return nil
 }
 
 // caughtUp reports whether the state is at least as new as what this node has done. Before that, nothing may be removed.
@@ -177,16 +135,5 @@ func (m *mover) alone(vm string) (end func()) {
 	}
 }
 
-// commit changes the state in the name of this node, and waits until this node has the change. Otherwise it would do the same again.
-func (m *mover) commit(ctx context.Context, ops ...fsm.Op) error {
-	wait := m.node.Waiter(anyChange)
-	res, err := m.node.Commit(ctx, "node:"+m.node.ID, ops...)
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	for err == nil && m.node.View().Index() < res.Index && ctx.Err() == nil {
-		wait(ctx, 0)
-	}
-	return err
-}
-
-func anyChange(*fsm.Event) bool { return true }
+// actor is the name under which this node changes the state.
+func (m *mover) actor() string { return "node:" + m.node.ID }

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -35,8 +35,7 @@ type outage struct {
 // for example by a new firewall rule. All links to one bridge of a home node take the same path, so only the oldest is tested.
 func (m *mover) watchPaths(ctx context.Context) error {
 	received := map[uint32]uint64{} // by link: how many packets its tunnel had received at the last test
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
-	for pause := pathInterval; pacer.Sleep(ctx, pause); {
+	round := func(ctx context.Context) (time.Duration, error) {
 		paths := map[state.Home][]state.StoredLink{}
 		for _, l := range inUse(m.node.ID, state.Links(m.node.View()), topology.New(m.node.Links.All())) {
 			paths[l.Home] = append(paths[l.Home], l)
@@ -67,11 +66,12 @@ func (m *mover) watchPaths(ctx context.Context) error {
 		}
 		wg.Wait()
 		m.setBroken(broken)
-		if pause = pathInterval; len(broken) > 0 {
-			pause = brokenInterval
+		if len(broken) > 0 {
+			return brokenInterval, nil
 		}
+		return reconcile.Idle, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: pathInterval, While: hasLinks}.Run(ctx)
 }
 
 // testPath returns in which direction frames are lost in a link. It returns "" if none are, or if the home node's agent can't be asked:

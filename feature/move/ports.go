@@ -23,9 +23,13 @@ const portsSettle, portsLifetime = 3 * time.Second, 30 * time.Second
 // changed notes that interfaces have changed. It may be called from any goroutine.
 func (c *portCache) changed() { c.lastChange.Store(time.Now().UnixNano()) }
 
+func (c *portCache) changedLately() bool {
+	return time.Since(time.Unix(0, c.lastChange.Load())) < portsSettle
+}
+
 // fill sets the ports of existing. With now, they are read in any case.
 func (c *portCache) fill(existing *topology.Interfaces, now bool) error {
-	if now || time.Since(time.Unix(0, c.lastChange.Load())) < portsSettle || time.Since(c.read) > portsLifetime {
+	if now || c.changedLately() || time.Since(c.read) >= portsLifetime {
 		ports, err := bridgeport.List()
 		if err != nil {
 			return err

@@ -126,7 +126,7 @@ func (m *mover) record(ctx context.Context, id string) error {
 		return nil
 	}
 	if ops := o.changes(view, vm); len(ops) > 0 {
-		if err := m.commit(ctx, ops...); err != nil {
+		if _, err := m.node.Commit(ctx, m.actor(), ops...); err != nil {
 			return fmt.Errorf("the state does not have the home of VM %s: %w", id, err)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // reconcile makes the interfaces of this node's links, puts guests into them, and removes what no link needs.
-func (m *mover) reconcile(ctx context.Context) {
+func (m *mover) reconcile(ctx context.Context) error {
 	view := m.node.View()
 	all := uniqueSeconds(state.Links(view))
 	existing := topology.New(m.node.Links.All())
@@ -57,9 +57,7 @@ func (m *mover) reconcile(ctx context.Context) {
 			m.tasks.Try(ctx, taskRemove+l.ID(), func(ctx context.Context) error { return m.remove(ctx, &l) })
 		}
 	}
-	if failed != nil {
-		m.node.Log.Warn("interfaces of links are not as they should be; trying again", "err", failed)
-	}
+	return failed
 }
 
 // filter brings the rules and tc filters for packets of links up to date.
@@ -95,7 +93,7 @@ func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing top
 }
 
 // verify repairs interfaces and rules that differ from their links, for example because a link has another address now.
-func (m *mover) verify(ctx context.Context) {
+func (m *mover) verify(ctx context.Context) error {
 	if err := m.table.Check(ctx); err != nil {
 		m.node.Log.Warn("another program has changed the rules for packets of links; restoring them", "err", err)
 		m.rules = "" // so that reconcile writes them anew
@@ -107,13 +105,11 @@ func (m *mover) verify(ctx context.Context) {
 	all := state.Links(m.node.View())
 	m.fragmenting = nil // so that reconcile looks at the tc filters
 	if len(all) == 0 {
-		return // no routes or interfaces to repair
+		return nil // no routes or interfaces to repair
 	}
 	m.ways = ""                                                              // so that reconcile sets the routes anew
 	plain := onlySeconds(all, func(*state.StoredLink) bool { return false }) // reconcile makes their veth pairs, after the rules
-	if err := m.repair(netdev.Devices(m.node.ID, plain)); err != nil {
-		m.node.Log.Warn("an interface of a link is not as it should be; trying again", "err", err)
-	}
+	err := m.repair(netdev.Devices(m.node.ID, plain))
 	if address, _ := m.configured(); address.IsValid() && m.caughtUp() {
 		for i := range all {
 			if l := &all[i]; l.Correct(m.node.ID, address, m.cfg.Port) {
@@ -121,6 +117,7 @@ func (m *mover) verify(ctx context.Context) {
 			}
 		}
 	}
+	return err
 }
 
 // repair makes devices as they should be, also the VLANs and settings of their ports.

@@ -93,7 +93,7 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 	}
 	note, old := state.NoteOf(view, vm.ID)
 	note.End(vm, state.Links(view), c.mac, place)
-	if err := m.commit(ctx, state.NoteKind.Put(vm.ID, note, old)); err != nil {
+	if _, err := m.node.Commit(ctx, m.actor(), state.NoteKind.Put(vm.ID, note, old)); err != nil {
 		return fmt.Errorf("VM %s is in %s now, and its link has not ended: %w", vm.ID, place, err)
 	}
 	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its link", "vm", vm.ID, "bridge", place)

@@ -8,11 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // repeatTime is the time in which a VM repeats an ARP request that nobody has answered. Linux and Windows do so after a second.
@@ -22,14 +21,8 @@ const repeatTime = 3 * time.Second
 // clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
 // so the real router comes first while it can be reached.
 func (m *mover) standInForRouters(ctx context.Context) error {
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
-	for pacer.Tick(ctx, checkInterval) {
-		if err := m.standIn(ctx); err != nil {
-			m.node.Log.Warn("second addresses of VMs may not work while their home is cut off", "err", err)
-			loop.Sleep(ctx, time.Minute)
-		}
-	}
-	return nil
+	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, m.standIn(ctx) }
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Kinds: []string{state.LinkKind.Name()}}.Run(ctx)
 }
 
 // standIn answers while this node has second addresses.

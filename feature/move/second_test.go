@@ -181,7 +181,7 @@ func (b *bed) reconcile(t *testing.T, f *apitest.Fleet, nics []fsm.NIC) *mover {
 			all = append(all, links.Link{Index: l.Attrs().Index, Name: l.Attrs().Name, Kind: l.Type(), Master: l.Attrs().MasterIndex})
 		}
 		m.node.Links.Set(all...)
-		_ = b.away.Do(func() error { m.reconcile(t.Context()); return nil })
+		_ = b.away.Do(func() error { return m.reconcile(t.Context()) })
 		m.extras.Wait()
 		if why := m.extras.Failing(); why != "" {
 			t.Fatal(why)

@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -35,8 +35,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 	homes := map[string]*health{}      // by node
 	places := map[state.Home]*health{} // whether the home nodes are still in their segments
 	looked := map[uint32]time.Time{}   // when spares were looked for, by link
-	pacer := idle.NewPacer(&m.node, idle.HasObjects(state.LinkKind.Name()))
-	for pacer.Tick(ctx, homeInterval) {
+	round := func(ctx context.Context) (time.Duration, error) {
 		view, now, used, usedPlaces := m.node.View(), time.Now(), map[string]bool{}, map[state.Home]bool{}
 		for _, l := range inUse(m.node.ID, state.InForce(view, state.Links(view)), topology.New(m.node.Links.All())) {
 			used[l.Home.Node] = true
@@ -78,8 +77,9 @@ func (m *mover) watchHomes(ctx context.Context) error {
 				h.check(&wg, 0, func() bool { return m.answers(ctx, n) })
 			}
 		}
+		return reconcile.Idle, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: homeInterval, While: hasLinks}.Run(ctx)
 }
 
 // remedy is what must be done for a link.

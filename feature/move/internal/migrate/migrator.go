@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -86,17 +87,16 @@ func (g *Migrator) Run(ctx context.Context) error {
 	case <-g.node.CaughtUp:
 	}
 	begun := map[string]time.Time{} // Move.Began of the last move of each VM that was begun here
-	wait := g.node.Waiter(Moves.ChangedBy)
-	for ctx.Err() == nil {
+	round := func(ctx context.Context) (time.Duration, error) {
 		for o, move := range Moves.All(g.node.View()) {
 			if move.From == g.node.ID && move.Open() && !begun[move.VM].Equal(move.Began) {
 				begun[move.VM] = move.Began
 				g.moves.Go(func() { g.carryOut(ctx, &move, o) })
 			}
 		}
-		wait(ctx, 0)
+		return reconcile.Idle, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &g.node, Reconcile: round, Kinds: []string{Moves.Name()}}.Run(ctx)
 }
 
 // carryOut migrates a VM and writes the outcome. If the agent stops meanwhile, its next start goes on with the move.
@@ -178,25 +178,27 @@ const TidyInterval = time.Hour
 
 // Tidy deletes old moves, and marks a move as failed if its node has not reported the outcome. It runs on the leader.
 func (g *Migrator) Tidy(ctx context.Context) error {
-	for loop.Sleep(ctx, TidyInterval) {
-		view, now := g.node.View(), g.node.Now()
-		for o, move := range Moves.All(view) {
-			var op fsm.Op
-			switch {
-			case move.obsolete(view, now):
-				op = Moves.Delete(o.ID, o.Revision)
-			case move.Open() && now.Sub(move.Began) > 2*moveTimeout:
-				move.State, move.Ended, move.Why = Failed, now.UTC(), move.From+" has not reported how it ended"
-				op = Moves.Put(o.ID, move, o)
-			default:
-				continue
-			}
-			if _, err := g.node.Commit(ctx, "node:"+g.node.ID, op); err != nil {
-				g.node.Log.Warn("an old move of a VM stays in the state for now", "vm", move.VM, "err", err)
-			}
+	return reconcile.Loop{Node: &g.node, Reconcile: g.tidy, Every: TidyInterval, While: reconcile.HasObjects(Moves.Name())}.Run(ctx)
+}
+
+func (g *Migrator) tidy(ctx context.Context) (next time.Duration, failed error) {
+	view, now := g.node.View(), g.node.Now()
+	for o, move := range Moves.All(view) {
+		var op fsm.Op
+		switch {
+		case move.obsolete(view, now):
+			op = Moves.Delete(o.ID, o.Revision)
+		case move.Open() && now.Sub(move.Began) > 2*moveTimeout:
+			move.State, move.Ended, move.Why = Failed, now.UTC(), move.From+" has not reported how it ended"
+			op = Moves.Put(o.ID, move, o)
+		default:
+			continue
+		}
+		if _, err := g.node.Commit(ctx, "node:"+g.node.ID, op); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("the old move of VM %s: %w", move.VM, err))
 		}
 	}
-	return nil
+	return reconcile.Idle, failed
 }
 
 // recorder writes the progress of a move into the replicated state.

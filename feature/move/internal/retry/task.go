@@ -109,3 +109,10 @@ func (t *Tasks) Failure(name string) string {
 
 // Wait waits until no task runs.
 func (t *Tasks) Wait() { t.wg.Wait() }
+
+// Len returns the number of tasks that Keep has not forgotten yet.
+func (t *Tasks) Len() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.list)
+}
