@@ -84,7 +84,7 @@ func mayImport() map[string][]string {
 			"internal/bans", "fsm", "feature", "httpapi", "httpapi/wire", "internal/networks", "internal/outbound", "internal/text",
 			"internal/loop", "feature/internal/idle", "internal/fanout"},
 		"feature/move": {"fsm", "feature", "enforce/table", "httpapi", "httpapi/wire", "internal/dnsupdate", "internal/links",
-			"internal/loop", "internal/netdump", "internal/text", "internal/packetsock", "feature/internal/idle", "internal/platform",
+			"internal/loop", "internal/netdump", "internal/text", "internal/packetsock", "internal/fanout", "internal/platform",
 			"internal/fanout"},
 		"feature/networks": {"internal/bans", "fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/netdump", "internal/text"},
 		"feature/notify": {"fsm", "feature", "feature/internal/customers", "feature/incident", "feature/internal/kinds",

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -61,38 +62,33 @@ func (m *mover) spares(ctx context.Context, l *state.StoredLink, limit time.Dura
 // searchSpares returns the nodes whose bridge receives a broadcast of the home node. A known spare that does not answer within the limit is
 // kept, at the end of the list, because its agent may only be restarting.
 func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit time.Duration) ([]state.Home, error) {
-	listening, stop := context.WithTimeout(ctx, limit)
+	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	t, nodes := ether.NewToken(), candidates(m.node.View(), l)
-	answers := make([]*protocol.HearAnswer, len(nodes))
-	var listeners, sender sync.WaitGroup
-	for i, node := range nodes {
-		listeners.Go(func() { answers[i], _ = ask(listening, m, node, protocol.AskHear, protocol.HearQuestion{Token: t}) })
-	}
+	var sender sync.WaitGroup
 	var err error
 	sender.Go(func() { // repeat the broadcast, because each node begins to listen at another moment
 		for err == nil && loop.Sleep(listening, protocol.HearTime/10) {
 			_, err = ask(ctx, m, l.Home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: l.Home.Bridge, Token: t})
 		}
 	})
-	listeners.Wait()
+	listeners := fanout.Nodes{IDs: nodes, Call: m.node.Ask, Timeout: limit}
+	answers, silent := fanout.Ask(ctx, listeners, protocol.AskHear, protocol.HearQuestion{Token: t})
 	stop()
 	sender.Wait()
 
-	var found, silent []state.Home
-	for i, a := range answers {
-		known := slices.IndexFunc(l.Spares, func(h state.Home) bool { return h.Node == nodes[i] })
-		switch {
-		case a == nil && known >= 0:
-			silent = append(silent, l.Spares[known])
-		case a != nil && a.Bridge != "" && a.Address.Is4() == l.Home.Address.Is4():
-			if spare := (state.Home{End: state.End{Node: nodes[i], Address: a.Address}, Bridge: a.Bridge, Wiring: a.Wiring}); credible(l, spare) {
-				found = append(found, spare)
-			}
+	var all []state.Home
+	for _, a := range answers {
+		spare := state.Home{End: state.End{Node: a.Node, Address: a.Answer.Address}, Bridge: a.Answer.Bridge, Wiring: a.Answer.Wiring}
+		if spare.Bridge != "" && spare.Address.Is4() == l.Home.Address.Is4() && credible(l, spare) {
+			all = append(all, spare)
 		}
 	}
-	slices.SortFunc(found, func(a, b state.Home) int { return cmp.Compare(a.Node, b.Node) })
-	all := slices.Concat(found, silent)
+	for _, s := range silent {
+		if known := slices.IndexFunc(l.Spares, func(h state.Home) bool { return h.Node == s.Node }); known >= 0 {
+			all = append(all, l.Spares[known])
+		}
+	}
 	return all[:min(len(all), maxSpares)], err
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -15,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 const (
@@ -23,6 +23,8 @@ const (
 	maxMoves = 2
 	// maxCandidates is the largest number of nodes that are asked whether they have room.
 	maxCandidates = 16
+	// capacityTimeout is how long these nodes get to answer. Each measures its uplink first.
+	capacityTimeout = 5 * time.Second
 	// restTime is how long policies leave a VM on its node after a move. Otherwise an attack that follows the VM would drive it through the
 	// fleet.
 	restTime = time.Hour
@@ -163,39 +165,38 @@ func (g *moveStep) choose(ctx context.Context, vm *fsm.VM, nodes []string, memor
 		return "", false, errors.New("there is no other node to which the VM could move")
 	}
 	view := g.node.View()
-	whys, seconds, busy := make([]error, len(nodes)), make([]bool, len(nodes)), busyNodes(view, g.node.Now())
 	routed := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return state.Network(view, vm.ID, n) == fsm.NetworkRouted })
 	canHaveSecond := !routed && migrate.AddressOf(view, vm.ID).IsValid()
-	var asked sync.WaitGroup
-	for i, to := range nodes {
-		asked.Go(func() {
-			if _, _, whys[i] = migrate.Plan(view, vm, to, g.node.Now()); whys[i] == nil && busy[to] != "" {
-				whys[i] = fmt.Errorf("%s is busy with the move of VM %s", to, busy[to])
-			}
-			if whys[i] != nil {
-				return
-			}
-			report, err := g.node.Ask(ctx, to, protocol.AskCapacity.Ask(struct{}{}))
-			if err != nil {
-				whys[i] = err
-				return
-			}
-			switch r := protocol.AskCapacity.Answer(&report); {
-			case r == nil:
-				whys[i] = fmt.Errorf("%s does not report how much room it has: its version is older, or its [move] mode is off", to)
-			case r.Memory < memory:
-				whys[i] = fmt.Errorf("%s has %d MiB of free memory, and the VM needs %d", to, r.Memory>>20, memory>>20)
-			case r.Uplink >= fullUplink:
-				whys[i] = fmt.Errorf("the uplink of %s is %d %% full", to, r.Uplink)
-			default:
-				seconds[i] = r.Second > 0 && canHaveSecond
-			}
-		})
+	group, busy := fanout.Nodes{Call: g.node.Ask, Timeout: capacityTimeout}, busyNodes(view, g.node.Now())
+	var whys []error
+	for _, to := range nodes {
+		switch _, _, why := migrate.Plan(view, vm, to, g.node.Now()); {
+		case why != nil:
+			whys = append(whys, why)
+		case busy[to] != "":
+			whys = append(whys, fmt.Errorf("%s is busy with the move of VM %s", to, busy[to]))
+		default:
+			group.IDs = append(group.IDs, to)
+		}
 	}
-	asked.Wait()
-	for _, second := range []bool{true, false} {
-		for i, to := range nodes {
-			if whys[i] == nil && seconds[i] == second {
+	answers, silent := fanout.Ask(ctx, group, protocol.AskCapacity, struct{}{})
+	for _, s := range silent {
+		whys = append(whys, fmt.Errorf("%s does not report how much room it has: %s", s.Node, s.Why))
+	}
+	seconds := map[string]bool{} // by node with room: whether the VM gets a second address there
+	for _, a := range answers {
+		switch r := a.Answer; {
+		case r.Memory < memory:
+			whys = append(whys, fmt.Errorf("%s has %d MiB of free memory, and the VM needs %d", a.Node, r.Memory>>20, memory>>20))
+		case r.Uplink >= fullUplink:
+			whys = append(whys, fmt.Errorf("the uplink of %s is %d %% full", a.Node, r.Uplink))
+		default:
+			seconds[a.Node] = r.Second > 0 && canHaveSecond
+		}
+	}
+	for _, preferred := range []bool{true, false} {
+		for _, to := range nodes {
+			if second, hasRoom := seconds[to]; hasRoom && second == preferred {
 				return to, second, nil
 			}
 		}
