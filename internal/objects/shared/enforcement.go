@@ -1,6 +1,10 @@
 package shared
 
 import (
+	"cmp"
+	"iter"
+	"slices"
+
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
 )
@@ -25,6 +29,19 @@ var Exceptions = objects.Declare(objects.Spec[fsm.Exception]{
 	},
 })
 
+// ExceptionsOf returns the exceptions that cover a VM, by id: its own, and those of its account.
+func ExceptionsOf(view *fsm.View, vm *fsm.VM) (all []fsm.Exception) {
+	for _, found := range []iter.Seq[*fsm.Object]{Exceptions.OfVM(view, vm.ID), Exceptions.OfAccount(view, vm.Owner)} {
+		for _, e := range Exceptions.Each(found) {
+			if e.Covers(vm) {
+				all = append(all, e)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b fsm.Exception) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
 // BlockBilling says whether the billing system may make exceptions from a block.
 type BlockBilling struct {
 	Allowed bool `json:"allowed" doc:"Billing may make exceptions. false ends none that it has made"`
@@ -45,7 +62,7 @@ var ExceptionsForSale = objects.Declare(objects.Spec[BlockBilling]{
 // Networks say which addresses are private. Read them with fsm.View.Networks.
 var Networks = objects.Declare(objects.Spec[fsm.Network]{
 	Name:    fsm.ObjectNetwork,
-	Limit:   1000,
+	Limit:   1000, // the list is searched for each address of a blocked VM
 	Formats: []objects.Format[fsm.Network]{{Since: 6, Lost: "shared and private networks"}},
 })
 

@@ -22,8 +22,11 @@ const (
 // SuccessionName is the name of Successions, for the constant that package feature exports.
 const SuccessionName = "successor"
 
+// MaxSuccessions is the limit of Successions.
+const MaxSuccessions = 10_500
+
 // Successions have the ids of the gone VMs. feature/successor writes them.
-var Successions = objects.Declare(objects.Spec[Succession]{Name: SuccessionName, Limit: 10_500})
+var Successions = objects.Declare(objects.Spec[Succession]{Name: SuccessionName, Limit: MaxSuccessions})
 
 // Replacement returns the id of the VM that has directly taken over the settings of another.
 func Replacement(view *fsm.View, id string) (heir string, replaced bool) {
