@@ -5,6 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // A caller with the scope billing may read and write blocks with the reason unpaid on VMs and accounts, and set the owners of VMs. It may
@@ -116,7 +117,10 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 }
 
 // soldByBilling reports whether the scope billing may write objects of this kind. Their routes may restrict it further.
-func soldByBilling(kind string) bool { return kind == fsm.ObjectQuota || kind == fsm.ObjectException }
+func soldByBilling(name string) bool {
+	kind, declared := objects.Lookup(name)
+	return declared && kind.Access.BillingWrites
+}
 
 // Finder returns the function with which Permit looks up blocks. A block that this node does not know may have been created on another
 // node a moment ago. So the first such block of a request causes a strong read.

@@ -2,13 +2,13 @@ package api
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Somebody who has stolen a token of the scope billing could cut off every customer. So there is a limit for the number of accounts that a
@@ -16,7 +16,7 @@ import (
 
 // ObjectBilling is the kind of the object with the limit that an administrator has set. Its id is BillingLimit, and its data a BillingRate.
 const (
-	ObjectBilling = "billing"
+	ObjectBilling = shared.BillingRateName
 	BillingLimit  = "limit"
 )
 
@@ -27,9 +27,8 @@ type BillingRate struct {
 
 // BillingRateOf returns the limit that is in force.
 func BillingRateOf(v *fsm.View) BillingRate {
-	var rate BillingRate
-	if o, known := v.Object(ObjectBilling, BillingLimit); known && json.Unmarshal([]byte(o.Data), &rate) == nil && rate.AccountsPerHour > 0 {
-		return rate
+	if rate, _ := shared.BillingRates.Get(v, BillingLimit); rate.AccountsPerHour > 0 {
+		return BillingRate(rate)
 	}
 	const least, part = 100, 4
 	accounts := map[string]bool{}

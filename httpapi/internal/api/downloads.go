@@ -2,17 +2,10 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"time"
-
-	"github.com/palisade/palisade/fsm"
 )
 
-// objectDownload is the kind of the objects that record the last download of each sort of data. Their ids are "backup", "audit" and
-// "debug". The audit has each version of them, and so every download.
-const objectDownload = "download"
-
-// download is the data of such an object. The audit adds the caller and the address.
+// download is the data of an object of kindDownload. The audit adds the caller and the address.
 type download struct {
 	At         time.Time `json:"at"`
 	Recipients []string  `json:"recipients,omitempty"` // who can read a backup
@@ -23,13 +16,9 @@ type download struct {
 // the record is only in this node's log.
 func (s *Shared) RecordDownload(ctx context.Context, what string, recipients []string) {
 	c := CallerOf(ctx)
-	data, err := json.Marshal(download{At: time.Now().UTC(), Recipients: recipients})
-	if err == nil {
-		var res fsm.Result
-		res, err = s.Commit(ctx, "", fsm.PutObject{Kind: objectDownload, ID: what, Data: string(data)})
-		if err == nil && res.Err != nil {
-			err = res.Err
-		}
+	res, err := s.Commit(ctx, "", kindDownload.Put(what, download{At: time.Now().UTC(), Recipients: recipients}, nil))
+	if err == nil && res.Err != nil {
+		err = res.Err
 	}
 	if err != nil {
 		s.Log.Warn("a download is not in the audit", "what", what, "actor", c.Actor, "from", c.From, "recipients", recipients, "err", err)

@@ -1,16 +1,17 @@
 package api
 
 import (
-	"encoding/json"
+	"cmp"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Objects of the kind ObjectUpgrade. feature/upgrade writes them.
 const (
-	ObjectUpgrade = "upgrade"
+	ObjectUpgrade = shared.UpgradeName
 	UpgradeTimer  = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
 	UpgradeReady  = "ready" // a ReadyUpgrade, while all nodes have a new version and the upgrade is not final
 )
@@ -34,22 +35,14 @@ func UpgradeOf(v *fsm.View) wire.Upgrade {
 	if u.From == u.To {
 		out.State = wire.UpgradeFinal
 	}
-	out.FinishAfter = finishAfter
-	readObject(v, UpgradeTimer, &out.UpgradeTimer)
+	timer, _ := shared.Upgrades.Get(v, UpgradeTimer)
+	out.FinishAfter = cmp.Or(timer.FinishAfter, finishAfter)
 	if v.Readable(fsm.PutObject{}) != nil {
 		out.FinishAfter = wire.FinishNever
 	}
-	var ready ReadyUpgrade
-	readObject(v, UpgradeReady, &ready)
+	ready, _ := shared.Upgrades.Get(v, UpgradeReady)
 	if after, err := wire.ParseDuration(out.FinishAfter); err == nil && out.State == wire.UpgradeWaiting && ready.Format == u.To {
 		out.FinalAt = ready.Since.Add(after)
 	}
 	return out
-}
-
-// readObject decodes an object into out. If the object does not exist, or this build can't read it, out keeps its value.
-func readObject(v *fsm.View, id string, out any) {
-	if o, known := v.Object(ObjectUpgrade, id); known {
-		_ = json.Unmarshal([]byte(o.Data), out)
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // Bounds of one answer.
@@ -190,7 +191,13 @@ func (l *auditList) window(ctx context.Context, a api.Audit, begin, end uint64) 
 func (s *Resource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
 	if !api.Allows(scope, api.ScopeOperator) {
-		private = api.Each(s.Opts.Private, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
+		kinds := slices.Clone(s.Opts.Private)
+		for kind := range objects.Kinds() {
+			if kind.Access.Private {
+				kinds = append(kinds, kind.Name())
+			}
+		}
+		private = api.Each(kinds, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
 	}
 	return func(line []byte) ([]byte, error) {
 		if slices.ContainsFunc(private, func(object []byte) bool { return bytes.Contains(line, object) }) {

@@ -2,7 +2,6 @@ package vms
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/netip"
 	"slices"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Some fields of a VM or an account need another scope than the route that writes them. The functions in this file refuse only changes of
@@ -103,16 +103,10 @@ func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.Decla
 	return nil
 }
 
-// policyKind is the kind of the objects that say what follows an incident, see feature/answer.
-const policyKind = "policy"
-
 // hasPolicy reports whether there is a policy for the VMs of one account.
 func hasPolicy(v *fsm.View, account string) bool {
-	for o := range v.Objects(policyKind) {
-		var policy struct{ Account string }
-		if json.Unmarshal([]byte(o.Data), &policy) == nil && policy.Account == account {
-			return true
-		}
+	for range shared.Policies.OfAccount(v, account) {
+		return true
 	}
 	return false
 }
