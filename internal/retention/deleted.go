@@ -5,6 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // numberedGrace is how long a numbered VM can be absent. Its hypervisor also lists VMs that are off, so it vanishes only during an offline
@@ -18,7 +19,7 @@ func Absent(view *fsm.View, vm *fsm.VM, now time.Time) bool {
 	if vm.State != fsm.VMGone {
 		return false
 	}
-	if _, replaced := Replacement(view, vm.ID); replaced {
+	if _, replaced := shared.Replacement(view, vm.ID); replaced {
 		return false
 	}
 	if idscope.Numbered(view, vm) {

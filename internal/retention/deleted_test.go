@@ -6,13 +6,14 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 func TestAbsentOrDeleted(t *testing.T) {
 	const day = 24 * time.Hour
 	fleet, now := apitest.New(t), time.Now()
-	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "replaced", Data: `{"state":"followed","vm":"new"}`})
-	fleet.Apply(fsm.PutObject{Kind: kindSuccessor, ID: "undecided", Data: `{"state":"asked","vm":"new"}`})
+	fleet.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "replaced", Data: `{"state":"followed","vm":"new"}`})
+	fleet.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "undecided", Data: `{"state":"asked","vm":"new"}`})
 	for _, c := range []struct {
 		id      string
 		goneFor time.Duration

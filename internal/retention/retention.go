@@ -3,26 +3,19 @@
 package retention
 
 import (
-	"encoding/json"
 	"regexp"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/platform"
-)
-
-// These repeat feature.OfVM, usage.ObjectCeilings and feature.ObjectSuccessor, which the API can't import.
-const (
-	ofVM          = "vm:"
-	kindCeilings  = "ceilings"
-	kindSuccessor = "successor"
 )
 
 var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
-// Policy decides for one state. It is for one goroutine.
+// Policy decides for one state.
 type Policy struct {
-	view     *fsm.View
-	excepted map[string]bool // VMs with an exception from a block on all VMs; nil until needed
+	view *fsm.View
 }
 
 // New returns the policy for a state.
@@ -46,34 +39,22 @@ func (p *Policy) Keeps(vm *fsm.VM) bool {
 // HasSettings reports whether removing a gone VM would lose something that a person or a billing system may have set. A platform's owner
 // does not count, because it returns with the domain. Nor does that of an Incus container, which is usually its project.
 func (p *Policy) HasSettings(vm *fsm.VM) bool {
-	_, hasQuota := p.view.Object(fsm.ObjectQuota, ofVM+vm.ID)
-	_, hasCeilings := p.view.Object(kindCeilings, ofVM+vm.ID)
 	ofIncus := vm.Kind == "lxc" && uuid.MatchString(vm.ID)
 	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
-	_, replaced := Replacement(p.view, vm.ID)
-	return (hasQuota || hasCeilings || hasOwner || declared || p.hasException(vm.ID)) && !replaced
+	_, replaced := shared.Replacement(p.view, vm.ID)
+	return (hasOwner || declared || p.hasObjects(vm.ID)) && !replaced
 }
 
-func (p *Policy) hasException(id string) bool {
-	if p.excepted == nil {
-		p.excepted = map[string]bool{}
-		for _, e := range p.view.Exceptions() {
-			p.excepted[e.VM] = true
+// hasObjects reports whether a feature has a setting of the VM.
+func (p *Policy) hasObjects(vm string) bool {
+	for kind := range objects.Kinds() {
+		if !kind.Lifecycle.FollowsReinstall {
+			continue
+		}
+		for range kind.OfVM(p.view, vm) {
+			return true
 		}
 	}
-	return p.excepted[id]
-}
-
-// Replacement returns the id of the VM that has taken over the settings of another.
-func Replacement(view *fsm.View, id string) (heir string, replaced bool) {
-	var succession struct {
-		State string `json:"state"`
-		VM    string `json:"vm"`
-	}
-	o, known := view.Object(kindSuccessor, id)
-	if !known || json.Unmarshal([]byte(o.Data), &succession) != nil || succession.State != "followed" {
-		return "", false
-	}
-	return succession.VM, true
+	return false
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 type liftReasonInput struct {
@@ -190,7 +190,7 @@ func replaced(v *fsm.View, t fsm.Target) (gone []fsm.Target) {
 		return nil
 	}
 	for earlier := range v.VMsNamed(vm.Name) {
-		heir, _ := retention.Replacement(v, earlier.ID)
+		heir, _ := shared.Replacement(v, earlier.ID)
 		obsolete := earlier.State == fsm.VMGone || heir == vm.ID // a migration may leave its source defined
 		if earlier != vm && obsolete && (earlier.Owner == vm.Owner || earlier.Owner == "" || vm.Owner == "") {
 			gone = append(gone, fsm.Target{VM: earlier.ID})
