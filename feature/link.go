@@ -1,9 +1,12 @@
 package feature
 
-import "github.com/palisade/palisade/fsm"
+import (
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
 
 // ObjectLink is the kind of the objects that describe links between a VM and its home segment. feature/move writes them.
-const ObjectLink = "link"
+const ObjectLink = shared.LinkName
 
 // Link has the fields of a link that other features read. A VM has one while it runs on a node outside its home segment.
 type Link struct {
@@ -23,9 +26,8 @@ type LinkEnd struct {
 
 // LinksOf returns all links of a state.
 func LinksOf(view *fsm.View) (all []Link) {
-	for o, l := range Objects[Link](view, ObjectLink) {
-		l.Tunnel = TunnelPrefix + o.ID
-		all = append(all, l)
+	for o, l := range shared.Links.All(view) {
+		all = append(all, Link{VM: l.VM, Home: LinkEnd(l.Home), Away: LinkEnd(l.Away), Gateway: l.Gateway, Tunnel: TunnelPrefix + o.ID})
 	}
 	return all
 }

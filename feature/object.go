@@ -7,6 +7,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
+// These functions are for features outside of this module. Ours declare their kinds with internal/objects.
+
 // ReadObject decodes an object of the replicated state; ok is false for one that this build can't read.
 func ReadObject[T any](o *fsm.Object) (v T, ok bool) {
 	if json.Unmarshal([]byte(o.Data), &v) != nil {

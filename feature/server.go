@@ -36,14 +36,14 @@ func (n *Node) Inner(ctx context.Context, u NamedURL, look func(ctx context.Cont
 	}
 	id := u.Sort + ":" + u.ID
 	view := n.View()
-	if stored, known := GetObject[namedServer](view, KindServer, id); known && stored.Set == u.Set {
+	if stored, known := namedServers.Get(view, id); known && stored.Set == u.Set {
 		return stored.Inner, nil
 	}
 	inner, err := look(ctx, u.Host)
 	if err != nil {
 		return false, err
 	}
-	ops := []fsm.Op{PutObject(KindServer, id, namedServer{Set: u.Set, Inner: inner}, 0)}
+	ops := []fsm.Op{namedServers.Put(id, namedServer{Set: u.Set, Inner: inner}, nil)}
 	for o := range view.Objects(KindServer) {
 		if old, ok := strings.CutPrefix(o.ID, u.Sort+":"); ok && old != u.ID && !u.Exists(old) {
 			ops = append(ops, fsm.DeleteObject{Kind: KindServer, ID: o.ID})

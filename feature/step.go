@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Step is a kind of step that a feature adds to policies, which say what follows an incident. feature/answer carries policies out, and has
@@ -22,7 +23,7 @@ type Step struct {
 }
 
 // ObjectAnswer is the kind of the objects that say what policies do about incidents. feature/answer writes them.
-const ObjectAnswer = "answer"
+const ObjectAnswer = shared.AnswerName
 
 // StepInForce is a step that a policy has taken for a VM.
 type StepInForce struct {

@@ -1,27 +1,27 @@
 package feature
 
-import "github.com/palisade/palisade/fsm"
+import (
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
 
 // ObjectSuccessor is the kind of the objects that say which VM has replaced another, as after a reinstallation. Such an object has the id
 // of the old VM. feature/successor writes them.
-const ObjectSuccessor = "successor"
+const ObjectSuccessor = shared.SuccessionName
 
 // OfVM precedes the id of a VM in the id of an object that has a setting of this VM, see Node.SettingKinds.
-const OfVM = "vm:"
+const OfVM = objects.OfVM
 
 // Successor returns the id of the VM that has taken over the settings of a VM, after any number of reinstallations. That is the VM itself
 // if none has.
 func Successor(view *fsm.View, id string) string {
-	type succession struct {
-		State string `json:"state"`
-		VM    string `json:"vm"`
-	}
 	for seen := map[string]bool{}; !seen[id]; { // hypervisors reuse ids, so there can be a circle
-		s, _ := GetObject[succession](view, ObjectSuccessor, id)
-		if s.State != "followed" {
+		heir, replaced := shared.Replacement(view, id)
+		if !replaced {
 			break
 		}
-		seen[id], id = true, s.VM
+		seen[id], id = true, heir
 	}
 	return id
 }

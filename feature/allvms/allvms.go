@@ -4,12 +4,9 @@ package allvms
 
 import (
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/restrict"
 )
-
-const maxExceptions = 10_000
 
 // New returns the feature.
 func New() feature.Feature {
@@ -21,7 +18,6 @@ func New() feature.Feature {
 				Leading:      []feature.Loop{{Name: "exceptions", Run: (&ender{n}).Run}},
 				Routes:       routes(),
 				VMDetail:     httpapi.Detail(detail),
-				MaxObjects:   map[string]int{fsm.ObjectException: maxExceptions},
 			}
 		},
 	}

@@ -13,13 +13,12 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
 const (
 	path = "/v1/exceptions"
-	// objectForSale is the kind of the objects that allow the billing system to make exceptions from a block. Each has the block's id.
-	objectForSale = "exceptions_for_sale"
 	// maxRemotes limits the remote networks of a block, because each is a rule.
 	maxRemotes = 32
 	// The shortest prefix lengths that a remote network may have, for IPv4 and IPv6.
@@ -64,13 +63,13 @@ type exceptionList struct {
 func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[exceptionList], error) {
 	view, out := f.View(), exceptionList{Items: []fsm.Exception{}, ForSale: []string{}}
 	onlyOwn := isBilling(ctx, f)
-	for _, e := range view.Exceptions() {
+	for _, e := range shared.Exceptions.All(view) {
 		if (in.Block == "" || e.Block == in.Block) && (!onlyOwn || e.Actor == f.Caller(ctx)) {
 			out.Items = append(out.Items, e)
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b fsm.Exception) int { return a.CreatedAt.Compare(b.CreatedAt) })
-	for o := range view.Objects(objectForSale) {
+	for o := range shared.ExceptionsForSale.Objects(view) {
 		out.ForSale = append(out.ForSale, o.ID)
 	}
 	return &feature.Output[exceptionList]{Body: out}, nil
@@ -97,7 +96,7 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, 
 	if err != nil {
 		return nil, err
 	}
-	_, forSale := view.Object(objectForSale, in.Body.Block)
+	_, forSale := shared.ExceptionsForSale.Object(view, in.Body.Block)
 	if isBilling(ctx, f) && (!forSale || in.Body.Remote != "") {
 		return nil, httpapi.Refuse(wire.CodeForbidden,
 			"billing can exempt only VMs and accounts, and only after an admin has run: palisade block except BLOCK --billing allow")
@@ -110,7 +109,7 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, 
 		return nil, err
 	}
 	remotes := 0
-	for _, o := range view.Exceptions() {
+	for _, o := range shared.Exceptions.All(view) {
 		if same := o.Block == e.Block && o.Actor == e.Actor && whom(&o) == whom(&e) && o.Owner == e.Owner; same && f.Answered(ctx, in.Key) {
 			return &exceptionOutput{Body: o}, nil
 		} else if same {
@@ -123,7 +122,7 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, 
 	if e.Remote != "" && remotes >= maxRemotes {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s has %d remote networks already; name wider ones", e.Block, maxRemotes)
 	}
-	_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(fsm.ObjectException, e.ID, e, 0), httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, shared.Exceptions.Put(e.ID, e, nil), httpapi.Fields{})
 	return &exceptionOutput{Body: e}, err
 }
 
@@ -192,25 +191,21 @@ func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*exceptionOu
 	if err != nil {
 		return nil, err
 	}
-	e, known := feature.GetObject[fsm.Exception](view, fsm.ObjectException, in.ID)
+	e, known := shared.Exceptions.Get(view, in.ID)
 	if !known || isBilling(ctx, f) && e.Actor != f.Caller(ctx) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no exception %s", httpapi.Echo(in.ID))
 	}
-	_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectException, ID: e.ID}, httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, shared.Exceptions.Delete(e.ID, 0), httpapi.Fields{})
 	return &exceptionOutput{Body: e}, err
-}
-
-type blockBilling struct {
-	Allowed bool `json:"allowed" doc:"Billing may make exceptions. false ends none that it has made"`
 }
 
 type sellInput struct {
 	httpapi.WriteInput
 	ID   string `path:"id" maxLength:"32"`
-	Body blockBilling
+	Body shared.BlockBilling
 }
 
-func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[blockBilling], error) {
+func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[shared.BlockBilling], error) {
 	view, err := f.ReadStrong(ctx)
 	if err == nil {
 		err = checkBlock(view, in.ID)
@@ -218,12 +213,12 @@ func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[
 	if err != nil {
 		return nil, err
 	}
-	switch _, allowed := view.Object(objectForSale, in.ID); {
+	switch _, allowed := shared.ExceptionsForSale.Object(view, in.ID); {
 	case allowed == in.Body.Allowed:
 	case allowed:
-		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: objectForSale, ID: in.ID}, httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Delete(in.ID, 0), httpapi.Fields{})
 	default:
-		_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(objectForSale, in.ID, in.Body, 0), httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Put(in.ID, in.Body, nil), httpapi.Fields{})
 	}
-	return &feature.Output[blockBilling]{Body: in.Body}, err
+	return &feature.Output[shared.BlockBilling]{Body: in.Body}, err
 }

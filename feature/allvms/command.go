@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -35,7 +36,7 @@ func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return errors.New("give either a target, as in: palisade block except b7 mail1, or --billing")
 	}
 	if c.Billing != nil {
-		now := blockBilling{Allowed: *c.Billing == "allow"}
+		now := shared.BlockBilling{Allowed: *c.Billing == "allow"}
 		err := t.Put(ctx, "/v1/blocks/"+url.PathEscape(c.Block)+"/billing", now, nil)
 		may := map[bool]string{true: "may", false: "may not"}[now.Allowed]
 		return report(t, err, now, fmt.Sprintf("billing %s make exceptions from %s", may, c.Block))

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/vmdevice"
 )
@@ -37,7 +38,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
 	if len(blocks) == 0 || isBilling(ctx, f) {
 		return nil
 	}
-	own := slices.DeleteFunc(view.Exceptions(), func(e fsm.Exception) bool { return !e.Covers(vm) })
+	own := shared.ExceptionsOf(view, vm)
 	_, protected := view.GuardedVMs()[vm.ID]
 	out := &blocksOnAll{}
 	for _, b := range blocks {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // ender deletes an exception when its time is up, its block has ended, or its VM was sold. It runs on the leader.
@@ -47,14 +48,14 @@ func over(view *fsm.View, all []fsm.Exception, now time.Time) (ops []fsm.Op, nex
 		sold := e.VM != "" && (!known || vm.Owner != e.Owner)
 		switch {
 		case ended(e.Block), sold, !e.EndsAt.IsZero() && !e.EndsAt.After(now):
-			ops = append(ops, fsm.DeleteObject{Kind: fsm.ObjectException, ID: e.ID})
+			ops = append(ops, shared.Exceptions.Delete(e.ID, 0))
 		case !e.EndsAt.IsZero():
 			next = min(next, e.EndsAt.Sub(now))
 		}
 	}
-	for o := range view.Objects(objectForSale) {
+	for o := range shared.ExceptionsForSale.Objects(view) {
 		if ended(o.ID) {
-			ops = append(ops, fsm.DeleteObject{Kind: objectForSale, ID: o.ID})
+			ops = append(ops, shared.ExceptionsForSale.Delete(o.ID, 0))
 		}
 	}
 	return ops, next

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -42,7 +43,7 @@ func decide(s *restrict.State) (measures []measure) {
 	}
 	type holder struct{ block, vm, account string }
 	exceptions := map[holder][]fsm.Exception{}
-	for _, e := range s.View.Exceptions() {
+	for _, e := range shared.Exceptions.All(s.View) {
 		of := holder{e.Block, e.VM, e.Account}
 		exceptions[of] = append(exceptions[of], e)
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -38,8 +37,7 @@ func New() feature.Feature {
 				Advice: "A policy drops sources of an attack on a VM, and this node can't. Limit what reaches the VM (palisade block add VM --direction in --rate 5000pps), or move it.",
 				Look:   sources.problem,
 			}},
-			MaxObjects: map[string]int{objectAnswer: incident.MaxObjects}, // each incident can have one
-			Routes:     routes(n.Steps),
+			Routes: routes(n.Steps),
 			Reconcilers: []feature.Reconciler{{
 				Tables: "synproxy", Title: "SYN proxy", Reconcile: p.Reconcile, Check: p.Check, Count: p.Count,
 				Empty: func() bool { return len(p.services) == 0 },

@@ -232,12 +232,12 @@ func TestADeclineIsNotUndone(t *testing.T) {
 		f.incident("i1", "vm-1", "mail", false)
 		want(t, "at once", f.state("i1"), stateActing)
 		stop()
-		stale, _ := f.View().Object(objectAnswer, "i1")
+		stale, _ := f.View().Object(kindAnswer.Name(), "i1")
 		read := answers(f.View())["i1"]
 		if code := f.call("root", http.MethodPost, "/v1/answers/i1/decline", "", nil); code != http.StatusOK {
 			t.Fatal(code)
 		}
-		if _, err := w.write(t.Context(), &situation{id: "i1", revision: stale.Revision}, &decision{answer: &read}); err == nil {
+		if _, err := w.write(t.Context(), &situation{id: "i1", stored: stale}, &decision{answer: &read}); err == nil {
 			t.Error("it was written over the decline")
 		}
 		want(t, "then", f.state("i1"), stateStopped)

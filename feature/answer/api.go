@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // routes returns the routes of this feature. The function steps returns the steps that other features add.
@@ -25,7 +26,7 @@ func routes(steps func() []feature.Step) []httpapi.Route {
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Policies], error) {
 				return &feature.Output[Policies]{Body: listPolicies(f.View(), steps())}, nil
 			}),
-		httpapi.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", httpapi.ScopeAdmin, objectPolicy, checkPolicy,
+		httpapi.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", httpapi.ScopeAdmin, kindPolicy.Name(), checkPolicy,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodDelete, Path: "/v1/policies/{id}", ID: "delete-policy", Summary: "Remove a policy; its blocks end by themselves",
@@ -102,11 +103,8 @@ func (body *PolicyRequest) checkFor(f httpapi.Fleet, id string, steps []feature.
 	if refused := body.check(steps); refused != nil {
 		return "", refused
 	}
-	if slices.ContainsFunc(body.Steps, func(s StepRequest) bool { return s.PublicOnly }) {
-		const publicStepsFormat = 9 // an older leader would ignore the option, and block private traffic too
-		if refused := f.View().ReadableFormat(fsm.PutObject{}, publicStepsFormat); refused != nil {
-			return "", httpapi.Refusal(refused, nil)
-		}
+	if refused := kindPolicy.CheckFormat(f.View(), &body.Policy); refused != nil {
+		return "", httpapi.Refusal(refused, nil)
 	}
 	return id, nil
 }
@@ -122,7 +120,7 @@ func deletePolicy(ctx context.Context, f httpapi.Fleet, in *policyInput) (*struc
 	if err != nil {
 		return nil, err
 	}
-	_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: objectPolicy, ID: in.ID, IfRevision: revision},
+	_, err = f.Propose(ctx, in.WriteInput, kindPolicy.Delete(in.ID, revision),
 		httpapi.Fields{"id": {Location: "path.id", Value: in.ID}, "if_revision": {Location: "header.If-Match", Value: in.IfMatch}})
 	return nil, err
 }
@@ -177,7 +175,7 @@ func listed(view *fsm.View, id string, a Answer, past *tenancy.Reader) ListedAns
 	if vm, known := view.VM(a.VM); known {
 		l.Name, l.Owner = vm.Name, vm.Owner
 	}
-	if found, known := feature.GetObject[incident.Incident](view, incident.Object, id); known {
+	if found, known := shared.Incidents.Get(view, id); known {
 		l.GoesOn = found.Ended == nil
 		found.Complete(view, past)
 		l.Name, l.Owner = found.Name, found.Owner
@@ -199,11 +197,11 @@ func settleRoute(verb, summary string) httpapi.Route {
 		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: httpapi.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, func(ctx context.Context, f httpapi.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
-		o, known := f.View().Object(objectAnswer, in.ID)
+		o, known := kindAnswer.Object(f.View(), in.ID)
 		if !known {
 			return nil, httpapi.Refuse(wire.CodeNotFound, "no policy has an answer to incident %v", httpapi.Echo(in.ID))
 		}
-		a, ok := feature.ReadObject[Answer](o)
+		a, ok := kindAnswer.Decode(o)
 		by := f.Caller(ctx)
 		switch {
 		case !ok:
@@ -222,7 +220,7 @@ func settleRoute(verb, summary string) httpapi.Route {
 			a.State = stateStopped
 			a.end()
 		}
-		if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(objectAnswer, in.ID, a, o.Revision), httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, o), httpapi.Fields{}); err != nil {
 			return nil, err
 		}
 		return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil

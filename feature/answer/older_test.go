@@ -13,7 +13,7 @@ import (
 func TestAPolicyForAllKindsOnlyProposesForLaterOnes(t *testing.T) {
 	f := newFleet(t)
 	for data, want := range map[string]string{`"generation":1,`: stateProposed, ``: stateActing} {
-		f.Apply(fsm.PutObject{Kind: objectPolicy, ID: "all", Data: `{` + data + `"mode":"act","max_vms":9,"steps":[{"kind":"drop"}]}`})
+		f.Apply(fsm.PutObject{Kind: kindPolicy.Name(), ID: "all", Data: `{` + data + `"mode":"act","max_vms":9,"steps":[{"kind":"drop"}]}`})
 		for kind, want := range map[string]string{"volume_in": want, "scan": stateActing} {
 			found := incident.Incident{VM: "vm-1", Kind: kind}
 			s := situation{incident: &found, policy: choose(policies(f.View()), f.View(), &found), now: time.Now()}

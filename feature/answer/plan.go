@@ -25,7 +25,7 @@ type situation struct {
 	incident *incident.Incident
 	policy   *NamedPolicy // the policy of the answer, or without an answer the policy that applies now; nil: none
 	answer   *Answer
-	revision uint64            // of the stored answer; 0: there is none
+	stored   *fsm.Object       // the stored answer; nil if there is none
 	answers  map[string]Answer // of all incidents, by the incident's id
 	block    func(id string) (*fsm.Block, bool)
 	policies []NamedPolicy

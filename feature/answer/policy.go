@@ -16,9 +16,6 @@ import (
 	"github.com/palisade/palisade/internal/when"
 )
 
-// objectPolicy is the kind of the objects that hold policies. Their ids are the names of the policies.
-const objectPolicy = "policy"
-
 // Modes of policies.
 const (
 	modeTell    = "tell"
@@ -163,7 +160,7 @@ func olderPolicies(view *fsm.View) string {
 
 // policies returns all policies of a state. It leaves out those that only a newer build can read.
 func policies(view *fsm.View) (out []NamedPolicy) {
-	for o, p := range feature.Objects[Policy](view, objectPolicy) {
+	for o, p := range kindPolicy.All(view) {
 		p.Generation = kinds.Of(view, o, p.Generation)
 		out = append(out, NamedPolicy{Name: o.ID, Policy: p})
 	}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // PolicyPreview is the body of POST /v1/policies/{id}/preview.
@@ -44,7 +44,7 @@ func preview(view *fsm.View, p NamedPolicy, since, now time.Time) PolicyPreview 
 	all = append(all, p)
 	slices.SortFunc(all, func(a, b NamedPolicy) int { return strings.Compare(a.Name, b.Name) }) // the order in which they are stored
 	out, past := PolicyPreview{Incidents: []Would{}}, map[string]Answer{}
-	for o, found := range feature.Objects[incident.Incident](view, incident.Object) {
+	for o, found := range shared.Incidents.All(view) {
 		if found.Ended != nil && found.Ended.Before(since) {
 			continue
 		}

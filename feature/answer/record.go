@@ -9,9 +9,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// objectAnswer is the kind of the objects that hold answers. Their ids are those of the incidents.
-const objectAnswer = feature.ObjectAnswer
-
 // States of an answer.
 const (
 	stateProposed = "proposed" // somebody has to accept it
@@ -61,7 +58,7 @@ func (a *Answer) open() bool { return a.State == stateProposed || a.State == sta
 // answers returns all answers of a state by the ids of their incidents.
 func answers(view *fsm.View) map[string]Answer {
 	out := map[string]Answer{}
-	for o, a := range feature.Objects[Answer](view, objectAnswer) {
+	for o, a := range kindAnswer.All(view) {
 		out[o.ID] = a
 	}
 	return out

@@ -79,7 +79,7 @@ func (p *proxy) Reconcile(ctx context.Context, s feature.State) error {
 	p.noteMoves(s.Local.NICs)
 	p.nics = s.Local.NICs
 	p.dirty = p.dirty || s.Reset || slices.ContainsFunc(s.Events, func(e *fsm.Event) bool {
-		return e.Object != nil && e.Object.Kind == objectAnswer || e.VM != nil && len(p.services) > 0
+		return e.Object != nil && e.Object.Kind == kindAnswer.Name() || e.VM != nil && len(p.services) > 0
 	})
 	if !p.dirty || !s.Local.Reported || !s.CaughtUp {
 		return nil

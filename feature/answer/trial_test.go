@@ -23,7 +23,7 @@ func (f *fleet) report(c incident.Case) {
 
 func (f *fleet) fixed(id string) {
 	time.Sleep(time.Second)
-	f.Apply(feature.PutObject(customers.KindFixed, id, customers.Fixed{Incident: id, At: time.Now()}, 0))
+	f.Apply(feature.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
 	time.Sleep(time.Second)
 }
 
@@ -164,7 +164,7 @@ func TestOneTrialForOneCause(t *testing.T) {
 				}
 				stop()
 				for _, id := range []string{"c1", "i1"} {
-					f.Apply(feature.PutObject(customers.KindFixed, id, customers.Fixed{Incident: id, At: time.Now()}, 0))
+					f.Apply(feature.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
 				}
 				_, stop = f.lead()
 				defer stop()

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -57,7 +58,7 @@ func (w *worker) Run(ctx context.Context) error {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{incident.Object, objectPolicy, objectAnswer, customers.KindFixed}, e.Object.Kind)
+		return slices.Contains([]string{incident.Object, kindPolicy.Name(), kindAnswer.Name(), customers.KindFixed.Name()}, e.Object.Kind)
 	}
 	return e.Block != nil && strings.HasPrefix(e.Block.Actor, byPolicy)
 }
@@ -69,10 +70,10 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 	orphans := maps.Clone(known) // answers whose incidents were deleted
 	waiting := int64(0)
 	ownerOf := func(id string) string {
-		found, _ := feature.GetObject[incident.Incident](view, incident.Object, id)
+		found, _ := shared.Incidents.Get(view, id)
 		return found.Owner
 	}
-	for o, found := range feature.Objects[incident.Incident](view, incident.Object) {
+	for o, found := range shared.Incidents.All(view) {
 		id := o.ID
 		s := situation{id: id, incident: &found, policy: choose(all, view, &found), answers: known, now: now}
 		s.block = w.node.View().Block // known has the writes of this round, so the blocks must have them too
@@ -85,11 +86,9 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			if s.answer, s.policy, s.sold = &a, find(all, a.Policy), sold(view, &found); s.sold {
 				s.policy = nil
 			}
-			fixed, _ := feature.GetObject[customers.Fixed](view, customers.KindFixed, id)
+			fixed, _ := customers.KindFixed.Get(view, id)
 			s.fixed = fixed.At
-			if stored, ok := view.Object(objectAnswer, id); ok {
-				s.revision = stored.Revision
-			}
+			s.stored, _ = kindAnswer.Object(view, id)
 		} else if found.Ended != nil {
 			continue
 		}
@@ -143,13 +142,13 @@ func (w *worker) write(ctx context.Context, s *situation, d *decision) (*Answer,
 	}
 	// Blocks and answer are written in one commit, because changedByOthers compares their ends. The commit names the answer's revision,
 	// because somebody may have declined the answer since it was read.
-	ops := append(slices.Clone(d.ops), feature.PutObject(objectAnswer, s.id, d.answer, s.revision))
+	ops := append(slices.Clone(d.ops), kindAnswer.Put(s.id, *d.answer, s.stored))
 	res, err := w.node.Commit(ctx, byPolicy+d.answer.Policy, ops...)
 	if err != nil {
 		return nil, err
 	}
 	if o := res.Items[len(ops)-1].Object; o != nil {
-		s.revision = o.Revision
+		s.stored = o
 	}
 	return d.answer, nil
 }
@@ -296,7 +295,7 @@ func (w *worker) takeAdded(ctx context.Context, incident string, a *Answer, requ
 func (w *worker) forget(ctx context.Context, old map[string]Answer) error {
 	var ops []fsm.Op
 	for id := range old {
-		ops = append(ops, fsm.DeleteObject{Kind: objectAnswer, ID: id})
+		ops = append(ops, kindAnswer.Delete(id, 0))
 	}
 	if len(ops) == 0 {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const path = "/v1/billing-limit"
@@ -29,7 +30,7 @@ func routes() []httpapi.Route {
 			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many accounts a caller with the scope billing may block within an hour",
 		}, func(ctx context.Context, f httpapi.Fleet, in *limitInput) (*output, error) {
-			op := feature.PutObject(httpapi.ObjectBilling, httpapi.BillingLimit, in.Body, 0)
+			op := shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate(in.Body), nil)
 			if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
 				return nil, err
 			}

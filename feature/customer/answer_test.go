@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 func (b *bed) read(path string, out any) {
@@ -82,12 +83,12 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	expect("")
 	expect("?all=true", nil)
 
-	click := feature.PutObject(customers.KindFixed, "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
+	click := feature.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
 	b.Apply(click)
 	returned := []string{b.Apply(abuse).Block.ID}
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", customers.Answer{Blocks: returned}, 0))
+	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Blocks: returned}, 0))
 	expect("")
-	b.Apply(feature.PutObject(customers.KindFixed, "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
+	b.Apply(feature.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
 	expect("", returned)
 	b.Apply(fsm.LiftBlock{ID: returned[0]})
 
@@ -97,7 +98,7 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	for id, began := range map[string]time.Time{"spam": byHand.CreatedAt, "later": byHand.CreatedAt.Add(time.Second)} {
 		b.Apply(feature.PutObject(incident.Object, id, incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: began}, 0))
 	}
-	b.Apply(feature.PutObject(customers.KindFixed, "later", customers.Fixed{Account: "alice", VM: "web", Incident: "later"}, 0))
+	b.Apply(feature.PutObject(customers.KindFixed.Name(), "later", customers.Fixed{Account: "alice", VM: "web", Incident: "later"}, 0))
 	expect("")
 	for _, button := range []string{"spam", byHand.ID} {
 		b.visit(b.link("alice"), "fixed="+button)

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // config is the section [customer] of the config file.
@@ -62,7 +63,7 @@ const keepFixed = 7 * 24 * time.Hour
 func tidy(ctx context.Context, n *feature.Node) error {
 	for loop.Sleep(ctx, time.Hour) {
 		var ops []fsm.Op
-		for kind, keep := range map[string]time.Duration{customers.KindFixed: keepFixed, customers.KindRevoked: customers.MaxValid + time.Hour} {
+		for kind, keep := range map[string]time.Duration{customers.KindFixed.Name(): keepFixed, shared.Revocations.Name(): shared.MaxLinkValidity + time.Hour} {
 			for o := range n.View().Objects(kind) {
 				if n.Now().Sub(o.ChangedAt) > keep && len(ops) < fsm.MaxBatchOps {
 					ops = append(ops, fsm.DeleteObject{Kind: kind, ID: o.ID, IfRevision: o.Revision})

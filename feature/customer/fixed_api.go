@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 func fixedRoute() httpapi.Route {
@@ -41,7 +41,7 @@ type fixedList struct {
 
 func listFixed(_ context.Context, f httpapi.Fleet, in *fixedInput) (*feature.Output[fixedList], error) {
 	view, items := f.View(), []fixedClaim{}
-	for o, fixed := range feature.Objects[customers.Fixed](view, customers.KindFixed) {
+	for o, fixed := range customers.KindFixed.All(view) {
 		c := fixedClaim{ID: o.ID, Account: fixed.Account, VM: fixed.VM, Incident: fixed.Incident, Kind: fixed.Kind, At: fixed.At}
 		c.Blocks = stillBlocking(view, o, &fixed)
 		c.NeedsPerson = len(c.Blocks) > 0
@@ -77,7 +77,7 @@ func mergeClaim(items []fixedClaim, c *fixedClaim) []fixedClaim {
 
 // stillBlocking returns the active blocks that the customer has asked to have lifted. A later block means that the abuse has returned.
 func stillBlocking(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
-	answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, fixed.Incident)
+	answer, _ := shared.Answers.Get(view, fixed.Incident)
 	return slices.DeleteFunc(slices.Concat(answer.Blocks, manualBlocks(view, fixed), []string{fixed.Block}), func(id string) bool {
 		b, known := view.Block(id)
 		return !known || b.State != fsm.BlockActive || b.Index > o.Revision
@@ -90,7 +90,7 @@ func manualBlocks(view *fsm.View, fixed *customers.Fixed) (ids []string) {
 		if b.Reason != fsm.ReasonAbuse || strings.HasPrefix(b.Actor, "policy:") {
 			continue
 		}
-		if i, known := feature.GetObject[incident.Incident](view, incident.Object, fixed.Incident); known && !b.CreatedAt.Before(i.Began) {
+		if i, known := shared.Incidents.Get(view, fixed.Incident); known && !b.CreatedAt.Before(i.Began) {
 			ids = append(ids, b.ID)
 		}
 	}

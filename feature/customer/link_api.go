@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -26,7 +27,7 @@ func linkRoutes(now func() time.Time) []httpapi.Route {
 	return []httpapi.Route{
 		httpapi.Get(sitePath, "customer-site", "Show the settings of the customers' pages; url is empty if there are none", httpapi.ScopeViewer,
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
-				site, _ := feature.GetObject[customers.Site](f.View(), customers.KindSite, customers.Fleet)
+				site, _ := customers.KindSite.Get(f.View(), customers.Fleet)
 				return &feature.Output[customers.Site]{Body: site}, nil
 			}),
 		httpapi.Handle(httpapi.Operation{
@@ -44,8 +45,8 @@ func linkRoutes(now func() time.Time) []httpapi.Route {
 			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: httpapi.ScopeOperator,
 			Summary: "Revoke all links that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
 		}, func(ctx context.Context, f httpapi.Fleet, in *revokeInput) (*struct{}, error) {
-			revoked := customers.Revoked{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead
-			_, err := f.Propose(ctx, in.WriteInput, feature.PutObject(customers.KindRevoked, customers.AccountID(in.ID), revoked, 0), nil)
+			revoked := shared.Revocation{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead
+			_, err := f.Propose(ctx, in.WriteInput, shared.Revocations.Put(customers.AccountID(in.ID), revoked, nil), nil)
 			return nil, err
 		}),
 	}
@@ -78,7 +79,7 @@ func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Outp
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
 		return nil, httpapi.Refusal(refused, nil)
 	}
-	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(customers.KindSite, customers.Fleet, site, 0), nil); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, customers.KindSite.Put(customers.Fleet, site, nil), nil); err != nil {
 		return nil, err
 	}
 	_, err := linkFor(ctx, f, "any") // has the leader make the key, which messages need
@@ -130,15 +131,15 @@ func (s *signer) makeKey(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	view := s.node.View()
-	if _, wanted := view.Object(customers.KindSite, customers.Fleet); !wanted {
+	if _, wanted := customers.KindSite.Object(view, customers.Fleet); !wanted {
 		return customers.ErrNoSite
 	}
-	if _, made := view.Object(customers.KindKey, customers.Fleet); made {
+	if _, made := customers.KindKey.Object(view, customers.Fleet); made {
 		return nil
 	}
 	key, err := customers.NewKey(s.node.Secrets)
 	if err == nil {
-		_, err = s.node.Commit(ctx, "node:"+s.node.ID, feature.PutObject(customers.KindKey, customers.Fleet, key, 0))
+		_, err = s.node.Commit(ctx, "node:"+s.node.ID, customers.KindKey.Put(customers.Fleet, key, nil))
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
@@ -76,7 +75,7 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 		}
 		fixed = append(fixed, customers.Fixed{Incident: i.object.ID, VM: i.VM, Kind: i.Kind})
 		offered := i.live && !i.overridden && !i.answer.TrialFrom.IsZero()
-		said, _ := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, i.object.ID)
+		said, _ := customers.KindFixed.Get(v.view, i.object.ID)
 		startsTrial = startsTrial || offered && !i.answer.TrialFrom.After(v.now) && said.At.Before(i.answer.TrialFrom)
 		if len(i.blocks) > 0 {
 			liftable = liftable && offered
@@ -118,7 +117,7 @@ func (v *visit) keptClosed(id string, blocks []*fsm.Block) bool {
 func (v *visit) offer(c *card, all []customers.Fixed, hint string, startsTrial bool) {
 	for _, fixed := range all {
 		id := fixed.Incident + fixed.Block
-		said, known := feature.GetObject[customers.Fixed](v.view, customers.KindFixed, id)
+		said, known := customers.KindFixed.Get(v.view, id)
 		if !known || v.now.Sub(said.At) >= sayPause || startsTrial {
 			c.Fixed, c.Hint, v.out.offers = id, hint, append(v.out.offers, all)
 			return

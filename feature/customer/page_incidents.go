@@ -2,16 +2,15 @@ package customer
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // shownFor is how long an incident stays on the page after its end.
@@ -24,7 +23,7 @@ const checkedAround = 5 * time.Minute
 type answered struct {
 	incident.Incident
 	object     *fsm.Object
-	answer     customers.Answer
+	answer     shared.Answer
 	blocks     []*fsm.Block // in force
 	live       bool         // the policy is still in charge
 	overridden bool         // a person has changed one of its blocks
@@ -44,14 +43,10 @@ func (i *answered) sameEvent(other *answered) bool {
 // addIncidents lists the account's incidents, the newest first. It returns the blocks that their cards describe.
 func (v *visit) addIncidents() (described map[string]bool) {
 	var groups [][]*answered
-	owner, _ := json.Marshal(v.account) // a string can always be encoded
-	for _, o := range slices.Backward(slices.Collect(v.view.Objects(incident.Object))) {
-		if !strings.Contains(o.Data, string(owner)) { // decoding the incidents of all accounts would be slow
-			continue
-		}
+	for _, o := range slices.Backward(slices.Collect(shared.Incidents.OfAccount(v.view, v.account))) {
 		i := &answered{object: o}
-		i.Incident, _ = feature.ReadObject[incident.Incident](o)
-		if i.Owner != v.account || !i.ForCustomer() || incident.IsQuota(i.Kind) || i.Ended != nil && v.now.Sub(*i.Ended) > shownFor {
+		i.Incident, _ = shared.Incidents.Decode(o)
+		if !i.ForCustomer() || incident.IsQuota(i.Kind) || i.Ended != nil && v.now.Sub(*i.Ended) > shownFor {
 			continue
 		}
 		v.readAnswer(i)
@@ -79,7 +74,7 @@ func (v *visit) addIncidents() (described map[string]bool) {
 
 func (v *visit) readAnswer(i *answered) {
 	if !v.view.WatchOnly() {
-		i.answer, _ = feature.GetObject[customers.Answer](v.view, feature.ObjectAnswer, i.object.ID)
+		i.answer, _ = shared.Answers.Get(v.view, i.object.ID)
 	}
 	i.live = i.answer.State == "acting" || i.answer.State == "over"
 	for _, id := range i.answer.Blocks {

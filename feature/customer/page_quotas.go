@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -39,7 +40,7 @@ type quotaDetail struct {
 func (v *visit) addQuotas(ctx context.Context) {
 	var vms []*fsm.VM
 	for i, vm := range v.vms { // every VM's document also has the account's quota, so the first VM is always included
-		if _, own := v.view.Object(fsm.ObjectQuota, feature.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
+		if _, own := shared.Quotas.Object(v.view, feature.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
 			vms = append(vms, vm)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -202,7 +203,7 @@ func TestIHaveFixedIt(t *testing.T) {
 			t.Errorf("%d %s", status, page)
 		}
 	}
-	fixed, _ := feature.GetObject[customers.Fixed](b.View(), customers.KindFixed, abuse)
+	fixed, _ := feature.GetObject[customers.Fixed](b.View(), customers.KindFixed.Name(), abuse)
 	if n := len(b.Proposals()) - before; n != 1 || fixed.Account != "alice" || fixed.VM != "web" {
 		t.Errorf("%d entries in the log, and %+v", n, fixed)
 	}
@@ -224,7 +225,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	blocks := map[string][]string{}
 	answer := func(id string, trialFrom time.Time) {
-		a := customers.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
+		a := shared.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
 		b.Apply(feature.PutObject(feature.ObjectAnswer, id, a, 0))
 	}
 	for kind, c := range map[string]*incident.Case{"mail": nil, "report_mail": {Check: incident.Confirmed, To: now}} {
@@ -234,7 +235,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 		blocks[kind] = []string{b.Apply(closed).Block.ID}
 		answer(kind, now)
 	}
-	b.Apply(feature.PutObject(customers.KindPages, "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
+	b.Apply(feature.PutObject(customers.KindPages.Name(), "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
 	_, page := b.visit(b.link("alice"), "")
 	for _, once := range []string{"<article", "<button", "tcp/25", "because it sent spam", "lifts the restriction",
 		"hxxps[:]//shop[.]example/form", `href="mailto:help@example.net"`} {
@@ -251,7 +252,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	b.shows("alice", "stays in force", "!lifts")
 	b.visit(b.link("alice"), "fixed=mail")
 	for id := range blocks {
-		if _, said := b.View().Object(customers.KindFixed, id); !said {
+		if _, said := b.View().Object(customers.KindFixed.Name(), id); !said {
 			t.Errorf("the button has left out %s", id)
 		}
 	}

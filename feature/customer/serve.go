@@ -100,7 +100,7 @@ func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
 	}
 	view := f.View()
 	d := document{Words: wordsFor(r), Style: template.CSS(pageCSS)} //nolint:gosec // our own file
-	d.Site, _ = feature.GetObject[customers.Site](view, customers.KindSite, customers.Fleet)
+	d.Site, _ = customers.KindSite.Get(view, customers.Fleet)
 	part, isLink := strings.CutPrefix(r.URL.Path, customers.PagePath)
 	account, valid := customers.AccountOf(view, part, p.node.Now())
 	status := http.StatusOK
@@ -140,7 +140,7 @@ func (p *pages) sayFixed(r *http.Request, page *accountPage) (ok bool) {
 	now := p.node.Now().UTC()
 	for _, fixed := range page.offers[i] {
 		fixed.Account, fixed.At = page.Account, now
-		ops = append(ops, feature.PutObject(customers.KindFixed, fixed.Incident+fixed.Block, fixed, 0))
+		ops = append(ops, customers.KindFixed.Put(fixed.Incident+fixed.Block, fixed, nil))
 	}
 	_, err := p.node.Commit(r.Context(), "customer:"+page.Account, ops...)
 	if err != nil {

@@ -10,22 +10,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
-
-// kindToken is the kind of the objects with an accountToken. Their ids are the hashes of the tokens, in hexadecimal digits.
-const kindToken = "customer-token"
-
-// accountToken lets a customer manage the apps of one account.
-type accountToken struct {
-	ID         string    `json:"id" doc:"Names it in the API; not secret"`
-	Account    string    `json:"account"`
-	Actor      string    `json:"actor" doc:"Who made it"`
-	CreatedAt  time.Time `json:"created_at"`
-	Label      string    `json:"label,omitempty"`
-	ExpiresAt  time.Time `json:"expires_at,omitzero" doc:"Missing if it never ends"`
-	LastUsedAt time.Time `json:"last_used_at,omitzero" doc:"Updated once an hour at most"`
-}
 
 // newAccountToken is the answer to POST /v1/accounts/{id}/tokens.
 type newAccountToken struct {
@@ -35,7 +22,7 @@ type newAccountToken struct {
 
 // accountTokens is the body of GET /v1/accounts/{id}/tokens.
 type accountTokens struct {
-	Items []accountToken `json:"items" nullable:"false"`
+	Items []shared.AccountToken `json:"items" nullable:"false"`
 }
 
 func tokenRoutes() []httpapi.Route {
@@ -55,17 +42,14 @@ func tokenRoutes() []httpapi.Route {
 }
 
 func listTokens(_ context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[accountTokens], error) {
-	out := accountTokens{Items: []accountToken{}}
-	for _, t := range feature.Objects[accountToken](f.View(), kindToken) {
+	out := accountTokens{Items: []shared.AccountToken{}}
+	for _, t := range shared.AccountTokens.All(f.View()) {
 		if t.Account == in.ID {
 			out.Items = append(out.Items, t)
 		}
 	}
 	return &feature.Output[accountTokens]{Body: out}, nil
 }
-
-// tokenEndFormat is the command format of the first release whose nodes refuse a token after its end.
-const tokenEndFormat = 8
 
 type createTokenInput struct {
 	ID        string `path:"id" maxLength:"255" doc:"The account"`
@@ -81,14 +65,14 @@ func createToken(ctx context.Context, f httpapi.Fleet, in *createTokenInput) (*f
 	}
 	secret, hash := httpapi.NewToken()
 	id := hex.EncodeToString(hash[:])
-	t := accountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC(), Label: text.OneLine(in.Label, -1)}
+	t := shared.AccountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC(), Label: text.OneLine(in.Label, -1)}
 	if in.ValidDays > 0 {
-		if refused := f.View().ReadableFormat(fsm.PutObject{}, tokenEndFormat); refused != nil {
-			return nil, httpapi.Refusal(refused, nil)
-		}
 		t.ExpiresAt = t.CreatedAt.AddDate(0, 0, in.ValidDays)
 	}
-	if _, err := f.Propose(ctx, httpapi.WriteInput{}, feature.PutObject(kindToken, id, t, 0), nil); err != nil {
+	if refused := shared.AccountTokens.CheckFormat(f.View(), &t); refused != nil {
+		return nil, httpapi.Refusal(refused, nil)
+	}
+	if _, err := f.Propose(ctx, httpapi.WriteInput{}, shared.AccountTokens.Put(id, t, nil), nil); err != nil {
 		return nil, err
 	}
 	return &feature.Output[newAccountToken]{Body: newAccountToken{t.ID, secret}}, nil
@@ -105,9 +89,9 @@ func deleteToken(ctx context.Context, f httpapi.Fleet, in *tokenInput) (*struct{
 	if err != nil {
 		return nil, err
 	}
-	for o, t := range feature.Objects[accountToken](view, kindToken) {
+	for o, t := range shared.AccountTokens.All(view) {
 		if t.Account == in.ID && t.ID == in.Token {
-			_, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindToken, ID: o.ID}, nil)
+			_, err := f.Propose(ctx, in.WriteInput, shared.AccountTokens.Delete(o.ID, 0), nil)
 			return nil, err
 		}
 	}

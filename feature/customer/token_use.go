@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // recordUseEvery limits how often the use of one token is written to the log.
@@ -26,7 +27,7 @@ func newTokenChecker(n feature.Node) *tokenChecker {
 // find implements httpapi.Customers.Find.
 func (c *tokenChecker) find(view *fsm.View, hash [sha256.Size]byte) string {
 	id, now := hex.EncodeToString(hash[:]), c.node.Now()
-	t, known := feature.GetObject[accountToken](view, kindToken, id)
+	t, known := shared.AccountTokens.Get(view, id)
 	if expired := !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt); !known || expired {
 		return ""
 	}
@@ -52,17 +53,17 @@ func (c *tokenChecker) Run(ctx context.Context) error {
 }
 
 func (c *tokenChecker) record(ctx context.Context, id string) {
-	o, known := c.node.View().Object(kindToken, id)
+	o, known := shared.AccountTokens.Object(c.node.View(), id)
 	if !known {
 		return
 	}
-	t, _ := feature.ReadObject[accountToken](o)
+	t, _ := shared.AccountTokens.Decode(o)
 	if c.node.Now().Sub(t.LastUsedAt) < recordUseEvery {
 		return
 	}
 	t.LastUsedAt = c.node.Now().UTC()
 	// With the revision, this write can't bring back a token that was deleted meanwhile.
-	if _, err := c.node.Commit(ctx, "node:"+c.node.ID, feature.PutObject(kindToken, id, t, o.Revision)); err != nil {
+	if _, err := c.node.Commit(ctx, "node:"+c.node.ID, shared.AccountTokens.Put(id, t, o)); err != nil {
 		c.node.Log.Debug("the use of a customer's token is not recorded", "token", t.ID, "err", err)
 	}
 }

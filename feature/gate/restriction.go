@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -80,7 +81,7 @@ func linksFromHere(s *restrict.State) map[string][]restrict.Card {
 func attacked(view *fsm.View) map[string]bool {
 	vms := map[string]bool{}
 	for o := range incident.Detected(view) {
-		if i, ok := feature.ReadObject[incident.Incident](o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
+		if i, ok := shared.Incidents.Decode(o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
 			vms[i.VM] = true
 		}
 	}

@@ -7,24 +7,20 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
-	// maxNetworks is small, because the list is searched for each address of a blocked VM.
-	maxNetworks = 1000
-	retryPause  = 5 * time.Second
+	retryPause = 5 * time.Second
 )
 
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "networks", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		return feature.Parts{
-			Loops:      []feature.Loop{{Name: "own networks", Run: func(ctx context.Context) error { return report(ctx, &n) }}},
-			Leading:    []feature.Loop{{Name: "bans", Run: func(ctx context.Context) error { return liftBansOfVMs(ctx, &n) }}},
-			Routes:     routes(),
-			MaxObjects: map[string]int{fsm.ObjectNetwork: maxNetworks},
+			Loops:   []feature.Loop{{Name: "own networks", Run: func(ctx context.Context) error { return report(ctx, &n) }}},
+			Leading: []feature.Loop{{Name: "bans", Run: func(ctx context.Context) error { return liftBansOfVMs(ctx, &n) }}},
+			Routes:  routes(),
 		}
 	}}
 }

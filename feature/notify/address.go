@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 )
@@ -24,7 +23,7 @@ type notice struct {
 func address(view *fsm.View, rules []Rule, events []*Occurrence, now time.Time) (notices []*notice, announced map[*Occurrence]bool) {
 	announced = map[*Occurrence]bool{}
 	known := map[string]*Recipient{}
-	for o, r := range feature.Objects[Recipient](view, kindRecipient) {
+	for o, r := range kindRecipient.All(view) {
 		known[o.ID] = &r
 	}
 	open := map[[2]string]*notice{}
@@ -113,7 +112,7 @@ type bundler struct {
 
 func newBundler(view *fsm.View, now time.Time) *bundler {
 	b := &bundler{view: view, now: now, lately: map[[2]string]int{}, waiting: map[[2]string]int{}, collecting: map[[2]string]*fsm.Object{}}
-	for o, m := range feature.Objects[Message](view, kindMessage) {
+	for o, m := range kindMessage.All(view) {
 		key, at := [2]string{m.Recipient, m.Topic}, m.Created
 		if m.After.After(at) {
 			at = m.After
@@ -136,21 +135,21 @@ func newBundler(view *fsm.View, now time.Time) *bundler {
 func (b *bundler) messages(n *notice) (ops []fsm.Op) {
 	key, events := [2]string{n.recipient, n.topic}, n.events
 	if o := b.collecting[key]; o != nil {
-		if m, ok := feature.ReadObject[Message](o); ok {
+		if m, ok := kindMessage.Decode(o); ok {
 			if used := m.add(events, b.whole(n)); used > 0 {
-				ops, events = append(ops, feature.PutObject(kindMessage, o.ID, m, o.Revision)), events[used:]
+				ops, events = append(ops, kindMessage.Put(o.ID, m, o)), events[used:]
 			}
 		}
 	}
 	for len(events) > 0 {
 		id := messageID(events[0], n.recipient)
-		if _, exists := b.view.Object(kindMessage, id); exists { // for example an incident that was over and goes on
+		if _, exists := kindMessage.Object(b.view, id); exists { // for example an incident that was over and goes on
 			events = events[1:]
 			continue
 		}
 		m := Message{Recipient: n.recipient, State: waiting, Topic: n.topic, Created: b.now.UTC(), After: b.collectEnd(key, n.channel)}
 		used := m.add(events, b.whole(n))
-		op := feature.PutObject(kindMessage, id, m, 0)
+		op := kindMessage.Put(id, m, nil)
 		b.written += len(op.Data)
 		ops, events = append(ops, op), events[used:]
 	}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
@@ -105,7 +104,7 @@ func (a *alone) leaderlessSince(ctx context.Context) (since time.Time) {
 // write makes a message for each recipient whose rules select it now and who has none yet.
 func (a *alone) write(view *fsm.View, since, now time.Time) {
 	var rules []Rule
-	for _, r := range feature.Objects[Rule](view, kindRule) {
+	for _, r := range kindRule.All(view) {
 		rules = append(rules, r)
 	}
 	e := &Occurrence{

@@ -18,17 +18,17 @@ func routes() []httpapi.Route {
 	const admin = httpapi.ScopeAdmin
 	return []httpapi.Route{
 		httpapi.Get("/v1/notify", "notify-setup", "Show the gateways, recipients and rules of messages", httpapi.ScopeOperator, setup),
-		httpapi.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a gateway for e-mail or SMS", admin, kindGateway,
+		httpapi.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a gateway for e-mail or SMS", admin, kindGateway.Name(),
 			checkGateway, wire.CodeTooMany).WithSecrets(),
-		httpapi.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of messages", admin, kindRecipient,
+		httpapi.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of messages", admin, kindRecipient.Name(),
 			checkRecipient, wire.CodeTooMany).WithSecrets(),
-		httpapi.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get messages about which events", admin, kindRule, checkRule, wire.CodeTooMany),
-		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a gateway", kindGateway),
-		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient),
-		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule),
+		httpapi.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get messages about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
+		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a gateway", kindGateway.Name()),
+		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient.Name()),
+		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule.Name()),
 		httpapi.Get("/v1/notify/messages", "list-notify-messages", "List messages that were sent, wait or failed, the newest first",
 			httpapi.ScopeOperator, messages),
-		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a message; if it waits, it is not sent", kindMessage),
+		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a message; if it waits, it is not sent", kindMessage.Name()),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/messages/{id}/retry", ID: "retry-notify-message",
 			Summary: "Send a message again that was given up", Scope: httpapi.ScopeOperator, Status: http.StatusNoContent,
@@ -70,13 +70,13 @@ type NamedRule struct {
 
 func setup(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Setup], error) {
 	out := Setup{Gateways: []NamedGateway{}, Recipients: []NamedRecipient{}, Rules: []NamedRule{}}
-	for o, g := range feature.Objects[Gateway](f.View(), kindGateway) {
+	for o, g := range kindGateway.All(f.View()) {
 		if g.URL = feature.ShowAddress(g.URL); g.Body != "" { // earlier versions stored secrets in the URL and the body unencrypted
 			g.Body = feature.Hidden
 		}
 		out.Gateways = append(out.Gateways, NamedGateway{o.ID, g})
 	}
-	for o, r := range feature.Objects[Recipient](f.View(), kindRecipient) {
+	for o, r := range kindRecipient.All(f.View()) {
 		if r.hasURL() {
 			r.Address = feature.ShowAddress(r.Address)
 		}
@@ -110,7 +110,7 @@ func remove(path, id, summary, kind string) httpapi.Route {
 		if err != nil {
 			return nil, err
 		}
-		if kind == kindRecipient {
+		if kind == kindRecipient.Name() {
 			if err := checkUnused(f.View(), in.ID); err != nil {
 				return nil, err
 			}
@@ -147,7 +147,7 @@ type ListedMessage struct {
 func messages(ctx context.Context, f httpapi.Fleet, in *messagesInput) (*feature.Output[Messages], error) {
 	out := Messages{Items: []ListedMessage{}}
 	delayed := false
-	for o, m := range feature.Objects[Message](f.View(), kindMessage) {
+	for o, m := range kindMessage.All(f.View()) {
 		if in.State == "" || in.State == m.State {
 			out.Items = append(out.Items, ListedMessage{ID: o.ID, Message: m})
 			delayed = delayed || m.State == waiting
@@ -179,16 +179,16 @@ type retryInput struct {
 
 // retry makes the leader send a message again that was given up. Like a new message, it is tried for a day.
 func retry(ctx context.Context, f httpapi.Fleet, in *retryInput) (*removeOutput, error) {
-	o, known := f.View().Object(kindMessage, in.ID)
+	o, known := kindMessage.Object(f.View(), in.ID)
 	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no message %q", httpapi.Echo(in.ID))
 	}
-	m, _ := feature.ReadObject[Message](o)
+	m, _ := kindMessage.Decode(o)
 	if m.State != failed {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the message is %s: only those that failed can be sent again", m.State)
 	}
 	m.State, m.After, m.Done, m.Answer = waiting, time.Now().UTC(), time.Time{}, ""
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindMessage, in.ID, m, o.Revision),
+	res, err := f.Propose(ctx, in.WriteInput, kindMessage.Put(in.ID, m, o),
 		httpapi.Fields{"id": {Location: "path.id", Value: in.ID}})
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ type testInput struct {
 const testWait = gateway.Timeout + 5*time.Second
 
 func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Output[TestResult], error) {
-	if _, known := f.View().Object(kindRecipient, in.ID); !known {
+	if _, known := kindRecipient.Object(f.View(), in.ID); !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no recipient %q", httpapi.Echo(in.ID))
 	}
 	leader := f.Leader()

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/pki"
 )
@@ -123,7 +124,7 @@ func (b *bed) attack(from, count int) {
 // propose writes that a policy waits for a decision about an incident, as feature/answer does.
 func (b *bed) propose(incident, vm, why string) {
 	b.t.Helper()
-	p := proposal{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
+	p := shared.Answer{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
 	b.Apply(feature.PutObject(feature.ObjectAnswer, incident, p, 0))
 }
 
@@ -153,7 +154,7 @@ func (l *leader) run(d time.Duration) {
 }
 
 func (b *bed) messages() (out []stored) {
-	for o, m := range feature.Objects[Message](b.View(), kindMessage) {
+	for o, m := range feature.Objects[Message](b.View(), kindMessage.Name()) {
 		out = append(out, stored{o, m})
 	}
 	return out

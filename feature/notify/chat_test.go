@@ -102,7 +102,7 @@ func TestTokensOfChatsAreSealed(t *testing.T) {
 		t.Error(text)
 	}
 	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:xxxxx@-100456", Language: "ru"})
-	r, _ := feature.GetObject[sealedRecipient](b.View(), kindRecipient, "bot")
+	r, _ := feature.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "bot")
 	if u, err := feature.OpenAddress(b.node.Secrets, sealAddress, "bot", r.url()); u != bot || r.Language != "ru" || err != nil {
 		t.Errorf("the address is %q, %v", u, err)
 	}
@@ -142,7 +142,7 @@ func TestManyEventsFitIntoAChat(t *testing.T) {
 func TestATokenIsHiddenInAPath(t *testing.T) {
 	b := newBed(t)
 	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:canary-Abc_def@@noc"})
-	o, _ := b.View().Object(kindRecipient, "bot")
+	o, _ := b.View().Object(kindRecipient.Name(), "bot")
 	to, _ := feature.ReadObject[sealedRecipient](o)
 	public := func(context.Context, string) (bool, error) { return false, nil } // in place of the DNS
 	if _, err := b.node.Inner(t.Context(), named(b.node, o, "api.telegram.org"), public); err != nil {

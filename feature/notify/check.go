@@ -73,7 +73,7 @@ func checkGateway(f httpapi.Fleet, id string, g *Gateway) (object string, err er
 	if g.Plain && u.Scheme != "smpp" {
 		return "", httpapi.RefuseField("body.plain", g.Plain, "is only for smpp URLs")
 	}
-	return id, room(f, kindGateway, id, maxGateways)
+	return id, room(f, kindGateway.Name(), id, maxGateways)
 }
 
 func isMail(s string) bool {
@@ -133,7 +133,7 @@ func checkRecipient(f httpapi.Fleet, id string, r *Recipient) (object string, er
 	if _, err := time.LoadLocation(r.TimeZone); err != nil || r.TimeZone == "Local" {
 		return "", httpapi.RefuseField("body.time_zone", r.TimeZone, "want a time zone such as Europe/Moscow")
 	}
-	return id, room(f, kindRecipient, id, maxRecipients)
+	return id, room(f, kindRecipient.Name(), id, maxRecipients)
 }
 
 // eventForm matches a type of events, alone or with a kind as in incident:mail.
@@ -153,7 +153,7 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 		}
 	}
 	for _, to := range r.Recipients {
-		if _, known := f.View().Object(kindRecipient, to); !known {
+		if _, known := kindRecipient.Object(f.View(), to); !known {
 			return "", httpapi.RefuseField("body.recipients", to, "there is no recipient %s: add it first", to)
 		}
 	}
@@ -165,12 +165,12 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 	if _, _, err := r.between(); err != nil {
 		return "", httpapi.RefuseField("body.hours", sent, "%v", err)
 	}
-	return id, room(f, kindRule, id, maxRules)
+	return id, room(f, kindRule.Name(), id, maxRules)
 }
 
 // checkUnused returns an error if a rule still names a recipient, which must not be deleted then.
 func checkUnused(view *fsm.View, recipient string) error {
-	for o, r := range feature.Objects[Rule](view, kindRule) {
+	for o, r := range kindRule.All(view) {
 		if slices.Contains(r.Recipients, recipient) {
 			return httpapi.Refuse(wire.CodeConflict, "the rule %s names this recipient: change or delete the rule first", o.ID)
 		}

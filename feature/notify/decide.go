@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -77,7 +78,7 @@ func (d *decider) Problem() string {
 func (d *decider) Run(ctx context.Context) error {
 	defer d.older.Store("")
 	d.revision, d.round = 0, 0
-	pacer := idle.NewPacer(&d.node, idle.HasObjects(kindRule, kindProgress))
+	pacer := idle.NewPacer(&d.node, idle.HasObjects(kindRule.Name(), kindProgress.Name()))
 	for pacer.Tick(ctx, decideEvery) {
 		err := d.step(ctx, d.node.Now())
 		text := ""
@@ -101,11 +102,11 @@ func (d *decider) Run(ctx context.Context) error {
 // step reads the new events, and writes the messages that are due.
 func (d *decider) step(ctx context.Context, now time.Time) error {
 	view := d.node.View()
-	o, begun := view.Object(kindProgress, progressID)
-	if !begun || versionOf(view, kindRule).count == 0 {
+	o, begun := kindProgress.Object(view, progressID)
+	if !begun || versionOf(view, kindRule.Name()).count == 0 {
 		return d.syncProgress(ctx, view, o, now)
 	}
-	previous, _ := feature.ReadObject[progress](o)
+	previous, _ := kindProgress.Decode(o)
 	var silences []*Occurrence
 	if d.revision != o.Revision { // this node has become the leader, or the outcome of its last write is not known
 		d.revision, d.index, d.feed = o.Revision, previous.Index, d.node.Watch(previous.Index)
@@ -114,7 +115,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	}
 	view, found := d.collect(ctx, view)
 	found = append(silences, found...)
-	rules := versionOf(view, kindRule) // read after collect, so that it includes rules that changed with these events
+	rules := versionOf(view, kindRule.Name()) // read after collect, so that it includes rules that changed with these events
 	save := d.rulesVersion != rules || d.behind && now.Sub(d.savedAt) > saveEvery
 	if d.rulesVersion != rules {
 		d.rules = nil
@@ -157,7 +158,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	for _, n := range notices {
 		ops = append(ops, bundles.messages(n)...)
 	}
-	ops = append([]fsm.Op{feature.PutObject(kindProgress, progressID, next, o.Revision)}, ops...)
+	ops = append([]fsm.Op{kindProgress.Put(progressID, next, o)}, ops...)
 	res, err := d.node.Commit(ctx, "node:"+d.node.ID, ops...)
 	if err != nil {
 		return err
@@ -175,7 +176,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 // are no more rules.
 func (d *decider) syncProgress(ctx context.Context, view *fsm.View, progressed *fsm.Object, now time.Time) (err error) {
 	oldest := uint64(0)
-	for o := range view.Objects(kindRule) {
+	for o := range kindRule.Objects(view) {
 		if oldest == 0 || o.Revision < oldest {
 			oldest = o.Revision
 		}
@@ -183,9 +184,9 @@ func (d *decider) syncProgress(ctx context.Context, view *fsm.View, progressed *
 	switch {
 	case oldest > 0:
 		_, err = d.node.Commit(ctx, "node:"+d.node.ID,
-			feature.PutObject(kindProgress, progressID, progress{Index: oldest, Reported: now.UTC()}, 0))
+			kindProgress.Put(progressID, progress{Index: oldest, Reported: now.UTC()}, nil))
 	case progressed != nil:
-		_, err = d.node.Commit(ctx, "node:"+d.node.ID, fsm.DeleteObject{Kind: kindProgress, ID: progressID, IfRevision: progressed.Revision})
+		_, err = d.node.Commit(ctx, "node:"+d.node.ID, kindProgress.Delete(progressID, progressed.Revision))
 	}
 	return err
 }
@@ -257,7 +258,7 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 	}
 	if len(hashes) > maxAnnounced { // notes about quotas are forgotten first
 		rank := map[uint32]int{}
-		for o := range view.Objects(incident.Object) {
+		for o := range shared.Incidents.Objects(view) {
 			if incident.IsNote(o) {
 				rank[hash(o.ID)] = -1
 			}
@@ -270,12 +271,12 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 // openHashes returns the hashes of the incidents that go on, and of the decisions that somebody still has to make.
 func openHashes(view *fsm.View) map[uint32]bool {
 	out := map[uint32]bool{}
-	for o, i := range feature.Objects[incident.Incident](view, incident.Object) {
+	for o, i := range shared.Incidents.All(view) {
 		if i.Ended == nil {
 			out[hash(o.ID)], out[hash(o.ID+unfounded)] = true, true
 		}
 	}
-	for o := range view.Objects(feature.ObjectAnswer) {
+	for o := range shared.Answers.Objects(view) {
 		if e := decisionOf(view, o); e != nil {
 			out[hash(e.key)] = true
 		}

@@ -162,7 +162,7 @@ func TestARuleTellsOfNothingOld(t *testing.T) {
 		t.Fatal(status, text)
 	}
 	b.leader().run(time.Second)
-	if _, kept := b.View().Object(kindProgress, progressID); kept {
+	if _, kept := b.View().Object(kindProgress.Name(), progressID); kept {
 		t.Error("without rules, the progress is still there")
 	}
 }
@@ -229,7 +229,7 @@ func TestALongIncidentIsToldOnce(t *testing.T) {
 	b.attack(2*maxAnnounced, 1)
 	l.run(2 * time.Second)
 	for _, m := range b.messages() {
-		b.Apply(fsm.DeleteObject{Kind: kindMessage, ID: m.ID})
+		b.Apply(fsm.DeleteObject{Kind: kindMessage.Name(), ID: m.ID})
 	}
 	b.Apply(b.incident(0, 9000, nil))
 	l.run(2 * time.Second)

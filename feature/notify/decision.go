@@ -9,20 +9,8 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
-
-// proposal has those fields of a policy's answer to an incident that this package reads.
-type proposal struct {
-	VM       string    `json:"vm"`
-	Owner    string    `json:"account"` // set if the incident is about all VMs of this account
-	Kind     string    `json:"kind"`
-	Policy   string    `json:"policy"`
-	State    string    `json:"state"`
-	Since    time.Time `json:"since"`
-	Why      string    `json:"why"`
-	Blocks   []string  `json:"blocks"`
-	Deadline time.Time `json:"deadline"`
-}
 
 // proposed is the state of an answer that somebody has to accept.
 const proposed = "proposed"
@@ -32,7 +20,7 @@ func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
 	if o.Kind != feature.ObjectAnswer {
 		return nil
 	}
-	p, ok := feature.ReadObject[proposal](o)
+	p, ok := shared.Answers.Decode(o)
 	if !ok || p.State != proposed {
 		return nil
 	}
@@ -42,8 +30,8 @@ func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
 	}
 	if vm, known := view.VM(p.VM); known {
 		e.setVM(vm)
-	} else if p.VM == "" && p.Owner != "" {
-		e.Owner = line(p.Owner, maxName)
+	} else if p.VM == "" && p.Account != "" {
+		e.Owner = line(p.Account, maxName)
 		e.Target = "account " + e.Owner
 	}
 	e.setLink(view)
@@ -63,7 +51,7 @@ func (e *Occurrence) setAnswer(view *fsm.View) {
 		return
 	}
 	e.setLink(view)
-	answer, _ := feature.GetObject[proposal](view, feature.ObjectAnswer, e.Incident)
+	answer, _ := shared.Answers.Get(view, e.Incident)
 	e.Starts = answer.Deadline
 	var done []string
 	for _, id := range answer.Blocks {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
@@ -34,11 +33,11 @@ func (w *way) send(ctx context.Context, m gateway.Message) (answer string, err e
 // several gateways, a slow mail server delays the first attempt only briefly.
 func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool) (delivery, error) {
 	view := s.node.View()
-	o, known := view.Object(kindRecipient, m.Recipient)
+	o, known := kindRecipient.Object(view, m.Recipient)
 	if !known {
 		return delivery{}, &gateway.RefusedError{Answer: "there is no recipient " + m.Recipient}
 	}
-	to, _ := feature.ReadObject[sealedRecipient](o)
+	to, _ := kindSealedRecipient.Decode(o)
 	m = s.withLinks(view, m)
 	subject, text := write(m, &to.Recipient)
 	result := delivery{subject: subject}
@@ -57,7 +56,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 	var failures []error
 	hurry := first && several(view, to.Channel)
 	refused, reaction, after := true, gateway.GiveUp, giveUp
-	for o, g := range feature.Objects[sealedGateway](view, kindGateway) {
+	for o, g := range kindSealedGateway.All(view) {
 		if g.channel() != to.Channel {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -252,7 +253,7 @@ func (f *finder) setBlocked(view *fsm.View, b *fsm.Block, e *Occurrence) {
 
 // incidentOccurrences returns the events for the incident that is stored in o: that it began and, once it is over, that it ended.
 func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrence {
-	found, ok := feature.ReadObject[incident.Incident](o)
+	found, ok := shared.Incidents.Decode(o)
 	if !ok || o.Kind != incident.Object {
 		return nil
 	}
@@ -286,10 +287,10 @@ func (e *Occurrence) announcement() uint32 { return hash(strings.TrimPrefix(e.ke
 
 // fixedOf returns an event if the object says that a customer has fixed something, otherwise nil.
 func fixedOf(view *fsm.View, o *fsm.Object) *Occurrence {
-	if o.Kind != customers.KindFixed {
+	if o.Kind != customers.KindFixed.Name() {
 		return nil
 	}
-	fixed, _ := feature.ReadObject[customers.Fixed](o)
+	fixed, _ := customers.KindFixed.Decode(o)
 	e := &Occurrence{
 		Type: incidentFixed, At: fixed.At, Kind: fixed.Kind, Incident: fixed.Incident, Block: fixed.Block, staffOnly: true,
 		key: incidentFixed + " " + o.ID + " " + fixed.At.Format(time.RFC3339Nano),
@@ -340,12 +341,12 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 		}
 		out = append(out, f.blockOccurrences(view, b, kind)...)
 	}
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		if o.Revision > index {
 			out = append(out, f.incidentOccurrences(view, o)...)
 		}
 	}
-	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed} {
+	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed.Name()} {
 		for o := range view.Objects(kind) {
 			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o)); e != nil && o.Revision > index {
 				out = append(out, e)

@@ -161,7 +161,7 @@ func (s *sender) next(ctx context.Context, l *lane, o stored) (passed bool, err 
 		l.refused[o.ID] = &refused
 		return false, nil
 	case errors.As(err, &refusal) && (refusal.Reaction == gateway.Pause || refusal.Reaction == gateway.Gone):
-		if to, known := s.node.View().Object(kindRecipient, o.Recipient); known {
+		if to, known := kindRecipient.Object(s.node.View(), o.Recipient); known {
 			l.paused, l.gone, l.answer = to.Revision, refusal.Reaction == gateway.Gone, refusal.Answer
 		}
 		return false, nil

@@ -42,7 +42,7 @@ func newPicky(t *testing.T, status int, vm string) *picky {
 func (b *bed) wait(to string, created time.Time, ids ...string) {
 	for _, id := range ids {
 		_, vm, _ := strings.Cut(id, "-")
-		b.Apply(feature.PutObject(kindMessage, id, Message{
+		b.Apply(feature.PutObject(kindMessage.Name(), id, Message{
 			Recipient: to, State: waiting, Topic: incidentBegun, Created: created, Count: 1, Events: []Occurrence{{Type: incidentBegun, VM: vm}},
 		}, 0))
 	}
@@ -184,7 +184,7 @@ func TestGonePausesARecipient(t *testing.T) {
 	b.hook("billing", p.URL+"/new", "incident")
 	s.round(t, now)
 	s.storePauses(t.Context())
-	if _, kept := b.View().Object(kindPause, "billing"); kept {
+	if _, kept := b.View().Object(kindPause.Name(), "billing"); kept {
 		t.Error("the state keeps a pause that has ended")
 	}
 	b.want("billing sent 1, billing sent 1")

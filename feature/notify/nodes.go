@@ -53,7 +53,7 @@ func (w *watch) Latest() (condition, int) {
 // Run reads until ctx ends.
 func (w *watch) Run(ctx context.Context) error {
 	defer w.set(nil)
-	wait := w.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule })
+	wait := w.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule.Name() })
 	for ctx.Err() == nil {
 		if !needed(w.node.View()) {
 			w.set(nil)
@@ -79,7 +79,7 @@ func (w *watch) set(to condition) {
 }
 
 func needed(view *fsm.View) bool {
-	for _, r := range feature.Objects[Rule](view, kindRule) {
+	for _, r := range kindRule.All(view) {
 		if r.wants(problem, problemOver, hourly, daily) {
 			return true
 		}
@@ -145,7 +145,7 @@ func (c condition) problems(view *fsm.View, at time.Time) (out []*Occurrence) {
 		if !known {
 			continue
 		}
-		announced, _ := feature.GetObject[announcedProblems](view, kindProblems, node)
+		announced, _ := kindProblems.Get(view, node)
 		n, _ := view.Node(node)
 		drained := n != nil && n.State == fsm.NodeDrained // somebody works on it
 		for _, code := range slices.Sorted(maps.Keys(problems)) {
@@ -178,7 +178,7 @@ func (c condition) remember(view *fsm.View, problems []*Occurrence, announced ma
 			continue
 		}
 		if changed[e.Node] == nil {
-			changed[e.Node], _ = feature.GetObject[announcedProblems](view, kindProblems, e.Node)
+			changed[e.Node], _ = kindProblems.Get(view, e.Node)
 			if changed[e.Node] == nil {
 				changed[e.Node] = announcedProblems{}
 			}
@@ -189,18 +189,18 @@ func (c condition) remember(view *fsm.View, problems []*Occurrence, announced ma
 			delete(changed[e.Node], e.Kind)
 		}
 	}
-	for o := range view.Objects(kindProblems) {
+	for o := range kindProblems.Objects(view) {
 		if n, known := view.Node(o.ID); !known || !n.Member() {
 			changed[o.ID] = announcedProblems{}
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(changed)) {
-		_, stored := view.Object(kindProblems, node)
+		_, stored := kindProblems.Object(view, node)
 		switch {
 		case len(changed[node]) > 0:
-			ops = append(ops, feature.PutObject(kindProblems, node, changed[node], 0))
+			ops = append(ops, kindProblems.Put(node, changed[node], nil))
 		case stored:
-			ops = append(ops, fsm.DeleteObject{Kind: kindProblems, ID: node})
+			ops = append(ops, kindProblems.Delete(node, 0))
 		}
 	}
 	return ops

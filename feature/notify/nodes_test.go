@@ -57,7 +57,7 @@ func TestProblemsAreToldWhenTheyBeginAndEnd(t *testing.T) {
 		", ") != want {
 		t.Errorf("told %q, want %q", got, want)
 	}
-	if _, kept := b.View().Object(kindProblems, "n2"); kept {
+	if _, kept := b.View().Object(kindProblems.Name(), "n2"); kept {
 		t.Error("what was told is still in the state")
 	}
 }
@@ -179,7 +179,7 @@ func TestTheStateIsToldEachHour(t *testing.T) {
 func TestAReportAtMidnightHasTheDayBefore(t *testing.T) {
 	b := newBed(t)
 	b.set("recipients/ann", Recipient{Channel: gateway.Email, Address: "ann@example.com", TimeZone: "Asia/Kolkata"})
-	to, _ := feature.GetObject[Recipient](b.View(), kindRecipient, "ann")
+	to, _ := feature.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann")
 	end := midnight(time.Now().In(to.zone())).AddDate(0, 0, 2) // after the rules are made
 	traffic := make([]Bytes, quarters)
 	for i := range traffic {

@@ -82,9 +82,8 @@ func New() feature.Feature {
 				Advice: "The watchdog will take the fleet for dead. See that its URL in notify.heartbeat_file is right, and that this node reaches it.",
 				Look:   h.problem,
 			}},
-			Routes:  routes(),
-			Private: []string{kindGateway, kindRecipient, kindRule, kindMessage, kindProgress, kindProblems, kindPause},
-			Screen:  (&screener{n}).screen,
+			Routes: routes(),
+			Screen: (&screener{n}).screen,
 		}
 	}}
 }

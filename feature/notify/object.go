@@ -5,19 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
-)
-
-// Kinds of objects in the replicated state.
-const (
-	kindGateway   = "notify-gateway"
-	kindRecipient = customers.KindRecipient
-	kindRule      = customers.KindRule
-	kindMessage   = "notify-message"
-	kindProgress  = "notify-progress" // one object: how far the leader has decided
-	kindPause     = "notify-pause"    // by recipient
-	kindProblems  = "notify-problems" // problems that people were told of, by node
 )
 
 // Gateway is a server or a phone that sends e-mail or SMS.

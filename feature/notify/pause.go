@@ -3,7 +3,6 @@ package notify
 import (
 	"context"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -16,7 +15,7 @@ type storedPause struct {
 
 // loadPauses takes over the pauses of the previous leader. The caller holds s.mu.
 func (s *sender) loadPauses() {
-	for o, p := range feature.Objects[storedPause](s.node.View(), kindPause) {
+	for o, p := range kindPause.All(s.node.View()) {
 		s.lanes[o.ID] = &lane{refused: map[string]*delay{}, paused: p.Revision, gone: p.Gone, answer: "its server takes no more messages"}
 	}
 }
@@ -42,15 +41,15 @@ func (s *sender) pauseChanges() (ops []fsm.Op) {
 	view := s.node.View()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for o := range view.Objects(kindPause) {
+	for o := range kindPause.Objects(view) {
 		if l := s.lanes[o.ID]; l == nil || l.paused == 0 {
-			ops = append(ops, fsm.DeleteObject{Kind: kindPause, ID: o.ID})
+			ops = append(ops, kindPause.Delete(o.ID, 0))
 		}
 	}
 	for id, l := range s.lanes {
 		wanted := storedPause{Revision: l.paused, Gone: l.gone}
-		if present, _ := feature.GetObject[storedPause](view, kindPause, id); l.paused != 0 && present != wanted {
-			ops = append(ops, feature.PutObject(kindPause, id, wanted, 0))
+		if present, _ := kindPause.Get(view, id); l.paused != 0 && present != wanted {
+			ops = append(ops, kindPause.Put(id, wanted, nil))
 		}
 	}
 	return ops

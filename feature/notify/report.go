@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // FleetState is the state of the fleet for an hourly or daily message.
@@ -32,12 +32,12 @@ func (c condition) reports(view *fsm.View, last, now time.Time) (out []*notice) 
 		return nil
 	}
 	addressed := map[string]bool{}
-	for o, rule := range feature.Objects[Rule](view, kindRule) {
+	for o, rule := range kindRule.All(view) {
 		if !rule.wants(hourly, daily) {
 			continue
 		}
 		for _, id := range rule.Recipients {
-			to, known := feature.GetObject[Recipient](view, kindRecipient, id)
+			to, known := kindRecipient.Get(view, id)
 			if !known || addressed[id] {
 				continue
 			}
@@ -95,7 +95,7 @@ func (c condition) state(view *fsm.View, now time.Time) *FleetState {
 			s.Busiest, s.Load, s.Cores = n.ID, answer.load.Average, answer.load.Cores
 		}
 	}
-	for _, i := range feature.Objects[incident.Incident](view, incident.Object) {
+	for _, i := range shared.Incidents.All(view) {
 		if i.Ended == nil && !incident.IsQuota(i.Kind) {
 			s.Incidents++
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
@@ -52,7 +51,7 @@ func (r *Rule) newKinds() []string {
 // storedRules iterates over the rules by id, each with its generation.
 func storedRules(view *fsm.View) iter.Seq2[string, Rule] {
 	return func(yield func(string, Rule) bool) {
-		for o, r := range feature.Objects[Rule](view, kindRule) {
+		for o, r := range kindRule.All(view) {
 			if r.Generation = kinds.Of(view, o, r.Generation); !yield(o.ID, r) {
 				return
 			}

@@ -29,9 +29,9 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 	var sealed any
 	var why string
 	switch p.Kind {
-	case kindGateway:
+	case kindGateway.Name():
 		sealed, why, err = s.gateway(p)
-	case kindRecipient:
+	case kindRecipient.Name():
 		sealed, why, err = s.recipient(p)
 	default:
 		return nil, nil, nil
@@ -47,18 +47,19 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 			return nil, refused, err
 		}
 	}
+	// Fields that this build does not know are dropped, because they could be secrets that it would fail to seal.
 	return feature.PutObject(p.Kind, p.ID, sealed, p.IfRevision), nil, nil
 }
 
 func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused string, err error) {
-	g, ok := feature.ReadObject[sealedGateway](&fsm.Object{Data: p.Data})
+	g, ok := kindSealedGateway.Parse(p.Data)
 	if sealed = &g; !ok {
 		return nil, "is not a gateway", nil
 	}
 	if sealed.Sealed != nil || sealed.SealedBody != nil {
 		return sealed, "", nil
 	}
-	previous, known := feature.GetObject[sealedGateway](s.node.View(), kindGateway, p.ID)
+	previous, known := kindSealedGateway.Get(s.node.View(), p.ID)
 	u, refused, err := feature.SealAddress(s.node.Secrets, sealGateway, p.ID, sealed.URL, previous.url())
 	if refused != "" || err != nil {
 		return nil, refused, err
@@ -100,14 +101,14 @@ func (g *sealedGateway) body(s feature.Secrets, id string) (string, error) {
 }
 
 func (s *screener) recipient(p fsm.PutObject) (sealed *sealedRecipient, refused string, err error) {
-	r, ok := feature.ReadObject[sealedRecipient](&fsm.Object{Data: p.Data})
+	r, ok := kindSealedRecipient.Parse(p.Data)
 	if sealed = &r; !ok {
 		return nil, "is not a recipient", nil
 	}
 	if !sealed.hasURL() || sealed.Sealed != nil || sealed.SealedSecret != nil {
 		return sealed, "", nil
 	}
-	previous, _ := feature.GetObject[sealedRecipient](s.node.View(), kindRecipient, p.ID)
+	previous, _ := kindSealedRecipient.Get(s.node.View(), p.ID)
 	u, refused, err := feature.SealAddress(s.node.Secrets, sealAddress, p.ID, sealed.Address, previous.url())
 	if refused != "" || err != nil {
 		return nil, refused, err

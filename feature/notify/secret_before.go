@@ -15,7 +15,7 @@ func (s *screener) asBefore(id string, sealed any) (refused *fsm.Error, err erro
 	view, exposes := s.node.View(), false
 	switch now := sealed.(type) {
 	case *sealedGateway:
-		stored, _ := feature.GetObject[sealedGateway](view, kindGateway, id)
+		stored, _ := kindSealedGateway.Get(view, id)
 		u, err := s.urlAsBefore(sealGateway, id, now.url())
 		if err != nil {
 			return nil, err
@@ -30,7 +30,7 @@ func (s *screener) asBefore(id string, sealed any) (refused *fsm.Error, err erro
 		if now.Channel != gateway.Webhook { // that release ignores chats
 			return nil, nil
 		}
-		stored, _ := feature.GetObject[sealedRecipient](view, kindRecipient, id)
+		stored, _ := kindSealedRecipient.Get(view, id)
 		u, err := s.urlAsBefore(sealAddress, id, now.url())
 		if err != nil {
 			return nil, err

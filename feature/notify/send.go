@@ -73,7 +73,7 @@ func (s *sender) Run(ctx context.Context) error {
 	s.begin(ctx)
 	s.work.Go(func() {
 		// Recipients count, too, because their lanes can outlive the last message.
-		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage, kindRecipient, kindPause))
+		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage.Name(), kindRecipient.Name(), kindPause.Name()))
 		for pacer.Tick(ctx, sendEvery) {
 			loop.Wake(s.wake)
 		}
@@ -114,9 +114,9 @@ func versionOf(view *fsm.View, kinds ...string) (v version) {
 // messages returns all messages, in the order of their ids. They are decoded only when one has changed, because messages is called every
 // second.
 func (s *sender) messages(view *fsm.View) []stored {
-	if now := versionOf(view, kindMessage); now != s.storedAt {
+	if now := versionOf(view, kindMessage.Name()); now != s.storedAt {
 		s.stored, s.storedAt = nil, now
-		for o, m := range feature.Objects[Message](view, kindMessage) {
+		for o, m := range kindMessage.All(view) {
 			s.stored = append(s.stored, stored{o, m})
 		}
 	}
@@ -140,11 +140,11 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := pending(s.messages(view), now)
-	setup := versionOf(view, kindGateway, kindRecipient)
+	setup := versionOf(view, kindGateway.Name(), kindRecipient.Name())
 	changed := setup != s.setup
 	s.setup = setup
 	for id, l := range s.lanes {
-		to, known := view.Object(kindRecipient, id)
+		to, known := kindRecipient.Object(view, id)
 		if l.paused != 0 && (!known || to.Revision != l.paused) {
 			l.paused = 0
 		}
@@ -213,7 +213,7 @@ func (s *sender) finish(ctx context.Context, o stored, m Message) {
 	if m.State == sent {
 		m.Events = nil
 	}
-	outcome := feature.PutObject(kindMessage, o.ID, m, o.Revision)
+	outcome := kindMessage.Put(o.ID, m, o.Object)
 	s.mu.Lock()
 	s.handled[o.ID] = &outcome
 	s.mu.Unlock()
@@ -246,13 +246,13 @@ func (s *sender) mark(ctx context.Context, op fsm.PutObject) {
 }
 
 func (s *sender) marked(id string) bool {
-	m, known := feature.GetObject[Message](s.node.View(), kindMessage, id)
+	m, known := kindMessage.Get(s.node.View(), id)
 	return !known || m.State != waiting
 }
 
 // changed reports whether somebody has changed or deleted a message since it was read for op.
 func (s *sender) changed(op fsm.PutObject) bool {
-	o, known := s.node.View().Object(kindMessage, op.ID)
+	o, known := kindMessage.Object(s.node.View(), op.ID)
 	return !known || o.Revision != op.IfRevision
 }
 
@@ -274,7 +274,7 @@ func (s *sender) Problem(now time.Time) string {
 	view := s.node.View()
 	for _, m := range s.messages(view) {
 		// Messages to a deleted recipient are not counted, because nobody wants them any more.
-		if _, wanted := view.Object(kindRecipient, m.Recipient); wanted && m.State == failed && now.Sub(m.Done) < giveUp {
+		if _, wanted := kindRecipient.Object(view, m.Recipient); wanted && m.State == failed && now.Sub(m.Done) < giveUp {
 			lost, last = lost+1, m.ID+" to "+m.Recipient
 		}
 	}
@@ -323,7 +323,7 @@ func old(messages []stored, now time.Time) (ops []fsm.Op) {
 			longest = keepFailed
 		}
 		if kept[m.State]++; m.State != waiting && (kept[m.State] > maxKept || now.Sub(m.Done) > longest) {
-			ops = append(ops, fsm.DeleteObject{Kind: kindMessage, ID: m.ID, IfRevision: m.Revision})
+			ops = append(ops, kindMessage.Delete(m.ID, m.Revision))
 		}
 	}
 	return ops

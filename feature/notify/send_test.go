@@ -228,7 +228,7 @@ func TestWhatCantBeSentIsListed(t *testing.T) {
 	b.hook("billing", r.URL, "incident")
 	r.answer(http.StatusServiceUnavailable)
 	now := time.Now()
-	b.Apply(feature.PutObject(kindMessage, "m1", Message{Recipient: "billing", State: waiting, Topic: incidentBegun,
+	b.Apply(feature.PutObject(kindMessage.Name(), "m1", Message{Recipient: "billing", State: waiting, Topic: incidentBegun,
 		Created: now.Add(-giveUp - time.Minute), Count: 1}, 0))
 	s := b.sender("n1")
 	s.round(t, now)
@@ -250,7 +250,7 @@ func TestOldMessagesAreForgotten(t *testing.T) {
 	now := time.Now()
 	all := []stored{}
 	add := func(id, state string, age time.Duration) {
-		all = append(all, stored{&fsm.Object{Kind: kindMessage, ID: id}, Message{State: state, Done: now.Add(-age)}})
+		all = append(all, stored{&fsm.Object{Kind: kindMessage.Name(), ID: id}, Message{State: state, Done: now.Add(-age)}})
 	}
 	add("a", sent, keep+time.Minute)
 	add("b", failed, keep+time.Minute)
@@ -358,7 +358,7 @@ func TestTheFirstAnswerOfTheDNSCounts(t *testing.T) {
 	inner, asked := false, 0
 	isInner := func(id string) bool {
 		t.Helper()
-		o, known := b.View().Object(kindGateway, id)
+		o, known := b.View().Object(kindGateway.Name(), id)
 		if !known {
 			t.Fatal("there is no gateway " + id)
 		}
@@ -451,15 +451,15 @@ func TestATestSMSThatMayHaveBeenBilledCounts(t *testing.T) {
 func TestADeletionAndAWriteChangeTheVersion(t *testing.T) {
 	b := newBed(t)
 	put := func(id, event string) fsm.PutObject {
-		return feature.PutObject(kindRule, id, Rule{Events: []string{event}}, 0)
+		return feature.PutObject(kindRule.Name(), id, Rule{Events: []string{event}}, 0)
 	}
 	sum := b.Apply(put("deleted", "incident")).Index + b.Apply(put("written", "incident")).Index
-	before := versionOf(b.View(), kindRule)
+	before := versionOf(b.View(), kindRule.Name())
 	for b.View().Index() < sum {
 		b.Apply(fsm.PutAccount{ID: "a", Note: strconv.FormatUint(b.View().Index(), 10)})
 	}
-	b.Apply(fsm.Batch{Ops: []fsm.Op{fsm.DeleteObject{Kind: kindRule, ID: "deleted"}, put("written", "block")}})
-	if after := versionOf(b.View(), kindRule); after == before {
+	b.Apply(fsm.Batch{Ops: []fsm.Op{fsm.DeleteObject{Kind: kindRule.Name(), ID: "deleted"}, put("written", "block")}})
+	if after := versionOf(b.View(), kindRule.Name()); after == before {
 		t.Errorf("the version is still %+v", after)
 	}
 }
@@ -475,7 +475,7 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 	<-r.entered
 	m := b.messages()[0].Message
 	m.Count, m.Events = 2, append(m.Events, Occurrence{Type: incidentBegun, VM: "web"})
-	b.Apply(feature.PutObject(kindMessage, "1-shop", m, 0))
+	b.Apply(feature.PutObject(kindMessage.Name(), "1-shop", m, 0))
 	close(r.gate)
 	s.work.Wait()
 	s.round(t, time.Now())
@@ -486,7 +486,7 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b := newBed(t)
 	unreadable := sealedGateway{Gateway: Gateway{URL: "smtp://a:xxxxx@mail.example.com"}, Sealed: []byte("?")}
-	b.Apply(feature.PutObject(kindGateway, "mail", unreadable, 0))
+	b.Apply(feature.PutObject(kindGateway.Name(), "mail", unreadable, 0))
 	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
 	b.set("recipients/bob", Recipient{Channel: gateway.Email, Address: "bob@example.com"})
 	s := newSender(b.node, gatewaytest.Loopback())

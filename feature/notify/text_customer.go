@@ -7,11 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // customerFacts has what a message to a customer says beyond the stored event. It is read from the state when the message is sent.
@@ -35,7 +34,7 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 	facts, id := &customerFacts{}, e.Incident
 	switch e.Type {
 	case incidentBegun:
-		answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, id)
+		answer, _ := shared.Answers.Get(view, id)
 		for _, block := range answer.Blocks {
 			if b, known := view.Block(block); known && b.State == fsm.BlockActive && !b.Target.Prefix.IsValid() && !view.WatchOnly() {
 				facts.blocks = append(facts.blocks, b)
@@ -52,7 +51,7 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 	default:
 		return facts
 	}
-	i, known := feature.GetObject[incident.Incident](view, incident.Object, id)
+	i, known := shared.Incidents.Get(view, id)
 	if known && i.Owner == e.Owner && i.ForCustomer() && customers.IsAbuse(i.Kind) {
 		facts.abuse, facts.pages = i.Kind, customers.PagesOf(view, id)
 	}

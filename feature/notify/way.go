@@ -73,7 +73,7 @@ func (s *sender) wayTo(ctx context.Context, o *fsm.Object, to *sealedRecipient) 
 // several reports whether there is more than one gateway for a channel.
 func several(view *fsm.View, channel string) bool {
 	n := 0
-	for _, g := range feature.Objects[Gateway](view, kindGateway) {
+	for _, g := range kindGateway.All(view) {
 		if g.channel() == channel {
 			n++
 		}

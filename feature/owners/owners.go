@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -31,7 +30,6 @@ func New() feature.Feature {
 				"/v1/owners", "owners", "Show who had an address or a VM, and when", httpapi.ScopeViewer, p.list, wire.CodeAmbiguous,
 			)},
 			// In an hour, up to one object a second is added. Then the leader joins small ones.
-			MaxObjects: map[string]int{tenancy.Object: 10_000},
 		}
 	}}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // past answers questions about the history. It implements httpapi.Past.
@@ -71,7 +72,7 @@ func (p *past) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*featu
 		periods = history.Had(prefix)
 	}
 	out := Owners{Items: []wire.Tenancy{}}
-	if progress, begun := feature.GetObject[tenancy.Progress](view, tenancy.ProgressObject, tenancy.ProgressID); begun {
+	if progress, begun := shared.TenancyProgress.Get(view, tenancy.ProgressID); begun {
 		out.Since = progress.Since
 	}
 	for i := range periods {

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -29,7 +30,7 @@ type recorder struct {
 	reader tenancy.Reader
 
 	progress tenancy.Progress
-	revision uint64 // revision of the object with the progress
+	stored   *fsm.Object // the object with the progress
 	tidied   time.Time
 
 	mu      sync.Mutex
@@ -118,21 +119,21 @@ func (rec *recorder) follow(ctx context.Context) error {
 
 // begin reads the progress, and makes its object first if there is none.
 func (rec *recorder) begin(ctx context.Context, view *fsm.View) error {
-	o, begun := view.Object(tenancy.ProgressObject, tenancy.ProgressID)
+	o, begun := shared.TenancyProgress.Object(view, tenancy.ProgressID)
 	if !begun {
-		res, err := rec.node.Commit(ctx, rec.actor(), putProgress(tenancy.Progress{Since: view.Time()}, 0))
+		res, err := rec.node.Commit(ctx, rec.actor(), putProgress(tenancy.Progress{Since: view.Time()}, nil))
 		if err != nil {
 			return err
 		}
 		o = res.Items[0].Object
 	}
-	rec.progress, _ = feature.ReadObject[tenancy.Progress](o)
-	rec.revision = o.Revision
+	rec.progress, _ = shared.TenancyProgress.Decode(o)
+	rec.stored = o
 	return nil
 }
 
-func putProgress(progress tenancy.Progress, ifRevision uint64) fsm.PutObject {
-	return feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, progress, ifRevision)
+func putProgress(progress tenancy.Progress, old *fsm.Object) fsm.PutObject {
+	return shared.TenancyProgress.Put(tenancy.ProgressID, progress, old)
 }
 
 func (rec *recorder) actor() string { return "node:" + rec.node.ID }
@@ -161,10 +162,10 @@ func (rec *recorder) write(ctx context.Context, view *fsm.View, found []tenancy.
 
 // commit writes the progress and other objects, or nothing if another node has written the progress.
 func (rec *recorder) commit(ctx context.Context, progress tenancy.Progress, ops []fsm.Op) error {
-	res, err := rec.node.Commit(ctx, rec.actor(), append([]fsm.Op{putProgress(progress, rec.revision)}, ops...)...)
+	res, err := rec.node.Commit(ctx, rec.actor(), append([]fsm.Op{putProgress(progress, rec.stored)}, ops...)...)
 	if err != nil {
 		return err
 	}
-	rec.progress, rec.revision = progress, res.Items[0].Object.Revision
+	rec.progress, rec.stored = progress, res.Items[0].Object
 	return nil
 }

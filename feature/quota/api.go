@@ -64,7 +64,7 @@ type trafficQuota struct {
 func (q *quota) show(p quotaPeriod) trafficQuota {
 	p.Days = nil
 	out := trafficQuota{ID: q.id, VM: q.vm, Name: q.name, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
-	out.Revision = q.revision
+	out.Revision = q.revision()
 	if q.vm == "" {
 		out.ID = ofAccount + q.Account
 	}
@@ -137,14 +137,14 @@ func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*quota, error) {
 		return q, nil
 	}
 	q := &quota{Account: account}
-	q.identify(view, id, 0)
+	q.identify(view, id, nil)
 	return q, nil
 }
 
 // existing is like find, but returns an error if the quota is not set.
 func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*quota, error) {
 	q, err := in.find(f, view)
-	if err == nil && q.revision == 0 {
+	if err == nil && q.revision() == 0 {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "%s has no quota", httpapi.Echo(string(in)))
 	}
 	return q, err

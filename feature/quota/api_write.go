@@ -43,7 +43,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 			var res fsm.Result
 			res, err = f.Propose(ctx, in.WriteInput, q.put(), httpapi.Fields{})
 			if res.Object != nil {
-				q.revision = res.Object.Revision
+				q.stored = res.Object
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func (q *quota) checkRevision(match httpapi.MatchInput) (revision uint64, err er
 	if match.IfMatch != `"0"` { // which means that there must be no quota yet
 		revision, err = match.Revision()
 	}
-	if err == nil && match.IfMatch != "" && revision != q.revision {
+	if err == nil && match.IfMatch != "" && revision != q.revision() {
 		return 0, httpapi.Refuse(wire.CodeRevision, "the quota has changed since you read it; read it again")
 	}
 	return revision, err
@@ -150,7 +150,7 @@ func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, err
 	}
 	revision, err := q.checkRevision(in.MatchInput)
 	if err == nil {
-		_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id, IfRevision: revision}, httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, kindQuota.Delete(q.id, revision), httpapi.Fields{})
 	}
 	if err != nil {
 		return nil, err

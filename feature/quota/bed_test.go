@@ -125,7 +125,7 @@ func (b *bed) change(id string, edit func(*quota)) {
 	q, known := load(b.fleet.View(), id)
 	if !known {
 		q = &quota{}
-		q.identify(b.fleet.View(), id, 0)
+		q.identify(b.fleet.View(), id, nil)
 	}
 	edit(q)
 	b.fleet.Apply(q.put())

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // detectTime is longer than it takes until an attack is an incident.
@@ -75,7 +75,7 @@ func (l *ledger) bookWaiting(view *fsm.View, isDue func(*unbooked) bool) {
 // attacksSince returns the attacks that had not ended at a time.
 func attacksSince(view *fsm.View, t time.Time) (attacks []incident.Incident) {
 	for o := range incident.Detected(view) {
-		if i, ok := feature.ReadObject[incident.Incident](o); ok && !incident.KindOf(i.Kind).FromVM && (i.Ended == nil || i.Ended.After(t)) {
+		if i, ok := shared.Incidents.Decode(o); ok && !incident.KindOf(i.Kind).FromVM && (i.Ended == nil || i.Ended.After(t)) {
 			attacks = append(attacks, i)
 		}
 	}

@@ -2,11 +2,11 @@ package quota
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // successions says which VMs have replaced others, as after a reinstallation.
@@ -17,8 +17,8 @@ type successions struct {
 
 func successionsOf(view *fsm.View) successions {
 	s := successions{replaced: map[string][]string{}, underWay: map[string]bool{}}
-	for o, next := range feature.Objects[struct{ State, VM string }](view, feature.ObjectSuccessor) {
-		if next.State == "following" {
+	for o, next := range shared.Successions.All(view) {
+		if next.State == shared.Following {
 			s.underWay[next.VM] = true
 		}
 		if present := feature.Successor(view, o.ID); present != o.ID {
@@ -44,12 +44,7 @@ func heirsOf(view *fsm.View) map[string]string {
 
 // inheritedQuotas returns the quotas of VMs that have replaced others.
 func inheritedQuotas(view *fsm.View) (all []*quota) {
-	for o := range view.Objects(fsm.ObjectQuota) {
-		_, list, ofVM := strings.Cut(o.Data, `"vms":["`)
-		list, _, _ = strings.Cut(list, `"]`)
-		if !ofVM || list == strings.TrimPrefix(o.ID, feature.OfVM) { // most quotas have only their own VM, and need not be decoded
-			continue
-		}
+	for o := range quotasByOrigin.Objects(view, inheritedKey) {
 		if q, ok := load(view, o.ID); ok {
 			all = append(all, q)
 		}

@@ -90,7 +90,7 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 		vm, known := view.VM(q.vm)
 		switch {
 		case q.vm != "" && !known: // the VM's id may be used again
-			failed = errors.Join(failed, j.commit(ctx, fsm.DeleteObject{Kind: fsm.ObjectQuota, ID: q.id, IfRevision: q.revision}))
+			failed = errors.Join(failed, j.commit(ctx, kindQuota.Delete(q.id, q.revision())))
 			continue
 		case known && feature.Successor(view, vm.ID) != vm.ID:
 			continue
@@ -214,7 +214,7 @@ func (r *round) blockOps(q *quota, changed bool) (ops []fsm.Op) {
 // awaitsSilentNode reports whether a block that a restore has carried over may rest on traffic that only a silent node knows. It then
 // stays, until somebody changes the quota.
 func (r *round) awaitsSilentNode(q *quota, b *fsm.Block) bool {
-	o, _ := r.view.Object(fsm.ObjectQuota, q.id)
+	o, _ := kindQuota.Object(r.view, q.id)
 	carriedOver, edited := b.Actor != actor && b.Note != blockNote, o.Actor != actor && o.ChangedAt.After(b.CreatedAt)
 	return carriedOver && !edited && r.silent
 }

@@ -3,9 +3,9 @@ package quota
 import (
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const gigabyte = 1e9
@@ -13,11 +13,11 @@ const gigabyte = 1e9
 // openNotes returns the notes that say that a quota is nearly or fully used, by the quota's target.
 func openNotes(view *fsm.View) map[fsm.Target][]*fsm.Object {
 	notes := map[fsm.Target][]*fsm.Object{}
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		if !incident.IsNote(o) {
 			continue
 		}
-		if i, _ := feature.ReadObject[incident.Incident](o); i.Ended == nil && (i.Kind == incident.QuotaNear || i.Kind == incident.QuotaUsed) {
+		if i, _ := shared.Incidents.Decode(o); i.Ended == nil && (i.Kind == incident.QuotaNear || i.Kind == incident.QuotaUsed) {
 			t := fsm.Target{VM: i.VM}
 			if i.VM == "" {
 				t.Account = i.Owner
@@ -30,9 +30,9 @@ func openNotes(view *fsm.View) map[fsm.Target][]*fsm.Object {
 
 func endNotes(notes []*fsm.Object, now time.Time) (ops []fsm.Op) {
 	for _, o := range notes {
-		i, _ := feature.ReadObject[incident.Incident](o) // openNotes has read it
+		i, _ := shared.Incidents.Decode(o) // openNotes has read it
 		i.Ended = new(now.UTC())
-		ops = append(ops, feature.PutObject(incident.Object, o.ID, i, o.Revision))
+		ops = append(ops, shared.Incidents.Put(o.ID, i, o))
 	}
 	return ops
 }
@@ -46,5 +46,5 @@ func (q *quota) note(view *fsm.View, now time.Time) fsm.Op {
 	if vm, known := view.VM(q.vm); known {
 		i.Name, i.Node = vm.Name, vm.Node
 	}
-	return feature.PutObject(incident.Object, incident.ID(now, q.id, i.Kind), i, 0)
+	return shared.Incidents.Put(incident.ID(now, q.id, i.Kind), i, nil)
 }

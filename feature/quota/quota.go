@@ -14,8 +14,6 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-const maxQuotas = 40_000
-
 // durableFormat is the first format whose releases copy their ledgers, read several pages of one day, and count without a quota.
 const durableFormat = 8
 
@@ -34,7 +32,6 @@ func New() feature.Feature {
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
 			Routes:       append(routes(), invoiceRoutes()...),
 			VMDetail:     httpapi.Detail(detail),
-			MaxObjects:   map[string]int{fsm.ObjectQuota: maxQuotas},
 		}
 	}}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -86,7 +87,7 @@ func counted(p *plan) (vms []string, counting bool) {
 // reads reports whether an object can change the tables, or the rows that traffic is booked in.
 func (m *meter) reads(s *restrict.State, o *fsm.Object) bool {
 	if o.Kind != fsm.ObjectQuota {
-		return o.Kind == usage.ObjectCeilings || o.Kind == usage.ObjectCounting
+		return o.Kind == shared.Ceilings.Name() || o.Kind == shared.CountingSetting.Name()
 	}
 	for id := range s.Local.NICs.All() {
 		if vm, known := s.View.VM(id); known && (o.ID == feature.OfVM+id || o.ID == accountID(vm.Owner)) {

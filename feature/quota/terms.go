@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // The values of quotaTerms.Counts and quotaTerms.Then.
@@ -25,22 +26,10 @@ const keptPeriods = 13
 const longestPeriod = 32 * 24 * time.Hour
 
 // quotaTerms are what the customer has bought.
-type quotaTerms struct {
-	Bytes  uint64 `json:"bytes" minimum:"1" maximum:"1000000000000000000" doc:"In each period"`
-	Counts string `json:"counts,omitempty" enum:"out,in,both,larger" doc:"out is from the VMs; both if empty"`
-	Day    int    `json:"day,omitempty" minimum:"1" maximum:"31" doc:"A period begins on this day of each month, or on the last day of a shorter month; 1 if absent"`
-	Zone   string `json:"zone,omitempty" maxLength:"64" example:"Europe/Berlin" doc:"Days begin at midnight there; UTC if empty"`
-	Then   string `json:"then,omitempty" enum:"bill,limit,block" doc:"What follows when it is used up. bill, or empty: only a message"`
-	Rate   uint64 `json:"bits_per_second,omitempty" doc:"For limit: the rate of public traffic, for each interface and direction"`
-}
+type quotaTerms shared.QuotaTerms
 
 // addition is traffic that was bought for one period.
-type addition struct {
-	At        time.Time `json:"at"`
-	Bytes     uint64    `json:"bytes"`
-	Owner     string    `json:"owner,omitempty"`
-	Reference string    `json:"reference,omitempty"`
-}
+type addition shared.Addition
 
 // pastTerms are the terms that applied before Until. Bytes is 0 for the periods before the quota was set.
 type pastTerms struct {
@@ -60,11 +49,11 @@ type quota struct {
 	Reached   reached     `json:"reached,omitzero"`
 
 	id        string
-	revision  uint64
-	vm        string // "" for an account
-	owner     string // whose traffic counts now
-	name      string // of the VM
-	inherited bool   // the VM has just replaced another, and VMs is not stored yet
+	stored    *fsm.Object // nil if the quota is not set yet
+	vm        string      // "" for an account
+	owner     string      // whose traffic counts now
+	name      string      // of the VM
+	inherited bool        // the VM has just replaced another, and VMs is not stored yet
 }
 
 // reached is what the leader has found and done in a period.
@@ -92,17 +81,17 @@ func accountID(account string) string {
 
 // load returns the quota with an id.
 func load(view *fsm.View, id string) (*quota, bool) {
-	o, known := view.Object(fsm.ObjectQuota, id)
+	o, known := kindQuota.Object(view, id)
 	if !known {
 		return nil, false
 	}
-	q, ok := feature.ReadObject[quota](o)
-	q.identify(view, o.ID, o.Revision)
+	q, ok := kindQuota.Decode(o)
+	q.identify(view, o.ID, o)
 	return &q, ok
 }
 
-func (q *quota) identify(view *fsm.View, id string, revision uint64) {
-	q.id, q.revision, q.owner = id, revision, q.Account
+func (q *quota) identify(view *fsm.View, id string, stored *fsm.Object) {
+	q.id, q.stored, q.owner = id, stored, q.Account
 	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
 		if q.vm = vm; !slices.Contains(q.VMs, vm) {
 			q.VMs, q.inherited = append(q.VMs, vm), true
@@ -115,8 +104,8 @@ func (q *quota) identify(view *fsm.View, id string, revision uint64) {
 
 // loadAll returns all quotas, by their ids.
 func loadAll(view *fsm.View) (all []*quota) {
-	for o, q := range feature.Objects[quota](view, fsm.ObjectQuota) {
-		q.identify(view, o.ID, o.Revision)
+	for o, q := range kindQuota.All(view) {
+		q.identify(view, o.ID, o)
 		all = append(all, &q)
 	}
 	return all
@@ -132,7 +121,9 @@ func quotasOf(view *fsm.View, vm, owner string) (all []*quota) {
 	return all
 }
 
-func (q *quota) put() fsm.PutObject { return feature.PutObject(fsm.ObjectQuota, q.id, q, q.revision) }
+func (q *quota) put() fsm.PutObject { return kindQuota.Put(q.id, *q, q.stored) }
+
+func (q *quota) revision() uint64 { return cmp.Or(q.stored, &fsm.Object{}).Revision }
 
 func (q *quota) target() fsm.Target { return fsm.Target{VM: q.vm, Account: q.Account} }
 

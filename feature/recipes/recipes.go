@@ -12,11 +12,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// object is the kind of the objects that hold recipes.
-const object = "recipe"
-
-const maxRecipes = 50 // more do not help in a dialog
-
 // Recipe fills in the block dialog. Times and ports are as somebody typed them: "tomorrow 9:00" means another day each time.
 type Recipe struct {
 	Name      string `json:"name" minLength:"1" maxLength:"60" example:"No SSH tonight"`
@@ -51,11 +46,11 @@ type deleteInput struct {
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "recipes", New: func(feature.Node) feature.Parts {
-		return feature.Parts{MaxObjects: map[string]int{object: maxRecipes}, Routes: []httpapi.Route{
+		return feature.Parts{Routes: []httpapi.Route{
 			httpapi.Get(
 				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", httpapi.ScopeViewer, list,
 			),
-			httpapi.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", httpapi.ScopeOperator, object, check),
+			httpapi.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", httpapi.ScopeOperator, kindRecipe.Name(), check),
 			httpapi.Handle(httpapi.Operation{
 				Method: http.MethodDelete, Path: "/v1/recipes/{id}", ID: "delete-recipe", Summary: "Delete a recipe", Status: http.StatusNoContent,
 				Scope: httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeUpgrade},
@@ -66,7 +61,7 @@ func New() feature.Feature {
 
 func list(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Recipes], error) {
 	out := Recipes{Items: []ListedRecipe{}}
-	for o, r := range feature.Objects[Recipe](f.View(), object) {
+	for o, r := range kindRecipe.All(f.View()) {
 		out.Items = append(out.Items, ListedRecipe{o.ID, r})
 	}
 	return &feature.Output[Recipes]{Body: out}, nil
@@ -79,8 +74,7 @@ func check(f httpapi.Fleet, id string, r *Recipe) (string, error) {
 	if r.Kind == string(fsm.Ports) && strings.TrimSpace(r.Ports) == "" {
 		return "", httpapi.RefuseField("body.ports", r.Ports, "names no port")
 	}
-	const publicOnlyFormat = 9 // the page of an older node would ignore the option
-	if refused := f.View().ReadableFormat(fsm.PutObject{}, publicOnlyFormat); r.PublicOnly && refused != nil {
+	if refused := kindRecipe.CheckFormat(f.View(), r); refused != nil {
 		return "", httpapi.Refusal(refused, nil)
 	}
 	return id, nil
@@ -88,6 +82,6 @@ func check(f httpapi.Fleet, id string, r *Recipe) (string, error) {
 
 func remove(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*struct{}, error) {
 	fields := httpapi.Fields{"id": {Location: "path.id", Value: in.ID}}
-	_, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: object, ID: in.ID}, fields)
+	_, err := f.Propose(ctx, in.WriteInput, kindRecipe.Delete(in.ID, 0), fields)
 	return nil, err
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // facts are rows made of the replicated state. Version is the log index of the change, which grows also when the fleet is restored from a
@@ -133,7 +133,7 @@ func (s *finder) since(view *fsm.View, index uint64) (f facts) {
 			f.addBlock(b)
 		}
 	}
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		if o.Revision > index {
 			f.addIncident(view, o, &s.past)
 		}
@@ -208,7 +208,7 @@ func (f *facts) addBlock(b *fsm.Block) {
 }
 
 func (f *facts) addIncident(view *fsm.View, o *fsm.Object, past *tenancy.Reader) {
-	found, ok := feature.ReadObject[incident.Incident](o)
+	found, ok := shared.Incidents.Decode(o)
 	if o.Kind != incident.Object || !ok {
 		return
 	}

@@ -10,9 +10,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -31,7 +31,7 @@ func (r *recorder) follow(ctx context.Context, db *sql.DB) error {
 	}
 	var incidents facts // a leader of an older build may have recorded them without their evidence
 	view := r.node.View()
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		incidents.addIncident(view, o, &r.past)
 	}
 	if err := write(ctx, db, &incidents, recorded, recorded); err != nil {

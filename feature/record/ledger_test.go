@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -37,7 +38,7 @@ func TestBillsCountEachLedgerOnce(t *testing.T) {
 	}
 	f := apitest.New(t, "n2")
 	f.Form()
-	f.Apply(fsm.PutObject{Kind: usage.ObjectCeilings, ID: "fleet", Data: `{"traffic_day":1}`})
+	f.Apply(fsm.PutObject{Kind: shared.Ceilings.Name(), ID: "fleet", Data: `{"traffic_day":1}`})
 	a := run(t, f, s.config(), "n1", t.TempDir(), false)
 	wait.Until(t, "the unreadable ledger is a problem", func() bool { return strings.Contains(a.problem("record_held"), "public-traffic") })
 

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const settingsPath = "/v1/report-settings"
@@ -186,11 +187,11 @@ func changeCase(change func(i *incident.Incident, by string)) func(context.Conte
 		if err != nil {
 			return nil, err
 		}
-		o, known := view.Object(incident.Object, in.ID)
+		o, known := shared.Incidents.Object(view, in.ID)
 		if !known {
 			return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", httpapi.Echo(in.ID))
 		}
-		i, _ := feature.ReadObject[incident.Incident](o)
+		i, _ := shared.Incidents.Decode(o)
 		switch refused := adminsOnly(ctx, f, i.Kind); {
 		case refused != nil:
 			return nil, refused
@@ -202,7 +203,7 @@ func changeCase(change func(i *incident.Incident, by string)) func(context.Conte
 			return nil, httpapi.Refuse(wire.CodeConflict, "the case is closed already")
 		}
 		change(&i, f.Caller(ctx))
-		if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(incident.Object, in.ID, i, o.Revision), nil); err != nil {
+		if _, err := f.Propose(ctx, in.WriteInput, shared.Incidents.Put(in.ID, i, o), nil); err != nil {
 			return nil, err
 		}
 		return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil

@@ -4,13 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // maxPageBytes keeps the URLs of a case within fsm.MaxObjectBytes, even if JSON escapes each byte.
@@ -19,11 +18,11 @@ const maxPageBytes = 500
 // addPages adds URLs to an open case while it has room for them.
 func (c *cases) addPages(ctx context.Context, id string, urls []string) error {
 	view := c.node.View()
-	i, known := feature.GetObject[incident.Incident](view, incident.Object, id)
+	i, known := shared.Incidents.Get(view, id)
 	if !known || i.Ended != nil || i.Kind == kindOfCase(string(parse.ChildAbuse)) {
 		return nil
 	}
-	pages, _ := feature.GetObject[customers.Pages](view, customers.KindPages, id)
+	pages, _ := customers.KindPages.Get(view, id)
 	before := len(pages.URLs)
 	for _, url := range urls {
 		if len(pages.URLs) < customers.MaxPages && len(url) <= maxPageBytes && !slices.Contains(pages.URLs, url) {
@@ -33,15 +32,15 @@ func (c *cases) addPages(ctx context.Context, id string, urls []string) error {
 	if len(pages.URLs) == before {
 		return nil
 	}
-	_, err := c.node.Commit(ctx, "node:"+c.node.ID, feature.PutObject(customers.KindPages, id, pages, 0))
+	_, err := c.node.Commit(ctx, "node:"+c.node.ID, customers.KindPages.Put(id, pages, nil))
 	return err
 }
 
 // deleteOrphanedPages returns the ops that delete the pages of deleted cases.
 func deleteOrphanedPages(view *fsm.View) (ops []fsm.Op) {
-	for o := range view.Objects(customers.KindPages) {
-		if _, known := view.Object(incident.Object, o.ID); !known {
-			ops = append(ops, fsm.DeleteObject{Kind: customers.KindPages, ID: o.ID, IfRevision: o.Revision})
+	for o := range customers.KindPages.Objects(view) {
+		if _, known := shared.Incidents.Object(view, o.ID); !known {
+			ops = append(ops, customers.KindPages.Delete(o.ID, o.Revision))
 		}
 	}
 	return ops
@@ -65,12 +64,12 @@ func (d *desk) withdrawPages(ctx context.Context, dir *filestore.Dir, r *record.
 
 // removePages removes URLs from a case.
 func (d *desk) removePages(ctx context.Context, id string, urls []string) error {
-	o, known := d.node.View().Object(customers.KindPages, id)
+	o, known := customers.KindPages.Object(d.node.View(), id)
 	if !known || len(urls) == 0 {
 		return nil
 	}
-	pages, _ := feature.ReadObject[customers.Pages](o)
+	pages, _ := customers.KindPages.Decode(o)
 	pages.URLs = slices.DeleteFunc(pages.URLs, func(url string) bool { return slices.Contains(urls, url) })
-	_, err := d.node.Commit(ctx, "node:"+d.node.ID, feature.PutObject(customers.KindPages, id, pages, o.Revision))
+	_, err := d.node.Commit(ctx, "node:"+d.node.ID, customers.KindPages.Put(id, pages, o))
 	return err
 }

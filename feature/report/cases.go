@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -45,14 +46,14 @@ type cases struct {
 	filing    sync.Mutex // one report is filed at a time
 	reporters reporters  // guarded by filing
 	mu        sync.Mutex
-	read      map[string]*storedCase // by id; decoding all cases for each report would be slow
+	read      map[string]*storedCase // by id; copying all cases for each report would be slow
 }
 
 // storedCase is a case as the replicated state has it.
 type storedCase struct {
 	incident.Incident
-	id       string
-	revision uint64
+	id     string
+	stored *fsm.Object // nil for a new case
 }
 
 // changed returns a copy that may be changed.
@@ -62,7 +63,7 @@ func (c storedCase) changed() storedCase {
 }
 
 func (c *storedCase) put() fsm.Op {
-	return feature.PutObject(incident.Object, c.id, c.Incident, c.revision)
+	return shared.Incidents.Put(c.id, c.Incident, c.stored)
 }
 
 // all returns the cases of a state, the oldest first.
@@ -78,14 +79,14 @@ func (c *cases) cached(view *fsm.View) (all []*storedCase) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	read := make(map[string]*storedCase, len(c.read))
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		if !incident.IsCaseID(o.ID) {
 			continue
 		}
 		known := c.read[o.ID]
-		if known == nil || known.revision != o.Revision {
-			i, _ := feature.ReadObject[incident.Incident](o)
-			known = &storedCase{i, o.ID, o.Revision}
+		if known == nil || known.stored != o {
+			i, _ := shared.Incidents.Decode(o)
+			known = &storedCase{i, o.ID, o}
 		}
 		if read[o.ID] = known; known.Case != nil {
 			all = append(all, known)

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -135,9 +136,9 @@ func TestACleanServerGetsItsCaseClosed(t *testing.T) {
 			}
 			b.connects("vm-9", time.Now(), c.rate)
 			if c.blocked {
-				b.Apply(feature.PutObject(feature.ObjectAnswer, r.Case, customers.Answer{Blocks: []string{"b1"}}, 0))
+				b.Apply(feature.PutObject(feature.ObjectAnswer, r.Case, shared.Answer{Blocks: []string{"b1"}}, 0))
 			} else {
-				b.Apply(feature.PutObject(customers.KindFixed, r.Case, customers.Fixed{At: time.Now()}, 0))
+				b.Apply(feature.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
 			}
 			time.Sleep(65 * time.Minute)
 			if i := b.caseOf(r); (i.Ended != nil) != c.clean || i.Case.Returned.IsZero() != (c.clean || c.blocked) {
@@ -168,12 +169,12 @@ func TestACaseHasItsPages(t *testing.T) {
 		b.accuse("child_abuse", examination{pages: []string{"a"}})
 		b.accuse("phishing", examination{pages: []string{"a", strings.Repeat("x", maxPageBytes+1), "b"}})
 		r := b.accuse("phishing", examination{pages: strings.Fields("b c d e f")})
-		if pages, _ := feature.GetObject[customers.Pages](b.View(), customers.KindPages, r.Case); strings.Join(pages.URLs, "") != "abcde" {
+		if pages, _ := feature.GetObject[customers.Pages](b.View(), customers.KindPages.Name(), r.Case); strings.Join(pages.URLs, "") != "abcde" {
 			t.Errorf("the pages are %q", pages.URLs)
 		}
 		b.Apply(fsm.DeleteObject{Kind: incident.Object, ID: r.Case})
 		time.Sleep(time.Minute)
-		if left := slices.Collect(b.View().Objects(customers.KindPages)); len(left) > 0 {
+		if left := slices.Collect(b.View().Objects(customers.KindPages.Name())); len(left) > 0 {
 			t.Errorf("these pages are left: %+v", left[0])
 		}
 	})

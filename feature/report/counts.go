@@ -8,13 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // spanOf returns the period in which the VM's connections are counted to check a case. ok is false if no check is due.
@@ -45,7 +44,7 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 
 // blocked reports whether a policy has blocked the VM of a case that a measurement has confirmed.
 func blocked(view *fsm.View, c *storedCase) bool {
-	answer, _ := feature.GetObject[customers.Answer](view, feature.ObjectAnswer, c.id)
+	answer, _ := shared.Answers.Get(view, c.id)
 	return c.Case.Check == incident.Confirmed && len(answer.Blocks) > 0
 }
 

@@ -8,14 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // decision is what a person has decided about a report. Without an address, the report is dismissed.
@@ -118,7 +117,7 @@ func (d *desk) replaceByNotice(ctx context.Context, dir *filestore.Dir, r *recor
 }
 
 func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) error {
-	if i, has := feature.GetObject[incident.Incident](d.node.View(), incident.Object, r.Case); has && i.Ended == nil && i.Founded() {
+	if i, has := shared.Incidents.Get(d.node.View(), r.Case); has && i.Ended == nil && i.Founded() {
 		if r.Urgent && !q.Address.IsValid() { // the notice stays in its case
 			r.Urgent, r.DecidedBy = false, q.By
 			return nil

@@ -209,7 +209,7 @@ func (d *desk) expire(ctx context.Context) error {
 		return nil
 	}
 	wait := d.node.Waiter(func(e *fsm.Event) bool {
-		return e.Object != nil && (e.Object.Kind == kindSettings || d.store.urgent.Load() > 0 && incident.IsCaseID(e.Object.ID))
+		return e.Object != nil && (e.Object.Kind == kindSettings.Name() || d.store.urgent.Load() > 0 && incident.IsCaseID(e.Object.ID))
 	})
 	for ctx.Err() == nil {
 		view := d.node.View()

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // examination is a claim that is to be checked.
@@ -111,7 +112,7 @@ func update(view *fsm.View, r *record.AbuseReport) {
 	if final || r.Case == "" || r.Result == string(incident.Confirmed) || r.DecidedBy != "" || r.Received.Sub(r.At) > window {
 		return
 	}
-	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
+	i, _ := shared.Incidents.Get(view, r.Case)
 	if i.Case != nil && i.Case.Check == incident.Confirmed && !r.At.Before(i.Case.From) && !r.At.After(i.Case.To) {
 		r.Result, r.Why = string(incident.Confirmed), strings.TrimPrefix(i.CheckText(), "confirmed: ")
 	}

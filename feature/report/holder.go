@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
 )
 
@@ -72,7 +72,7 @@ func single(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, 
 func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held tenancy.Period) {
 	f = record.Finding{Address: c.address.String(), At: c.first.UTC()}
 	periods := r.holders(c, margin)
-	progress, _ := feature.GetObject[tenancy.Progress](r.view, tenancy.ProgressObject, tenancy.ProgressID)
+	progress, _ := shared.TenancyProgress.Get(r.view, tenancy.ProgressID)
 	switch node := r.nodeWith(c.address); {
 	case c.last.After(r.now.Add(clockError)):
 		f.Result, f.Why = record.Unclear, "its time is in the future"

@@ -1,17 +1,16 @@
 package report
 
 import (
-	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -155,16 +154,11 @@ func (e *evidence) findIncident(matches func(*incident.Incident) bool) (from, to
 	return from, to, found
 }
 
-// incidentsOf iterates over the incidents and cases of a VM. It decodes only the objects that have the VM's id in their text.
+// incidentsOf iterates over the incidents and cases of a VM.
 func incidentsOf(view *fsm.View, vm string) iter.Seq[incident.Incident] {
-	encoded, _ := json.Marshal(vm) // never fails
-	id := string(encoded)
 	return func(yield func(incident.Incident) bool) {
-		for o := range view.Objects(incident.Object) {
-			if !strings.Contains(o.Data, id) {
-				continue
-			}
-			if i, _ := feature.ReadObject[incident.Incident](o); i.VM == vm && !yield(i) {
+		for _, i := range shared.Incidents.Each(shared.Incidents.OfVM(view, vm)) {
+			if !yield(i) {
 				return
 			}
 		}

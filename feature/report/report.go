@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
@@ -48,7 +47,6 @@ func New() feature.Feature {
 			Answers:  answers,
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{all.section}},
 			Stores:   []*filestore.Store{reports.files, d.originals.files},
-			Private:  []string{customers.KindPages}, // strangers have written them
 			Routes:   d.routes(),
 			Problems: reports.problems(),
 		}

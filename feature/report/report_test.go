@@ -233,7 +233,7 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 			t.Errorf("the report that its case confirms is %s", r.Result)
 		}
 		b.connects("vm-1", time.Now(), 0)
-		b.Apply(feature.PutObject(customers.KindFixed, r.Case, customers.Fixed{At: time.Now()}, 0))
+		b.Apply(feature.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
 		time.Sleep(30 * time.Minute)
 		if i := b.caseOf(r); !i.Case.Returned.IsZero() {
 			t.Error("the abuse from before the trial counts against it")

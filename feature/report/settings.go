@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/internal/when"
 )
 
-// The object with the reportSettings.
-const kindSettings, settingsID = "report-settings", "fleet"
+// settingsID is the id of the only object with reportSettings.
+const settingsID = "fleet"
 
 // reportSettings are the same for the whole fleet.
 type reportSettings struct {
@@ -22,7 +22,7 @@ type reportSettings struct {
 }
 
 func settingsOf(view *fsm.View) reportSettings {
-	s, _ := feature.GetObject[reportSettings](view, kindSettings, settingsID)
+	s, _ := kindSettings.Get(view, settingsID)
 	return reportSettings{KeepDays: cmp.Or(s.KeepDays, 30), Quiet: cmp.Or(s.Quiet, "1h")}
 }
 
@@ -47,7 +47,7 @@ func putSettings(ctx context.Context, f httpapi.Fleet, in *settingsInput) (*feat
 	if d, err := wire.ParseDuration(s.Quiet); err != nil || d < countDelay || d > unfoundedFor {
 		return nil, httpapi.RefuseField("body.quiet", s.Quiet, "want a duration from 20s to 7d, for example 1h")
 	}
-	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindSettings, settingsID, s, 0), nil); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, kindSettings.Put(settingsID, s, nil), nil); err != nil {
 		return nil, err
 	}
 	return &feature.Output[reportSettings]{Body: s}, nil

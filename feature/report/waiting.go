@@ -9,9 +9,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // waits reports whether a person still has to do something about a report.
@@ -25,7 +25,7 @@ func stillUrgent(view *fsm.View, r *record.AbuseReport) bool {
 	if !r.Urgent {
 		return false
 	}
-	i, _ := feature.GetObject[incident.Incident](view, incident.Object, r.Case)
+	i, _ := shared.Incidents.Get(view, r.Case)
 	switch {
 	case i.Case == nil, i.Kind != kindOfCase(r.Kind), r.Why == whyLaterNotice:
 		return true

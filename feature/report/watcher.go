@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -60,7 +60,7 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	ops := deleteOrphanedPages(view)
 	closed := slices.DeleteFunc(slices.Clone(all), func(c storedCase) bool { return c.Ended == nil })
 	for _, c := range closed[:max(0, len(closed)-maxClosed)] {
-		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: c.id, IfRevision: c.revision})
+		ops = append(ops, shared.Incidents.Delete(c.id, c.stored.Revision))
 	}
 	all = slices.DeleteFunc(all, func(c storedCase) bool { return c.Ended != nil })
 	counts, active := w.cases.counts(ctx, spansOf(view, all, now)), map[string]time.Time{}
@@ -69,7 +69,7 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 		next := c.changed()
 		l.follow(&next)
 		if moved, ok := underNewID(view, &c); ok {
-			if _, done := view.Object(incident.Object, moved.id); !done {
+			if _, done := shared.Incidents.Object(view, moved.id); !done {
 				ops = append(ops, moved.put())
 				continue // the old case ends once the new one is stored
 			}
@@ -123,7 +123,7 @@ func (l *look) watch(c *storedCase, span usage.Span) {
 		// abuse gets no such allowance.
 		quietBelow = max(level, min(maxRetries*level, c.Peak/2))
 	}
-	if fixed, said := feature.GetObject[customers.Fixed](l.view, customers.KindFixed, c.id); said && !c.Case.Returned.After(fixed.At) {
+	if fixed, said := customers.KindFixed.Get(l.view, c.id); said && !c.Case.Returned.After(fixed.At) {
 		if _, seen := l.lastSeen(span, level, fixed.At); seen {
 			c.Case.Returned = l.now
 		}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // Ceilings maps kinds of incidents to their ceilings, the values at which traffic becomes an incident. 0 disables a kind. A missing kind
@@ -19,12 +19,10 @@ type Ceilings map[string]float64
 
 // Ceilings are stored as objects: one for the fleet, and one for each account, prefix and VM with ceilings of its own.
 const (
-	kindCeilings = usage.ObjectCeilings
-	ofFleet      = "fleet"
-	ofAccount    = "account:"   // in front of its name
-	ofPrefix     = "prefix:"    // in front of the prefix, with _ instead of /, which ids can't have
-	ofVM         = feature.OfVM // in front of a VM's id
-	maxCeilings  = 25_000
+	ofFleet   = "fleet"
+	ofAccount = objects.OfAccount // in front of its name
+	ofPrefix  = "prefix:"         // in front of the prefix, with _ instead of /, which ids can't have
+	ofVM      = feature.OfVM      // in front of a VM's id
 )
 
 // kindsWithCeilings returns the kinds of incidents that a ceiling causes. Those of quotas have none: the quota says when they begin.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
@@ -35,7 +34,7 @@ func ceilingSetsOf(view *fsm.View) *ceilingSets {
 		s.fleet[r.ID] = r.Ceiling
 	}
 	s.fleet[incident.Spread] = spreadCeiling
-	for o, set := range feature.Objects[Ceilings](view, kindCeilings) {
+	for o, set := range kindCeilings.All(view) {
 		scope, id, _ := strings.Cut(o.ID, ":")
 		switch scope + ":" {
 		case ofFleet + ":":

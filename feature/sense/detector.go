@@ -276,7 +276,7 @@ func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 // restarted.
 func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Incident) bool) {
 	for o := range incident.Detected(view) {
-		i, ok := feature.ReadObject[Record](o)
+		i, ok := kindRecord.Decode(o)
 		if !ok || i.Ended != nil || !mine(&i.Incident) {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 type incidentsInput struct {
@@ -38,7 +39,7 @@ func incidents(ctx context.Context, f httpapi.Fleet, in *incidentsInput) (*featu
 	out.Items = append(out.Items, all[:min(len(all), in.Limit)]...)
 	for i := range out.Items {
 		out.Items[i].setBlocked(ctx, f, func() *incident.Summary {
-			record, _ := feature.GetObject[Record](f.View(), incident.Object, out.Items[i].ID)
+			record, _ := kindRecord.Get(f.View(), out.Items[i].ID)
 			return record.summary()
 		})
 	}
@@ -74,7 +75,7 @@ func getOne(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*feature.O
 }
 
 func find(f httpapi.Fleet, id string) (*Record, error) {
-	record, known := feature.GetObject[Record](f.View(), incident.Object, id)
+	record, known := kindRecord.Get(f.View(), id)
 	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", strconv.QuoteToASCII(id))
 	}
@@ -182,7 +183,7 @@ func ceilingsObject(f httpapi.Fleet, id string, body *Ceilings) (string, error) 
 		}
 		object = ofVM + vm.ID
 	}
-	set, _ := feature.GetObject[Ceilings](f.View(), kindCeilings, object)
+	set, _ := kindCeilings.Get(f.View(), object)
 	for kind, v := range set {
 		if _, given := (*body)[kind]; !given {
 			(*body)[kind] = v
@@ -198,7 +199,7 @@ const quiet = time.Minute
 // notes about quotas come last. Otherwise the newest comes first.
 func newestFirst(view *fsm.View, vm string) (out []Listed) {
 	past := new(tenancy.Reader)
-	for o, i := range feature.Objects[incident.Incident](view, incident.Object) {
+	for o, i := range shared.Incidents.All(view) {
 		if vm == "" || i.VM == vm {
 			out = append(out, listed(view, o.ID, i, past))
 		}

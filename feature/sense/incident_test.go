@@ -152,7 +152,7 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 func TestCeilings(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	set := func(id, data string) { fleet.Apply(fsm.PutObject{Kind: kindCeilings, ID: id, Data: data}) }
+	set := func(id, data string) { fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: id, Data: data}) }
 	w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 	w.guests["vm-1"] = []string{"tap0"}
 	scan := count.Direction{Packets: 500, TCPNew: 300, Unanswered: 300, Targets: 300}
@@ -189,7 +189,7 @@ func TestTheLeaderTidiesIncidents(t *testing.T) {
 		fleet.Apply(fsm.PutObject{Kind: incident.Object, ID: fmt.Sprintf("%05d", i), Data: `{"vm":"` + vm + `","kind":"mail"` + ended + `}`})
 	}
 	for _, of := range []string{ofFleet, ofVM + "vm-1", ofVM + "vm-gone"} {
-		fleet.Apply(fsm.PutObject{Kind: kindCeilings, ID: of, Data: `{"mail":0}`})
+		fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: of, Data: `{"mail":0}`})
 	}
 	ops := untidy(fleet.View(), time.Now().Add(2*quiet))
 	if len(ops) != 7 {
@@ -205,7 +205,7 @@ func TestTheLeaderTidiesIncidents(t *testing.T) {
 	if all := newestFirst(fleet.View(), ""); len(all) != maxIncidents || open != 1 || all[0].VM != "vm-1" {
 		t.Errorf("%d are kept, %d go on", len(all), open)
 	}
-	if _, kept := fleet.View().Object(kindCeilings, ofVM+"vm-1"); !kept {
+	if _, kept := fleet.View().Object(kindCeilings.Name(), ofVM+"vm-1"); !kept {
 		t.Error("the ceilings of a VM in the registry are gone")
 	}
 	if ops := untidy(fleet.View(), time.Now().Add(2*quiet)); len(ops) != 0 {

@@ -223,7 +223,7 @@ func TestAnAnnouncedNewsletter(t *testing.T) {
 	news := website(20)
 	news.Out.TCPNew, news.Out.MailNew = 50, 50
 	for _, c := range []struct{ ceilings, want string }{{`{"mail": 5000}`, ""}, {`{}`, "mail"}} {
-		fleet.Apply(fsm.PutObject{Kind: kindCeilings, ID: ofVM + "vm-1", Data: c.ceilings})
+		fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: ofVM + "vm-1", Data: c.ceilings})
 		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 		w.guests["vm-1"] = []string{"tap0"}
 		w.has(t, 600, news)

@@ -1,13 +1,13 @@
 package sense
 
 import (
-	"encoding/json"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // incidentCollector counts the fleet's open incidents at each scrape.
@@ -50,8 +50,7 @@ func (c *incidentCollector) count() map[incidentLabels]int {
 	for o := range c.view().Objects(incident.Object) {
 		labels, known := c.decoded[o]
 		if !known {
-			var i incident.Incident
-			if json.Unmarshal([]byte(o.Data), &i) == nil && i.Ended == nil {
+			if i, ok := shared.Incidents.Decode(o); ok && i.Ended == nil {
 				labels = labelsOf(i.Kind, i.Founded())
 			}
 		}

@@ -179,7 +179,7 @@ const grown = 1.1
 // changes returns the ops that begin, continue and end incidents. A VM or account has one incident for each period and ceiling.
 func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) (ops []fsm.Op, unreported int64) {
 	reported := map[subject]bool{}
-	for o, record := range feature.Objects[Record](view, incident.Object) {
+	for o, record := range kindRecord.All(view) {
 		if record.Kind != incident.TrafficDay && record.Kind != incident.TrafficMonth {
 			continue
 		}
@@ -189,19 +189,19 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 		case record.Began.Before(from):
 			if record.Ended == nil { // the day or month is over
 				record.Ended = &from
-				ops = append(ops, feature.PutObject(incident.Object, o.ID, record, o.Revision))
+				ops = append(ops, kindRecord.Put(o.ID, record, o))
 			}
 		case record.Ended != nil:
 			// A node with an older build ends incidents of kinds that it does not know. The traffic that began them must not begin others.
 			reported[of] = reported[of] || record.Ceiling == ceiling && record.Peak >= ceiling
 		case ceiling == 0 || record.Peak < ceiling: // somebody has raised the ceiling, or the VM has another owner
 			record.Ended, record.Ceiling = new(now.UTC()), ceiling
-			ops = append(ops, feature.PutObject(incident.Object, o.ID, record, o.Revision))
+			ops = append(ops, kindRecord.Put(o.ID, record, o))
 		default:
 			reported[of] = true
 			if used[of] >= grown*record.Peak {
 				record.Peak = used[of]
-				ops = append(ops, feature.PutObject(incident.Object, o.ID, record, o.Revision))
+				ops = append(ops, kindRecord.Put(o.ID, record, o))
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 			record.SetVM(vm)
 			record.Node = vm.Node
 		}
-		ops = append(ops, feature.PutObject(incident.Object, incident.ID(now, of.vm+"\x00"+of.owner, of.kind), record, 0))
+		ops = append(ops, kindRecord.Put(incident.ID(now, of.vm+"\x00"+of.owner, of.kind), record, nil))
 	}
 	return ops, unreported
 }

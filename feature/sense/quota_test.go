@@ -71,7 +71,7 @@ func (l *ledger) use(node, vm string, in float64) {
 
 func (l *ledger) ceiling(of string, set Ceilings) {
 	l.t.Helper()
-	l.Apply(feature.PutObject(kindCeilings, of, set, 0))
+	l.Apply(feature.PutObject(kindCeilings.Name(), of, set, 0))
 }
 
 // want lets the leader check the ceilings, and then compares all incidents with the wanted ones.

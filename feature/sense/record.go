@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -118,7 +119,7 @@ func (d *detector) propose(ctx context.Context, versions []version) (res fsm.Res
 	}
 	var ops []fsm.Op
 	for _, v := range versions {
-		ops = append(ops, feature.PutObject(incident.Object, v.of.id, v.record, 0))
+		ops = append(ops, kindRecord.Put(v.of.id, v.record, nil))
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -194,10 +195,10 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 	// feature/report ends and deletes its cases itself. So no number of reports or notes pushes out another incident.
 	all := slices.Collect(incident.Detected(view))
 	for _, o := range all[:max(0, len(all)-maxIncidents)] {
-		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: o.ID})
+		ops = append(ops, shared.Incidents.Delete(o.ID, 0))
 	}
 	for _, o := range all[max(0, len(all)-maxIncidents):] {
-		record, ok := feature.ReadObject[Record](o)
+		record, ok := kindRecord.Decode(o)
 		if !ok || record.Ended != nil || now.Sub(o.ChangedAt) < quiet {
 			continue
 		}
@@ -205,12 +206,12 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 			continue // its node tracks it
 		}
 		record.Ended = new(o.ChangedAt.UTC())
-		ops = append(ops, feature.PutObject(incident.Object, o.ID, record, o.Revision))
+		ops = append(ops, kindRecord.Put(o.ID, record, o))
 	}
-	for o := range view.Objects(kindCeilings) {
+	for o := range kindCeilings.Objects(view) {
 		vm, own := strings.CutPrefix(o.ID, ofVM)
 		if _, known := view.VM(vm); own && !known { // the VM's id may be used again
-			ops = append(ops, fsm.DeleteObject{Kind: kindCeilings, ID: o.ID, IfRevision: o.Revision})
+			ops = append(ops, kindCeilings.Delete(o.ID, o.Revision))
 		}
 	}
 	ops = append(ops, deleteOldNotes(view)...)
@@ -220,17 +221,17 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 // deleteOldNotes keeps the open notes, and the maxIncidents that have ended last.
 func deleteOldNotes(view *fsm.View) (ops []fsm.Op) {
 	var ended []*fsm.Object
-	for o := range view.Objects(incident.Object) {
+	for o := range shared.Incidents.Objects(view) {
 		if !incident.IsNote(o) {
 			continue
 		}
-		if note, _ := feature.ReadObject[incident.Incident](o); note.Ended != nil {
+		if note, _ := shared.Incidents.Decode(o); note.Ended != nil {
 			ended = append(ended, o)
 		}
 	}
 	slices.SortStableFunc(ended, func(a, b *fsm.Object) int { return cmp.Compare(a.Revision, b.Revision) })
 	for _, o := range ended[:max(0, len(ended)-maxIncidents)] {
-		ops = append(ops, fsm.DeleteObject{Kind: incident.Object, ID: o.ID})
+		ops = append(ops, shared.Incidents.Delete(o.ID, 0))
 	}
 	return ops
 }

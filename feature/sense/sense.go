@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
@@ -99,7 +98,6 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		add(askSums.By(total.Answer))
 		add(askShares.By(d.Shares))
 		return feature.Parts{
-			Private: []string{incident.Object}, // it has lines of nodes' logs
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
 				return s.Run(ctx, open(&n, cfg.Counters))
 			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
@@ -120,8 +118,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 				Sections: []nodereport.Section{sharesSection(), sumsSection()},
 				Keys:     func() []nodereport.Key { return append(p.keys(), total.keys()...) },
 			},
-			MaxObjects: map[string]int{kindCeilings: maxCeilings, incident.Object: incident.MaxObjects},
-			Routes:     routes(),
+			Routes: routes(),
 		}
 	}}
 }
@@ -144,7 +141,7 @@ func routes() []httpapi.Route {
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		httpapi.Put("/v1/ceilings/{id}", "put-ceilings",
 			"Set ceilings for all VMs (fleet), for those of an account (account:NAME) or in a prefix (prefix:192.0.2.0/24), or for one VM (its id, or vm:NAME)",
-			httpapi.ScopeAdmin, kindCeilings, ceilingsObject,
+			httpapi.ScopeAdmin, kindCeilings.Name(), ceilingsObject,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 	}
 }

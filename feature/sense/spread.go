@@ -102,21 +102,22 @@ func (s *spread) round(ctx context.Context, now time.Time) error {
 // spreadOps begins or continues the incident of a network. Nodes of earlier releases do so too, and within a minute choose the same id.
 func spreadOps(view *fsm.View, sum *share, now time.Time) []fsm.Op {
 	network := sum.Network.String()
-	id, revision := incident.ID(now.Truncate(time.Minute), network, incident.Spread), uint64(0)
+	var old *fsm.Object
+	id := incident.ID(now.Truncate(time.Minute), network, incident.Spread)
 	record := Record{Incident: incident.Incident{Network: network, Kind: incident.Spread, Began: now.UTC(), Ceiling: sum.Ceiling}}
-	for o, stored := range feature.Objects[Record](view, incident.Object) {
+	for o, stored := range kindRecord.All(view) {
 		if stored.Network != network || stored.Ended != nil {
 			continue
 		}
 		if now.Sub(o.ChangedAt) < renewEvery {
 			return nil
 		}
-		id, revision, record = o.ID, o.Revision, stored
+		id, old, record = o.ID, o, stored
 	}
 	if record.Course == nil {
 		record.Course = &Course{Every: int((renewEvery + spreadEvery).Seconds())}
 	}
 	record.Peak = max(record.Peak, math.Round(sum.Percent))
 	record.Course.add(now.Sub(record.Began), sum.Percent, sum.Percent)
-	return []fsm.Op{feature.PutObject(incident.Object, id, record, revision)}
+	return []fsm.Op{kindRecord.Put(id, record, old)}
 }

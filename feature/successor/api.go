@@ -63,7 +63,7 @@ func (s *Successor) text() string {
 // while it lacks something of the old VM.
 func successors(b *belongings) []Successor {
 	view, out := b.view, []Successor{}
-	for o, f := range feature.Objects[former](view, kindFormer) {
+	for o, f := range kindFormer.All(view) {
 		gone, _ := view.VM(o.ID)
 		vm, known := view.VM(f.VM)
 		if f.State == stateAlone || gone == nil || !known || !isThere(vm) {
@@ -113,7 +113,7 @@ type followInput struct {
 func (w *worker) putFollow(ctx context.Context, f httpapi.Fleet, in *followInput) (*output, error) {
 	slices.Sort(in.Body.Follow)
 	in.Body.Follow = slices.Compact(in.Body.Follow)
-	if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindFollow, ofFleet, in.Body, 0), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, kindFollow.Put(ofFleet, in.Body, nil), httpapi.Fields{}); err != nil {
 		return nil, err
 	}
 	return w.show(f.View()), nil
@@ -140,14 +140,14 @@ func (w *worker) decision(verb, state, summary string) httpapi.Route {
 			if s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}
-			o, _ := f.View().Object(kindFormer, s.Gone)
-			predecessor, ok := feature.ReadObject[former](o)
+			o, _ := kindFormer.Object(f.View(), s.Gone)
+			predecessor, ok := kindFormer.Decode(o)
 			retried = retried || predecessor.By == by && (predecessor.State == stateDeclined) == (state == stateDeclined)
 			if !ok || predecessor.State != stateAsked {
 				continue
 			}
 			predecessor.State, predecessor.By, predecessor.Why = state, by, ""
-			ops = append(ops, feature.PutObject(kindFormer, s.Gone, predecessor, o.Revision))
+			ops = append(ops, kindFormer.Put(s.Gone, predecessor, o))
 		}
 		switch {
 		case len(ops) == 0 && !retried:

@@ -5,24 +5,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-const (
-	// kindFormer is the kind of the objects that describe VMs that are gone. Such an object has the id of its VM.
-	kindFormer = feature.ObjectSuccessor
-	// kindFollow is the kind of the object with the setting, whose id is ofFleet.
-	kindFollow = "successor_follow"
-	ofFleet    = "fleet"
-)
+// ofFleet is the id of the only object of kindFollow.
+const ofFleet = "fleet"
 
 // States of a VM that is gone.
 const (
-	stateAlone    = "alone"     // no VM has replaced it
-	stateAsked    = "asked"     // one has, and somebody has to accept or decline
-	stateFollows  = "following" // the leader transfers blocks, owner and settings
-	stateFollowed = "followed"
+	stateAlone    = "alone"          // no VM has replaced it
+	stateAsked    = "asked"          // one has, and somebody has to accept or decline
+	stateFollows  = shared.Following // the leader transfers blocks, owner and settings
+	stateFollowed = shared.Followed
 	stateDeclined = "declined"
 )
 
@@ -110,6 +105,6 @@ type Follow struct {
 }
 
 func followOf(view *fsm.View) []string {
-	set, _ := feature.GetObject[Follow](view, kindFollow, ofFleet)
+	set, _ := kindFollow.Get(view, ofFleet)
 	return append([]string{}, set.Follow...)
 }

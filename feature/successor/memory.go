@@ -55,7 +55,7 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 		before := map[string]*fsm.VM{} // the last version of each VM in these events
 		for _, e := range events {
 			if e.Object != nil {
-				news = news || e.Object.Kind == kindFormer
+				news = news || e.Object.Kind == kindFormer.Name()
 			}
 			if e.VM == nil {
 				continue

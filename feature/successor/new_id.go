@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -63,7 +62,7 @@ func (p *planner) noteSources() (steps []step) {
 			}
 			if f, found := p.asSource(source, heir); found {
 				p.known[source.ID] = f
-				steps = append(steps, step{ops: []fsm.Op{feature.PutObject(kindFormer, source.ID, f, 0)}})
+				steps = append(steps, step{ops: []fsm.Op{kindFormer.Put(source.ID, f, nil)}})
 			}
 		}
 	}
@@ -96,7 +95,7 @@ func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
 	overdue := p.now.Sub(f.Since) > remembered // the heir is not new any more, so it would not be noted again
 	switch {
 	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir):
-		return fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}
+		return kindFormer.Delete(o.ID, o.Revision)
 	case source.State == fsm.VMGone:
 		f.Gone = source.GoneAt
 		if vm, _ := p.heir(source, f); vm != nil && f.State == stateAsked { // now the hoster's setting may answer the question
@@ -109,5 +108,5 @@ func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
 	default:
 		return nil
 	}
-	return feature.PutObject(kindFormer, o.ID, f, o.Revision)
+	return kindFormer.Put(o.ID, f, o)
 }

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // maxFormers is how many VMs that are gone are remembered. If there are more, the oldest ones without a successor are forgotten.
-const maxFormers = 10_000
+const maxFormers = shared.MaxSuccessions - maxNoted
 
 // maxNoted limits the records of VMs that one log entry changes, so that a block that is written after it does not have to wait.
 const maxNoted = 500
@@ -29,10 +29,10 @@ type step struct {
 func plan(b *belongings, arrived map[string]time.Time, departed map[string]departure, now time.Time) (steps []step) {
 	view := b.view
 	p := planner{belongings: b, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
-	for o, f := range feature.Objects[former](view, kindFormer) {
+	for o, f := range kindFormer.All(view) {
 		vm, known := view.VM(o.ID)
 		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() {
-			steps = append(steps, step{ops: []fsm.Op{fsm.DeleteObject{Kind: kindFormer, ID: o.ID, IfRevision: o.Revision}}})
+			steps = append(steps, step{ops: []fsm.Op{kindFormer.Delete(o.ID, o.Revision)}})
 			continue
 		}
 		p.known[o.ID] = f
@@ -57,7 +57,7 @@ func plan(b *belongings, arrived map[string]time.Time, departed map[string]depar
 	ops := p.forgetSurplus()
 	for _, id := range noted {
 		if f, kept := p.known[id]; kept {
-			ops = append(ops, feature.PutObject(kindFormer, id, f, 0))
+			ops = append(ops, kindFormer.Put(id, f, nil))
 		}
 	}
 	for some := range slices.Chunk(ops, maxNoted) {
@@ -80,7 +80,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	gone, _ := p.view.VM(o.ID)
 	heir, known := p.view.VM(f.VM)
 	there := known && isThere(heir)
-	put := func(f former) fsm.Op { return feature.PutObject(kindFormer, o.ID, f, o.Revision) }
+	put := func(f former) fsm.Op { return kindFormer.Put(o.ID, f, o) }
 	switch {
 	case f.State == stateAlone, f.State == stateAsked && !there:
 		vm, same := p.heir(gone, f)
@@ -194,8 +194,8 @@ func (p *planner) forgetSurplus() (ops []fsm.Op) {
 	slices.SortFunc(alone, func(a, b string) int { return cmp.Or(p.known[a].Gone.Compare(p.known[b].Gone), cmp.Compare(a, b)) })
 	for _, id := range alone[:min(more, len(alone))] {
 		delete(p.known, id)
-		if o, stored := p.view.Object(kindFormer, id); stored {
-			ops = append(ops, fsm.DeleteObject{Kind: kindFormer, ID: id, IfRevision: o.Revision})
+		if o, stored := kindFormer.Object(p.view, id); stored {
+			ops = append(ops, kindFormer.Delete(id, o.Revision))
 		}
 	}
 	return ops

@@ -26,7 +26,6 @@ func New() feature.Feature {
 			Routes: w.routes(),
 			// An entry can delete old objects and add new ones. The leader counts the new ones while the old ones still exist, so there must be room
 			// for both.
-			MaxObjects: map[string]int{kindFormer: maxFormers + maxNoted},
 		}
 	}}
 }

@@ -324,7 +324,7 @@ func TestTheOldestAreForgotten(t *testing.T) {
 				b.Apply(fsm.Batch{Ops: s.ops, Atomic: true})
 			}
 		}
-		stored := slices.Collect(b.View().Objects(kindFormer))
+		stored := slices.Collect(b.View().Objects(kindFormer.Name()))
 		if oldest := fmt.Sprintf("vm%06d", len(departed)-maxFormers); len(stored) != maxFormers || stored[0].ID != oldest {
 			t.Fatalf("%d VMs are remembered, and the oldest is %s, want %s", len(stored), stored[0].ID, oldest)
 		}

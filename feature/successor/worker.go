@@ -64,7 +64,7 @@ func (w *worker) run(ctx context.Context) error {
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
 func (w *worker) round(ctx context.Context) (changed bool, err error) {
 	view := w.node.View()
-	if view.Readable(fsm.PutObject{Kind: kindFormer}) != nil {
+	if view.Readable(fsm.PutObject{Kind: kindFormer.Name()}) != nil {
 		return false, nil //nolint:nilerr // nodes with an older build can't read objects
 	}
 	arrived, departed := w.memory.recall()

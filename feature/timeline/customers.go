@@ -6,19 +6,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-// setCustomer makes the moment one about a VM or, without a VM, about an account.
-func (m *Moment) setCustomer(vm, account string) {
-	m.VM = vm
-	if vm == "" && account != "" {
-		m.Target = &wire.Target{Account: account}
+// setOwner makes the moment one about the VM that a changed object belongs to or, without a VM, about its account.
+func (m *Moment) setOwner(kind *objects.Info, id string, c *change) {
+	owner := kind.Owner(&fsm.Object{ID: id, Data: cmp.Or(c.After, c.Before, &state{}).Data})
+	m.VM = owner.VM
+	if owner.VM == "" && owner.Account != "" {
+		m.Target = &wire.Target{Account: owner.Account}
 	}
 }
 
@@ -34,54 +36,33 @@ func (c *change) event() string {
 }
 
 // ofException describes the beginning and the end of an exception from a block on all VMs.
-func (m *Moment) ofException(_ string, c *change) {
-	if e, ok := read[fsm.Exception](cmp.Or(c.After, c.Before)); ok {
+func (m *Moment) ofException(id string, c *change) {
+	if e, ok := read(shared.Exceptions, cmp.Or(c.After, c.Before)); ok {
 		m.Type, m.Event, m.Block, m.Address, m.Note = "exception", c.event(), e.Block, e.Remote, e.Note
-		m.setCustomer(e.VM, e.Account)
+		m.setOwner(shared.Exceptions.Info, id, c)
 	}
 }
 
 // ofQuota describes changes of a traffic quota. The leader's bookkeeping in the same object is left out.
 func (m *Moment) ofQuota(id string, c *change) {
-	type terms struct {
-		Bytes  uint64 `json:"bytes"`
-		Counts string `json:"counts"`
-		Day    int    `json:"day"`
-		Zone   string `json:"zone"`
-		Then   string `json:"then"`
-		Rate   uint64 `json:"bits_per_second"`
-	}
-	type addition struct {
-		At    string `json:"at"`
-		Bytes uint64 `json:"bytes"`
-	}
-	type quota struct {
-		terms
-		Account   string      `json:"account"`
-		Resets    []time.Time `json:"resets"`
-		Additions []addition  `json:"additions"`
-	}
-	before, _ := read[quota](c.Before)
-	after, _ := read[quota](c.After)
+	before, _ := read(shared.Quotas, c.Before)
+	after, _ := read(shared.Quotas, c.After)
 	switch {
-	case before.terms != after.terms:
+	case before.QuotaTerms != after.QuotaTerms:
 		m.Type, m.Event, m.Bytes = "quota", c.event(), cmp.Or(after.Bytes, before.Bytes)
-	case len(after.Additions) > 0 && !slices.Equal(before.Additions, after.Additions):
+	case len(after.Additions) > 0 && !slices.EqualFunc(before.Additions, after.Additions, shared.Addition.Equal):
 		m.Type, m.Bytes = "quota_added", after.Additions[len(after.Additions)-1].Bytes
 	case !slices.EqualFunc(before.Resets, after.Resets, time.Time.Equal):
 		m.Type = "quota_reset"
 	}
-	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
-		m.VM = vm
-	}
-	m.setCustomer(m.VM, cmp.Or(after.Account, before.Account))
+	m.setOwner(shared.Quotas.Info, id, c)
 }
 
 // ofFixed describes that a customer has pressed "I have fixed it".
-func (m *Moment) ofFixed(_ string, c *change) {
-	if f, ok := read[customers.Fixed](c.After); ok {
+func (m *Moment) ofFixed(id string, c *change) {
+	if f, ok := read(customers.KindFixed, c.After); ok {
 		m.Type, m.Incident, m.Block, m.Kind = "fixed", f.Incident, f.Block, f.Kind
-		m.setCustomer(f.VM, f.Account)
+		m.setOwner(customers.KindFixed.Info, id, c)
 	}
 }
 

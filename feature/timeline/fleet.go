@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // ofNode describes that a node has joined or left.
@@ -18,12 +19,8 @@ func (m *Moment) ofNode(r head) {
 
 // ofHost describes that a host for apps has joined or left.
 func (m *Moment) ofHost(id string, c *change) {
-	type host struct {
-		Name  string `json:"name"`
-		State string `json:"state"`
-	}
-	after, _ := read[host](c.After)
-	before, _ := read[host](c.Before)
+	after, _ := read(shared.AppHosts, c.After)
+	before, _ := read(shared.AppHosts, c.Before)
 	if m.Name, m.Type = after.Name, "host"; m.Name == "" {
 		m.Name = id
 	}
@@ -39,15 +36,15 @@ func (m *Moment) ofHost(id string, c *change) {
 
 // ofOutage describes a time without a leader.
 func (m *Moment) ofOutage(_ string, c *change) {
-	if o, ok := read[outage](c.After); ok {
+	if o, ok := read(kindLeaderless, c.After); ok {
 		m.Type, m.Actor, m.Began, m.Ended = "no_quorum", "", o.From, o.To
 	}
 }
 
 // ofTrouble returns a moment for each change in the trouble of a node, the oldest first.
 func ofTrouble(m Moment, node string, c *change) (all []Moment) {
-	after, _ := read[trouble](c.After)
-	before, _ := read[trouble](c.Before)
+	after, _ := read(kindTrouble, c.After)
+	before, _ := read(kindTrouble, c.Before)
 	add := func(kind, code, text string, began time.Time) {
 		one := m
 		one.Type, one.Actor, one.Node, one.Kind, one.Text, one.Began = kind, "", node, code, text, began

@@ -99,7 +99,7 @@ type change struct {
 
 // moments returns the moments that a record of the audit describes, and that belong in the answer.
 func (w *walk) moments(r head, line []byte) []Moment {
-	if node, ok := strings.CutPrefix(r.Object, kindTrouble+"/"); ok && r.Action == "object.put" {
+	if node, ok := strings.CutPrefix(r.Object, kindTrouble.Name()+"/"); ok && r.Action == "object.put" {
 		var c change
 		if r.Time.After(w.until) || !w.about.includes(&Moment{}) || json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
 			return nil

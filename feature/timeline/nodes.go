@@ -18,12 +18,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// What is wrong with nodes is not in the replicated state, and so would not be in the audit. The leader writes it into these objects.
-const (
-	kindTrouble    = "node_trouble" // a trouble, by the id of its node
-	kindLeaderless = "leaderless"   // an outage; there is only the last one, with the id lastOutage
-	lastOutage     = "last"
-)
+// lastOutage is the id of the only object of kindLeaderless.
+const lastOutage = "last"
 
 const (
 	readEvery = nodereport.Interval
@@ -106,7 +102,7 @@ func (w *witness) Run(ctx context.Context) error {
 // round reads the nodes' reports, and writes what has changed. With outages, it also looks for a time without a leader.
 func (w *witness) round(ctx context.Context, outages bool) error {
 	view := w.node.View()
-	if view.Readable(fsm.PutObject{Kind: kindTrouble}) != nil {
+	if view.Readable(fsm.PutObject{Kind: kindTrouble.Name()}) != nil {
 		return nil //nolint:nilerr // nodes with an older build can't read objects
 	}
 	var ops []fsm.Op
@@ -114,7 +110,7 @@ func (w *witness) round(ctx context.Context, outages bool) error {
 		ops = w.lastOutage(view)
 	}
 	for id, entry := range w.node.Reports.Latest(ctx, runSection()) {
-		before, _ := feature.GetObject[trouble](view, kindTrouble, id)
+		before, _ := kindTrouble.Get(view, id)
 		now := before
 		switch {
 		case entry.Current():
@@ -123,12 +119,12 @@ func (w *witness) round(ctx context.Context, outages bool) error {
 			now = before.silent(w.node.Now().UTC())
 		}
 		if !now.Restarted.Equal(before.Restarted) || !maps.Equal(now.Problems, before.Problems) {
-			ops = append(ops, feature.PutObject(kindTrouble, id, now, 0))
+			ops = append(ops, kindTrouble.Put(id, now, nil))
 		}
 	}
-	for o := range view.Objects(kindTrouble) {
+	for o := range kindTrouble.Objects(view) {
 		if n, known := view.Node(o.ID); !known || !n.Member() {
-			ops = append(ops, fsm.DeleteObject{Kind: kindTrouble, ID: o.ID})
+			ops = append(ops, kindTrouble.Delete(o.ID, 0))
 		}
 	}
 	if len(ops) == 0 || ctx.Err() != nil {
@@ -140,10 +136,10 @@ func (w *witness) round(ctx context.Context, outages bool) error {
 
 // lastOutage returns the op that stores the last time without a leader, unless it is stored or long ago.
 func (w *witness) lastOutage(view *fsm.View) []fsm.Op {
-	stored, _ := feature.GetObject[outage](view, kindLeaderless, lastOutage)
+	stored, _ := kindLeaderless.Get(view, lastOutage)
 	for from, to := range w.node.Leaderless(0, leastOutage) {
 		if to.After(stored.To) && w.node.Now().Sub(to) < time.Hour {
-			return []fsm.Op{feature.PutObject(kindLeaderless, lastOutage, outage{from.UTC(), to.UTC()}, 0)}
+			return []fsm.Op{kindLeaderless.Put(lastOutage, outage{from.UTC(), to.UTC()}, nil)}
 		}
 		break
 	}

@@ -4,49 +4,47 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // readerOf returns the method that describes changes of a kind of object of another feature, nil if they are not in the time line.
 func readerOf(kind string) func(m *Moment, id string, c *change) {
 	switch kind {
-	case incident.Object:
+	case shared.Incidents.Name():
 		return (*Moment).ofIncident
-	case feature.ObjectAnswer:
+	case shared.Answers.Name():
 		return (*Moment).ofAnswer
-	case feature.ObjectLink:
+	case shared.Links.Name():
 		return (*Moment).ofLink
-	case fsm.ObjectException:
+	case shared.Exceptions.Name():
 		return (*Moment).ofException
-	case fsm.ObjectQuota:
+	case shared.Quotas.Name():
 		return (*Moment).ofQuota
-	case customers.KindFixed:
+	case customers.KindFixed.Name():
 		return (*Moment).ofFixed
-	case "move":
+	case shared.Moves.Name():
 		return (*Moment).ofMove
-	case "app_host":
+	case shared.AppHosts.Name():
 		return (*Moment).ofHost
-	case kindLeaderless:
+	case kindLeaderless.Name():
 		return (*Moment).ofOutage
 	}
 	return nil
 }
 
-// read decodes an object of a feature.
-func read[T any](s *state) (object T, ok bool) {
-	ok = s != nil && json.Unmarshal([]byte(s.Data), &object) == nil
-	return object, ok
+// read decodes an object as the audit has it. s may be nil.
+func read[T any](kind objects.Kind[T], s *state) (object T, ok bool) {
+	return kind.Parse(cmp.Or(s, &state{}).Data)
 }
 
 // ofIncident describes the beginning and the end of an incident. Changes in between are left out; the incident's page has them.
 func (m *Moment) ofIncident(id string, c *change) {
-	after, ok := read[incident.Incident](c.After)
-	before, known := read[incident.Incident](c.Before)
+	after, ok := read(shared.Incidents, c.After)
+	before, known := read(shared.Incidents, c.Before)
 	if !ok {
 		return
 	}
@@ -67,16 +65,8 @@ func (m *Moment) ofIncident(id string, c *change) {
 
 // ofAnswer describes what a policy does about an incident: each step, and that it is only proposed, stopped or refused.
 func (m *Moment) ofAnswer(id string, c *change) {
-	type answer struct {
-		VM      string `json:"vm"`
-		Account string `json:"account"`
-		Policy  string `json:"policy"`
-		State   string `json:"state"`
-		Taken   int    `json:"taken"`
-		By      string `json:"by"`
-	}
-	after, _ := read[answer](c.After)
-	before, _ := read[answer](c.Before)
+	after, _ := read(shared.Answers, c.After)
+	before, _ := read(shared.Answers, c.Before)
 	switch after.State {
 	case "acting":
 		if after.Taken <= before.Taken {
@@ -98,15 +88,8 @@ func (m *Moment) ofAnswer(id string, c *change) {
 
 // ofLink describes a takeover, and that a VM gets a second address. Both are written into a link that exists already.
 func (m *Moment) ofLink(_ string, c *change) {
-	type link struct {
-		feature.Link
-		Replaces string `json:"replaces"`
-		Second   struct {
-			Address string `json:"address"`
-		} `json:"second"`
-	}
-	after, _ := read[link](c.After)
-	before, existed := read[link](c.Before)
+	after, _ := read(shared.Links, c.After)
+	before, existed := read(shared.Links, c.Before)
 	m.VM, m.Actor = after.VM, ""
 	switch {
 	case !existed:
@@ -119,11 +102,8 @@ func (m *Moment) ofLink(_ string, c *change) {
 
 // ofMove describes that the DNS name of a VM leads to another address.
 func (m *Moment) ofMove(vm string, c *change) {
-	type move struct {
-		Second string `json:"second"`
-	}
-	after, _ := read[move](c.After)
-	if before, _ := read[move](c.Before); after != before {
+	after, _ := read(shared.Moves, c.After)
+	if before, _ := read(shared.Moves, c.Before); after != before {
 		m.Type, m.VM, m.Address, m.Actor = "dns", vm, after.Second, ""
 	}
 }

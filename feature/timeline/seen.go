@@ -16,7 +16,6 @@ import (
 
 const (
 	seenPath = "/v1/seen"
-	kindSeen = "seen"
 	// seenFor is how long a mark lasts, so that nothing stays hidden for good.
 	seenFor = 24 * time.Hour
 	maxSeen = 500
@@ -63,7 +62,7 @@ func seenID(key string) string {
 // storedMarks returns all marks, the latest first.
 func storedMarks(view *fsm.View) []seenMark {
 	marks := []seenMark{}
-	for _, m := range feature.Objects[seenMark](view, kindSeen) {
+	for _, m := range kindSeen.All(view) {
 		marks = append(marks, m)
 	}
 	slices.SortStableFunc(marks, func(a, b seenMark) int { return b.At.Compare(a.At) })
@@ -87,13 +86,13 @@ func markSeen(ctx context.Context, f httpapi.Fleet, in *markInput) (*feature.Out
 		return nil, err
 	}
 	id, now := seenID(in.Body.Key), time.Now().UTC()
-	if m, known := feature.GetObject[seenMark](view, kindSeen, id); known && m.Level == in.Body.Level && f.Answered(ctx, in.Key) {
+	if m, known := kindSeen.Get(view, id); known && m.Level == in.Body.Level && f.Answered(ctx, in.Key) {
 		return &feature.Output[seenMark]{Body: m}, nil
 	}
 	var obsolete []fsm.Op
 	for i, m := range slices.DeleteFunc(storedMarks(view), func(m seenMark) bool { return m.Key == in.Body.Key }) {
 		if (m.lapsed() || i >= maxSeen-1) && len(obsolete) < fsm.MaxBatchOps {
-			obsolete = append(obsolete, fsm.DeleteObject{Kind: kindSeen, ID: seenID(m.Key)})
+			obsolete = append(obsolete, kindSeen.Delete(seenID(m.Key), 0))
 		}
 	}
 	if len(obsolete) > 0 { // a refusal only means that another request has deleted them first
@@ -102,7 +101,7 @@ func markSeen(ctx context.Context, f httpapi.Fleet, in *markInput) (*feature.Out
 		}
 	}
 	m := seenMark{Key: in.Body.Key, Level: in.Body.Level, By: f.Caller(ctx), At: now, Until: now.Add(seenFor)}
-	_, err = f.Propose(ctx, in.WriteInput, feature.PutObject(kindSeen, id, m, 0), httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Put(id, m, nil), httpapi.Fields{})
 	return &feature.Output[seenMark]{Body: m}, err
 }
 
@@ -116,10 +115,10 @@ func unmarkSeen(ctx context.Context, f httpapi.Fleet, in *unmarkInput) (*feature
 	if err != nil {
 		return nil, err
 	}
-	m, known := feature.GetObject[seenMark](view, kindSeen, seenID(in.Line))
+	m, known := kindSeen.Get(view, seenID(in.Line))
 	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "%s is not marked as seen", httpapi.Echo(in.Line))
 	}
-	_, err = f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kindSeen, ID: seenID(in.Line)}, httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Delete(seenID(in.Line), 0), httpapi.Fields{})
 	return &feature.Output[seenMark]{Body: m}, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/when"
 )
 
@@ -66,7 +67,7 @@ func putTimer(ctx context.Context, f httpapi.Fleet, in *timerInput) (*output, er
 		}
 	}
 	in.Body.FinishAfter = when.Canonical(in.Body.FinishAfter)
-	op := feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeTimer, in.Body, 0)
+	op := shared.Upgrades.Put(httpapi.UpgradeTimer, shared.Upgrade{FinishAfter: in.Body.FinishAfter}, nil)
 	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -84,14 +85,14 @@ func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {
 // next returns what the leader has to write so that the upgrade becomes final in time, nil if there is nothing to do. The time is counted
 // from when all nodes had the new version. If a node goes back to the earlier version, counting starts anew.
 func next(view *fsm.View, u wire.Upgrade, now time.Time) fsm.Op {
-	ready, known := feature.GetObject[httpapi.ReadyUpgrade](view, httpapi.ObjectUpgrade, httpapi.UpgradeReady)
+	ready, known := shared.Upgrades.Get(view, httpapi.UpgradeReady)
 	switch {
 	case u.State != wire.UpgradeWaiting && known:
-		return fsm.DeleteObject{Kind: httpapi.ObjectUpgrade, ID: httpapi.UpgradeReady}
+		return shared.Upgrades.Delete(httpapi.UpgradeReady, 0)
 	case u.State != wire.UpgradeWaiting:
 		return nil
 	case ready.Format != u.Next:
-		op := feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeReady, httpapi.ReadyUpgrade{Format: u.Next, Since: now.UTC()}, 0)
+		op := shared.Upgrades.Put(httpapi.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
 		if view.Readable(op) != nil {
 			return nil
 		}

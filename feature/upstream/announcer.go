@@ -113,7 +113,7 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindMark, kindLimit, feature.ObjectAnswer, fsm.ObjectPassive}, e.Object.Kind)
+		return slices.Contains([]string{kindMark.Name(), kindLimit.Name(), feature.ObjectAnswer, fsm.ObjectPassive}, e.Object.Kind)
 	}
 	return e.Block != nil && (e.Block.State.Over() || e.Block.Override != nil)
 }
@@ -189,15 +189,15 @@ func (k *announcer) problem(time.Time) string {
 
 // tidy deletes marks of blocks that are over and can no longer be put back by an undo. It runs on the leader.
 func (k *announcer) tidy(ctx context.Context) error {
-	return reconcile.Loop{Node: &k.node, Every: tidyEvery, While: reconcile.HasObjects(kindMark), Reconcile: k.deleteOldMarks}.Run(ctx)
+	return reconcile.Loop{Node: &k.node, Every: tidyEvery, While: reconcile.HasObjects(kindMark.Name()), Reconcile: k.deleteOldMarks}.Run(ctx)
 }
 
 func (k *announcer) deleteOldMarks(ctx context.Context) (time.Duration, error) {
 	view := k.node.View()
 	var ops []fsm.Op
-	for o := range view.Objects(kindMark) {
+	for o := range kindMark.Objects(view) {
 		if b, known := view.Block(o.ID); !known || b.State.Over() && k.node.Now().Sub(b.LiftedAt) > fsm.UndoWindow {
-			ops = append(ops, fsm.DeleteObject{Kind: kindMark, ID: o.ID, IfRevision: o.Revision})
+			ops = append(ops, kindMark.Delete(o.ID, o.Revision))
 		}
 	}
 	if len(ops) == 0 {

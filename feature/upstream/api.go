@@ -39,7 +39,7 @@ func routes() []httpapi.Route {
 			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many routes are announced at most",
 		}, func(ctx context.Context, f httpapi.Fleet, in *limitInput) (*output, error) {
-			if _, err := f.Propose(ctx, in.WriteInput, feature.PutObject(kindLimit, ofFleet, in.Body, 0), httpapi.Fields{}); err != nil {
+			if _, err := f.Propose(ctx, in.WriteInput, kindLimit.Put(ofFleet, in.Body, nil), httpapi.Fields{}); err != nil {
 				return nil, err
 			}
 			return show(ctx, f)
@@ -126,10 +126,10 @@ func isOurs(view *fsm.View, address netip.Prefix) bool {
 
 // Announce implements httpapi.Upstream. It marks the block, and the nodes that have a router announce routes for marked blocks.
 func (api) Announce(ctx context.Context, f httpapi.Fleet, b *fsm.Block) error {
-	if _, marked := f.View().Object(kindMark, b.ID); marked || b.State.Over() {
+	if _, marked := kindMark.Object(f.View(), b.ID); marked || b.State.Over() {
 		return nil
 	}
-	res, err := f.Commit(ctx, feature.PutObject(kindMark, b.ID, struct{}{}, 0))
+	res, err := f.Commit(ctx, kindMark.Put(b.ID, struct{}{}, nil))
 	if err == nil && res.Err != nil {
 		err = res.Err
 	}
@@ -141,7 +141,7 @@ const pollPause = 10 * time.Millisecond
 
 // Routes implements httpapi.Upstream.
 func (api) Routes(ctx context.Context, f httpapi.Fleet, b *fsm.Block, wait time.Duration) (out []wire.UpstreamRoute) {
-	if _, marked := f.View().Object(kindMark, b.ID); !marked || b.State == fsm.BlockPending {
+	if _, marked := kindMark.Object(f.View(), b.ID); !marked || b.State == fsm.BlockPending {
 		return nil
 	}
 	for end := time.Now().Add(wait); ; {

@@ -9,16 +9,11 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-const (
-	// kindMark is the kind of the object that marks a block as one that upstream routers must enforce, too. The object has the id of
-	// the block.
-	kindMark = "upstream"
-	// kindLimit is the kind of the object with the limit, whose id is ofFleet.
-	kindLimit = "upstream_limit"
-	ofFleet   = "fleet"
-)
+// ofFleet is the id of the only object of kindLimit.
+const ofFleet = "fleet"
 
 // UpstreamLimit is a setting of the fleet.
 type UpstreamLimit struct { //nolint:revive // the name of its schema in the OpenAPI document
@@ -28,7 +23,7 @@ type UpstreamLimit struct { //nolint:revive // the name of its schema in the Ope
 const defaultMaxRoutes = 20
 
 func maxRoutes(view *fsm.View) int {
-	limit, _ := feature.GetObject[UpstreamLimit](view, kindLimit, ofFleet)
+	limit, _ := kindLimit.Get(view, ofFleet)
 	return cmp.Or(limit.MaxRoutes, defaultMaxRoutes)
 }
 
@@ -42,7 +37,7 @@ type claim struct {
 // newest. Every node comes to the same result.
 func claims(view *fsm.View) (all []claim) {
 	var blocks []*fsm.Block
-	for o := range view.Objects(kindMark) {
+	for o := range kindMark.Objects(view) {
 		if b, known := view.Block(o.ID); known && b.State == fsm.BlockActive {
 			blocks = append(blocks, b)
 		}
@@ -121,7 +116,7 @@ func addressesOf(view *fsm.View, t fsm.Target) (all []netip.Addr) {
 // Before that, or if it could not look at any, attacked returns the address of a VM that has only one, and nothing for other VMs.
 func attacked(view *fsm.View, id, vm string) (all []netip.Addr) {
 	own := addressesOf(view, fsm.Target{VM: vm})
-	o, known := view.Object(incident.Object, id)
+	o, known := shared.Incidents.Object(view, id)
 	if !known {
 		return nil
 	}

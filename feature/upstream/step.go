@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // stepKind is the kind of the step that this feature adds to policies.
@@ -36,7 +37,7 @@ func (k *announcer) step() feature.Step {
 // take checks whether the step is possible. The routes follow from the state, see claims.
 func (k *announcer) take(ctx context.Context, id, vm, parameter string) error {
 	view := k.node.View()
-	found, known := feature.GetObject[incident.Incident](view, incident.Object, id)
+	found, known := shared.Incidents.Get(view, id)
 	target := fsm.Target{VM: vm}
 	switch {
 	case !known || incident.KindOf(found.Kind).FromVM:

@@ -229,7 +229,7 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := apitest.New(t)
 		b := f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: single("203.0.113.7")}}).Block
-		f.Apply(feature.PutObject(kindMark, b.ID, struct{}{}, 0))
+		f.Apply(feature.PutObject(kindMark.Name(), b.ID, struct{}{}, 0))
 		var doubt atomic.Value
 		doubt.Store("its state is behind the leader's")
 		k := &announcer{cfg: defaults(), node: featuretest.Node(f, feature.Node{
@@ -315,7 +315,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 			t.Errorf("%s: %v, want %q", id, err, why)
 		}
 	}
-	f.Apply(feature.PutObject(kindLimit, ofFleet, UpstreamLimit{MaxRoutes: 1}, 0))
+	f.Apply(feature.PutObject(kindLimit.Name(), ofFleet, UpstreamLimit{MaxRoutes: 1}, 0))
 	for parameter, why := range map[string]string{"udp": errNoSpeaker.Error(), "tcp": "which is the limit"} { // the route for udp is announced
 		if err := k.take(t.Context(), "i2", "vm-2", parameter); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s at the limit: %v, want %q", parameter, err, why)

@@ -3,12 +3,10 @@
 package causes
 
 import (
-	"cmp"
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Cause is a block that applies to some VMs, or will.
@@ -56,43 +54,17 @@ func onAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
 	if len(blocks) == 0 {
 		return nil
 	}
-	var names []string
-	for _, vm := range vms {
-		names = append(names, cmp.Or(vm.Owner, vm.ID)) // the exception of a VM names its owner too
-	}
-	var exceptions []fsm.Exception
-	for _, name := range slices.Compact(names) {
-		for _, e := range mentioning[fsm.Exception](view, fsm.ObjectException, name) {
-			exceptions = append(exceptions, e)
-		}
-	}
 	guarded := view.GuardedVMs()
 	for _, b := range blocks {
 		bound := slices.DeleteFunc(slices.Clone(vms), func(vm *fsm.VM) bool {
 			_, protected := guarded[vm.ID]
-			return protected || slices.ContainsFunc(exceptions, func(e fsm.Exception) bool { return e.Block == b.ID && e.Covers(vm) })
+			return protected || slices.ContainsFunc(shared.ExceptionsOf(view, vm), func(e fsm.Exception) bool { return e.Block == b.ID })
 		})
 		if len(bound) > 0 {
 			all = append(all, Cause{b, bound})
 		}
 	}
 	return all
-}
-
-// mentioning decodes the objects of a kind that contain a string, by their ids. Decoding all of them would be slow.
-func mentioning[T any](view *fsm.View, kind, value string) map[string]T {
-	encoded, _ := json.Marshal(value) // a string can always be encoded
-	quoted, found := string(encoded), map[string]T{}
-	for o := range view.Objects(kind) {
-		if !strings.Contains(o.Data, quoted) {
-			continue
-		}
-		var object T
-		if json.Unmarshal([]byte(o.Data), &object) == nil {
-			found[o.ID] = object
-		}
-	}
-	return found
 }
 
 // Runs reports whether a VM was running when its node last reported it.

@@ -1,13 +1,13 @@
 package causes
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // What ends a block.
@@ -24,9 +24,6 @@ const (
 	QuotaReason = "quota"
 	QuotaNote   = "the traffic quota is used up"
 )
-
-// objectAnswer is feature.ObjectAnswer, which can't be imported because that package imports the API.
-const objectAnswer = "answer"
 
 // Origin says what has made a block, and what ends it.
 type Origin struct {
@@ -56,19 +53,17 @@ func OriginOf(view *fsm.View, b *fsm.Block) Origin {
 }
 
 func (o *Origin) addIncident(view *fsm.View, b *fsm.Block) {
-	type answer struct {
-		Kind   string    `json:"kind"`
-		State  string    `json:"state"`
-		Blocks []string  `json:"blocks"`
-		Until  time.Time `json:"until"`
+	answers := shared.Answers.OfVM(view, b.Target.VM)
+	if b.Target.VM == "" {
+		answers = shared.Answers.OfAccount(view, b.Target.Account)
 	}
 	// An answer lists a block only a moment after the block is made. Until then, the note links them.
 	noted, _ := ReadPolicyNote(b.Note)
-	for id, a := range mentioning[answer](view, objectAnswer, cmp.Or(b.Target.VM, b.Target.Account)) {
-		if id != noted && !slices.Contains(a.Blocks, b.ID) {
+	for stored, a := range shared.Answers.Each(answers) {
+		if stored.ID != noted && !slices.Contains(a.Blocks, b.ID) {
 			continue
 		}
-		o.Incident, o.Kind = id, a.Kind
+		o.Incident, o.Kind = stored.ID, a.Kind
 		if a.State == "acting" && b.EndsAt.Equal(a.Until) { // otherwise the incident is over, or a person has taken charge
 			o.Ends, o.EndsAt = EndsWithIncident, time.Time{}
 		}

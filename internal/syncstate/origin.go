@@ -2,12 +2,12 @@ package syncstate
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const (
@@ -15,8 +15,6 @@ const (
 	keyPrefix = "auto-sync-"
 	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release 0.3 have such keys.
 	plainKeyPrefix = "auto-"
-	// kindSuccessor is feature.ObjectSuccessor.
-	kindSuccessor = "successor"
 )
 
 // NewKey returns the idempotency key for a write of a sync.
@@ -96,12 +94,8 @@ func (s *State) requests() requests {
 func (s *State) inherit(blocks []*fsm.Block, byHand map[string]bool) {
 	for _, b := range blocks {
 		line, recorded := s.Lines[b.ID]
-		o, gone := s.view.Object(kindSuccessor, b.Target.VM)
-		var successor struct {
-			VM     string   `json:"vm"`
-			Blocks []string `json:"blocks"` // those that were copied
-		}
-		if !recorded || !gone || json.Unmarshal([]byte(o.Data), &successor) != nil || !slices.Contains(successor.Blocks, b.ID) {
+		successor, _ := shared.Successions.Get(s.view, b.Target.VM)
+		if !recorded || !slices.Contains(successor.Blocks, b.ID) {
 			continue
 		}
 		for c := range s.view.OpenOn(fsm.Target{VM: successor.VM}) {

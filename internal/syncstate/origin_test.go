@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // fleet is a state to which root writes.
@@ -83,7 +84,7 @@ func TestTheCopyOnAReinstalledVMBelongsToTheSync(t *testing.T) {
 	f.write("", fsm.Batch{Ops: append(lines, s.Claim())})
 	f.write("auto-A", block("new"))
 	f.write("", block("new"))
-	f.write("", fsm.PutObject{Kind: kindSuccessor, ID: "old", Data: `{"state":"followed","vm":"new","blocks":["b1"]}`})
+	f.write("", fsm.PutObject{Kind: shared.SuccessionName, ID: "old", Data: `{"state":"followed","vm":"new","blocks":["b1"]}`})
 	s = f.state()
 	if own := s.Own(nil); len(own) != 2 || own[1].ID != "b3" || s.Lines["b3"] != Digest("web") {
 		t.Errorf("the sync owns %v, with the lines %v", own, s.Lines)

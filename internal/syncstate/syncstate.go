@@ -8,8 +8,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"iter"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -17,10 +17,6 @@ import (
 )
 
 const (
-	// kindRun is the kind of the object that each write of a sync changes. Its revision makes syncs run one after the other.
-	kindRun = "sync"
-	// kindLines is the kind of the objects that map the ids of blocks to digests of their lines.
-	kindLines = "sync-lines"
 	// The lines are spread over objects of about partBlocks blocks, because the audit has the whole object for each change. Beyond
 	// maxParts objects, they grow: with 100,000 blocks, each has 6 KiB.
 	partBlocks = 32
@@ -42,9 +38,8 @@ type Run struct {
 // Runs iterates over the last runs of all callers and reasons.
 func Runs(v *fsm.View) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		for o := range v.Objects(kindRun) {
-			var r Run
-			if json.Unmarshal([]byte(o.Data), &r) == nil && !yield(r) {
+		for _, r := range kindRun.All(v) {
+			if !yield(r) {
 				return
 			}
 		}
@@ -59,8 +54,9 @@ type State struct {
 	// Lines has the digest of the line that asked for each block of the sync, by the block's id.
 	Lines map[string]string
 
-	id   string
-	view *fsm.View
+	id     string
+	stored *fsm.Object // with the Run
+	view   *fsm.View
 }
 
 // Read returns what a View remembers.
@@ -90,17 +86,16 @@ func Maintains(v *fsm.View, b *fsm.Block) bool {
 func readRun(v *fsm.View, actor, reason string) *State {
 	sum := sha256.Sum256([]byte(actor)) // an actor can have characters that an id can't
 	s := &State{Run: Run{Actor: actor, Reason: reason}, Lines: map[string]string{}, id: reason + ":" + hex.EncodeToString(sum[:8]), view: v}
-	if o, known := v.Object(kindRun, s.id); known {
-		s.Revision = o.Revision
-		_ = json.Unmarshal([]byte(o.Data), &s.Run) // only this package writes it
+	s.stored, _ = kindRun.Object(v, s.id)
+	if r, ok := kindRun.Decode(s.stored); ok {
+		s.Run, s.Revision = r, s.stored.Revision
 	}
 	return s
 }
 
 func (s *State) readPart(i int) {
-	if o, known := s.view.Object(kindLines, s.partID(i)); known {
-		_ = json.Unmarshal([]byte(o.Data), &s.Lines) // adds to the map
-	}
+	part, _ := kindLines.Get(s.view, s.partID(i))
+	maps.Copy(s.Lines, part)
 }
 
 func (s *State) partID(i int) string { return s.id + ":" + strconv.Itoa(i) }
@@ -119,8 +114,9 @@ func (s *State) Writable() bool { return s.view.Readable(fsm.PutObject{}) == nil
 func (s *State) Claim() fsm.PutObject {
 	r := s.Run
 	r.Write = rand.Text()
-	data, _ := json.Marshal(r) // plain data
-	return fsm.PutObject{Kind: kindRun, ID: s.id, Data: string(data), IfRevision: s.Revision}
+	op := kindRun.Put(s.id, r, s.stored)
+	op.IfRevision = s.Revision // advances with each batch
+	return op
 }
 
 // Remember replaces Lines, and returns the ops that store them, nil if the state has them already. Commit them after a Claim.
@@ -138,14 +134,14 @@ func (s *State) Remember(lines map[string]string) (ops []fsm.Op) {
 		parts[number%uint64(len(parts))][block] = line
 	}
 	for i, part := range parts {
-		data, _ := json.Marshal(part) // plain data, with sorted keys
-		if o, known := s.view.Object(kindLines, s.partID(i)); !known || o.Data != string(data) {
-			ops = append(ops, fsm.PutObject{Kind: kindLines, ID: s.partID(i), Data: string(data)})
+		op := kindLines.Put(s.partID(i), part, nil) // with sorted keys
+		if o, known := kindLines.Object(s.view, s.partID(i)); !known || o.Data != op.Data {
+			ops = append(ops, op)
 		}
 	}
 	for i := n; i < s.Parts; i++ {
-		if _, known := s.view.Object(kindLines, s.partID(i)); known {
-			ops = append(ops, fsm.DeleteObject{Kind: kindLines, ID: s.partID(i)})
+		if _, known := kindLines.Object(s.view, s.partID(i)); known {
+			ops = append(ops, kindLines.Delete(s.partID(i), 0))
 		}
 	}
 	s.Lines, s.Parts = lines, n

@@ -4,7 +4,6 @@ package passive
 
 import (
 	"context"
-	"encoding/json"
 	"log/slog"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -130,8 +130,7 @@ func (s *Switch) Run(ctx context.Context) error {
 func (s *Switch) report(ctx context.Context) error {
 	id, actor := fsm.PassiveNode(s.Node.ID), "node:"+s.Node.ID
 	put := func(p fsm.Passive) error {
-		data, _ := json.Marshal(p) // plain data can always be encoded
-		_, err := s.Node.Commit(ctx, actor, fsm.PutObject{Kind: fsm.ObjectPassive, ID: id, Data: string(data)})
+		_, err := s.Node.Commit(ctx, actor, shared.Passive.Put(id, p, nil))
 		return err
 	}
 	told, isTold := s.Node.View().Passive(s.Node.ID)

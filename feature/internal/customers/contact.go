@@ -5,33 +5,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-)
-
-// Kinds of the objects in which feature/notify stores who gets which messages.
-const (
-	KindRecipient = "notify-recipient"
-	KindRule      = "notify-rule"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // WritesFrom reports whether an e-mail address is a contact of an account: a rule that names the account sends messages to it. The address
 // may have a display name. It works on every node. Senders can be forged, so the result must not grant any right.
 func WritesFrom(view *fsm.View, account, address string) bool {
-	type rule struct {
-		Owners     []string `json:"owners"`
-		Recipients []string `json:"recipients"`
-	}
-	type recipient struct {
-		Channel string `json:"channel"`
-		Address string `json:"address"`
-	}
-	for _, r := range feature.Objects[rule](view, KindRule) {
+	for _, r := range shared.NotifyRules.All(view) {
 		if !slices.Contains(r.Owners, account) {
 			continue
 		}
 		for _, id := range r.Recipients {
-			to, _ := feature.GetObject[recipient](view, KindRecipient, id)
+			to, _ := shared.Recipients.Get(view, id)
 			if to.Channel == "email" && strings.EqualFold(mailbox(to.Address), mailbox(address)) {
 				return true
 			}

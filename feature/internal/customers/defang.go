@@ -5,7 +5,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -14,7 +13,7 @@ const maxURLBytes = 300
 
 // PagesOf returns the pages that a case asks the customer to remove, written so that no mail program or chat makes a link of them.
 func PagesOf(view *fsm.View, id string) (out []string) {
-	pages, _ := feature.GetObject[Pages](view, KindPages, id)
+	pages, _ := KindPages.Get(view, id)
 	for _, u := range pages.URLs[:min(len(pages.URLs), MaxPages)] {
 		out = append(out, defang(u))
 	}

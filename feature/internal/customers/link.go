@@ -14,15 +14,11 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-// Kinds of objects in the replicated state.
-const (
-	KindSite    = "customer-site"    // Site, with the id Fleet
-	KindKey     = "customer-key"     // Key, with the id Fleet
-	KindRevoked = "customer-revoked" // Revoked, by AccountID
-	Fleet       = "fleet"
-)
+// Fleet is the id of the only Site and the only Key.
+const Fleet = "fleet"
 
 // PagePath precedes the signed part of a link.
 const PagePath = "/c/"
@@ -34,9 +30,6 @@ type Site struct {
 	Contact   string `json:"contact,omitempty" maxLength:"200" example:"support@example.net" doc:"How customers reach the staff"`
 	ValidDays int    `json:"valid_days,omitempty" minimum:"1" maximum:"90" default:"14" doc:"How long a link works"`
 }
-
-// MaxValid is the longest time for which a link works.
-const MaxValid = 90 * 24 * time.Hour
 
 // Key signs links. Every node can check a link, but only voters can make one.
 type Key struct {
@@ -50,14 +43,8 @@ func NewKey(secrets feature.Secrets) (Key, error) {
 	if err != nil {
 		return Key{}, err
 	}
-	sealed, err := secrets.Seal(KindKey, Fleet, private.Seed())
+	sealed, err := secrets.Seal(KindKey.Name(), Fleet, private.Seed())
 	return Key{Public: public, Sealed: sealed}, err
-}
-
-// Revoked says that the links of an account up to a time no longer work.
-type Revoked struct {
-	Account string    `json:"account"`
-	Until   time.Time `json:"until"`
 }
 
 // AccountID returns the id of an object about an account, whose own id can have any characters.
@@ -80,16 +67,16 @@ const headBytes = 8 + 1
 
 // NewLink returns a link for an account. It works only on a voter.
 func NewLink(view *fsm.View, secrets feature.Secrets, account string, now time.Time) (Link, error) {
-	site, _ := feature.GetObject[Site](view, KindSite, Fleet)
-	key, made := feature.GetObject[Key](view, KindKey, Fleet)
+	site, _ := KindSite.Get(view, Fleet)
+	key, made := KindKey.Get(view, Fleet)
 	if site.URL == "" || !made {
 		return Link{}, ErrNoSite
 	}
-	seed, err := secrets.Open(KindKey, Fleet, key.Sealed)
+	seed, err := secrets.Open(KindKey.Name(), Fleet, key.Sealed)
 	if err != nil {
 		return Link{}, fmt.Errorf("open the key that signs links: %w", err)
 	}
-	if revoked, _ := feature.GetObject[Revoked](view, KindRevoked, AccountID(account)); !now.After(revoked.Until.Add(time.Millisecond)) {
+	if revoked, _ := shared.Revocations.Get(view, AccountID(account)); !now.After(revoked.Until.Add(time.Millisecond)) {
 		now = revoked.Until.Add(time.Millisecond) // the node that revoked may have a faster clock
 	}
 	signed := append(binary.BigEndian.AppendUint64(nil, uint64(now.UnixMilli())), byte(site.ValidDays))
@@ -101,7 +88,7 @@ func NewLink(view *fsm.View, secrets feature.Secrets, account string, now time.T
 
 // AccountOf returns the account for which the signed part of a link was made. ok is false if it is forged, has expired or was revoked.
 func AccountOf(view *fsm.View, part string, now time.Time) (account string, ok bool) {
-	key, _ := feature.GetObject[Key](view, KindKey, Fleet)
+	key, _ := KindKey.Get(view, Fleet)
 	data, err := base64.RawURLEncoding.DecodeString(part)
 	if err != nil || len(data) <= headBytes+ed25519.SignatureSize || len(key.Public) != ed25519.PublicKeySize {
 		return "", false
@@ -112,7 +99,7 @@ func AccountOf(view *fsm.View, part string, now time.Time) (account string, ok b
 	}
 	account = string(signed[headBytes:])
 	made, end := times(signed)
-	if revoked, _ := feature.GetObject[Revoked](view, KindRevoked, AccountID(account)); !made.After(revoked.Until) || !now.Before(end) {
+	if revoked, _ := shared.Revocations.Get(view, AccountID(account)); !made.After(revoked.Until) || !now.Before(end) {
 		return "", false
 	}
 	return account, true

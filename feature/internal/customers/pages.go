@@ -1,8 +1,5 @@
 package customers
 
-// KindPages is the kind of the objects that hold Pages. Such an object has the id of its case.
-const KindPages = "case-pages"
-
 // MaxPages is the largest number of URLs of one case.
 const MaxPages = 5
 

@@ -5,9 +5,9 @@ package kinds
 import (
 	"slices"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // generations has the kinds that each release has added. A release that adds kinds appends a line.
@@ -41,13 +41,8 @@ func Known(generation int, kind string) bool {
 // secondFormat is the command format of the release with the second generation.
 const secondFormat = 6
 
-// Kind and id of the object that holds the endOfFirst.
-const markKind, markID = "upgrade", "first-kinds"
-
-// endOfFirst says up to which log index a fleet had the first generation.
-type endOfFirst struct {
-	Index uint64 `json:"index"`
-}
+// markID is the id of the object that says where the first generation ends; see shared.Upgrade.Index.
+const markID = "first-kinds"
 
 // Of returns the generation of an object. stored is the one in its data. The first two generations did not store it, so their objects are
 // told apart by the format that the fleet had when they were written.
@@ -55,7 +50,7 @@ func Of(view *fsm.View, o *fsm.Object, stored int) int {
 	if stored > 0 {
 		return stored
 	}
-	if end, _ := feature.GetObject[endOfFirst](view, markKind, markID); view.Format() < secondFormat || o.Revision <= end.Index {
+	if end, _ := shared.Upgrades.Get(view, markID); view.Format() < secondFormat || o.Revision <= end.Index {
 		return 1
 	}
 	return 2
@@ -63,7 +58,7 @@ func Of(view *fsm.View, o *fsm.Object, stored int) int {
 
 // BeforeFinish returns the op that must be committed before an upgrade becomes final, so that Of stays correct; nil if none is needed.
 func BeforeFinish(view *fsm.View) fsm.Op {
-	op := feature.PutObject(markKind, markID, endOfFirst{view.Index()}, 0)
+	op := shared.Upgrades.Put(markID, shared.Upgrade{Index: view.Index()}, nil)
 	if view.Format() >= secondFormat || view.Readable(op) != nil {
 		return nil
 	}

@@ -5,45 +5,36 @@ package usage
 import (
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
-
-// ObjectCeilings is the kind of the objects that hold ceilings.
-const ObjectCeilings = "ceilings"
-
-// ObjectCounting is the kind of the one object that holds Counting.
-const ObjectCounting = "traffic_counting"
 
 const countingID = "fleet"
 
 // Counting is a setting of the fleet.
-type Counting struct {
-	Always bool `json:"always" doc:"Nodes count public traffic also while there is no quota"`
-}
+type Counting shared.Counting
 
 // CountingOf returns the setting.
 func CountingOf(view *fsm.View) Counting {
-	c, _ := feature.GetObject[Counting](view, ObjectCounting, countingID)
-	return c
+	c, _ := shared.CountingSetting.Get(view, countingID)
+	return Counting(c)
 }
 
 // Put returns the op that stores the setting.
-func (c Counting) Put() fsm.PutObject { return feature.PutObject(ObjectCounting, countingID, c, 0) }
+func (c Counting) Put() fsm.PutObject {
+	return shared.CountingSetting.Put(countingID, shared.Counting(c), nil)
+}
 
 // Wanted reports whether nodes count public traffic. They count it for all VMs or for none, so that a VM has its traffic from before it
 // got a quota, or before it was recognized as reinstalled.
 func Wanted(view *fsm.View) bool {
-	for range view.Objects(fsm.ObjectQuota) {
-		return true
-	}
-	return HasCeilings(view) || CountingOf(view).Always
+	return shared.Quotas.Count(view) > 0 || HasCeilings(view) || CountingOf(view).Always
 }
 
 // HasCeilings reports whether any ceiling is set for the traffic of a day or a month.
 func HasCeilings(view *fsm.View) bool {
-	for _, set := range feature.Objects[map[string]float64](view, ObjectCeilings) {
+	for _, set := range shared.Ceilings.All(view) {
 		if set[incident.TrafficDay] > 0 || set[incident.TrafficMonth] > 0 {
 			return true
 		}

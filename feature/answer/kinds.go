@@ -1,0 +1,11 @@
+package answer
+
+import (
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+var (
+	kindPolicy = objects.Extend[Policy](shared.Policies)
+	kindAnswer = objects.Extend[Answer](shared.Answers)
+)

@@ -1,0 +1,23 @@
+package customers
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/internal/objects"
+)
+
+// KindSite and KindKey have one object each, with the id Fleet.
+var (
+	KindSite = objects.Declare(objects.Spec[Site]{Name: "customer-site"})
+	KindKey  = objects.Declare(objects.Spec[Key]{Name: "customer-key"})
+)
+
+// KindFixed has the ids of the incidents or blocks that customers have fixed.
+var KindFixed = objects.Declare(objects.Spec[Fixed]{
+	Name:      "customer-fixed",
+	Owner:     func(_ string, f *Fixed) objects.Owner { return objects.Owner{VM: f.VM, Account: f.Account} },
+	Lifecycle: objects.Lifecycle{MaxAge: 7 * 24 * time.Hour},
+})
+
+// KindPages has the ids of cases. It is private, because strangers have written the URLs.
+var KindPages = objects.Declare(objects.Spec[Pages]{Name: "case-pages", Access: objects.Access{Private: true}})

@@ -1,0 +1,27 @@
+package notify
+
+import (
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// private hides addresses and the texts of messages from auditors.
+var private = objects.Access{Private: true}
+
+var (
+	kindGateway   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Access: private})
+	kindRecipient = objects.Extend[Recipient](shared.Recipients)
+	kindRule      = objects.Extend[Rule](shared.NotifyRules)
+	kindMessage   = objects.Declare(objects.Spec[Message]{Name: "notify-message", Access: private})
+
+	// The same objects with their sealed secrets, which the API never returns.
+	kindSealedGateway   = objects.Extend[sealedGateway](kindGateway)
+	kindSealedRecipient = objects.Extend[sealedRecipient](kindRecipient)
+
+	// kindProgress has one object, which says how far the leader has decided.
+	kindProgress = objects.Declare(objects.Spec[progress]{Name: "notify-progress", Access: private})
+	// kindPause has the ids of recipients.
+	kindPause = objects.Declare(objects.Spec[storedPause]{Name: "notify-pause", Access: private})
+	// kindProblems has the ids of nodes.
+	kindProblems = objects.Declare(objects.Spec[announcedProblems]{Name: "notify-problems", Access: private})
+)

@@ -1,0 +1,5 @@
+package report
+
+import "github.com/palisade/palisade/internal/objects"
+
+var kindSettings = objects.Declare(objects.Spec[reportSettings]{Name: "report-settings"})

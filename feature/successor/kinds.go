@@ -1,0 +1,11 @@
+package successor
+
+import (
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+var (
+	kindFormer = objects.Extend[former](shared.Successions)
+	kindFollow = objects.Declare(objects.Spec[Follow]{Name: "successor_follow"})
+)

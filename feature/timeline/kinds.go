@@ -1,0 +1,11 @@
+package timeline
+
+import "github.com/palisade/palisade/internal/objects"
+
+// What is wrong with nodes is not in the replicated state, and so would not be in the audit. The leader writes it into these objects.
+var (
+	kindTrouble    = objects.Declare(objects.Spec[trouble]{Name: "node_trouble"}) // by node
+	kindLeaderless = objects.Declare(objects.Spec[outage]{Name: "leaderless"})
+)
+
+var kindSeen = objects.Declare(objects.Spec[seenMark]{Name: "seen"})

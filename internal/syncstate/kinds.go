@@ -1,0 +1,10 @@
+package syncstate
+
+import "github.com/palisade/palisade/internal/objects"
+
+var (
+	// kindRun has the objects that each write of a sync changes. Their revisions make syncs run one after the other.
+	kindRun = objects.Declare(objects.Spec[Run]{Name: "sync"})
+	// kindLines maps the ids of blocks to digests of their lines.
+	kindLines = objects.Declare(objects.Spec[map[string]string]{Name: "sync-lines"})
+)
