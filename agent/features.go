@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/palisade/palisade/agent/internal/lifecycle"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -165,7 +166,7 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 	maps.Copy(out.answers, w.reports.Answers())
 	loops := reconcile.NewMonitor(w.metrics)
 	out.checks = append(out.checks, loops.Problem())
-	for _, f := range w.cfg.Features {
+	for _, f := range append([]feature.Feature{lifecycle.New()}, w.cfg.Features...) {
 		p := f.New(feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,

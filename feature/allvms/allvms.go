@@ -12,10 +12,9 @@ import (
 func New() feature.Feature {
 	return feature.Feature{
 		Name: "allvms", Subcommands: map[string]any{"block": &commands{}}, Describe: describe,
-		New: func(n feature.Node) feature.Parts {
+		New: func(feature.Node) feature.Parts {
 			return feature.Parts{
 				Restrictions: []restrict.Any{newRestriction()},
-				Leading:      []feature.Loop{{Name: "exceptions", Run: (&ender{n}).Run}},
 				Routes:       routes(),
 				VMDetail:     httpapi.Detail(detail),
 			}

@@ -217,24 +217,6 @@ func TestRulesDoNotGrowWithVMs(t *testing.T) {
 	}
 }
 
-func TestExceptionsEnd(t *testing.T) {
-	f, now := apitest.New(t), time.Now()
-	f.RunVM("web", "web", "n1")
-	f.Apply(fsm.DeclareVM{ID: "web", Owner: "ann"})
-	id := f.Apply(closePort(fsm.Out)).Block.ID
-	ops, next := over(f.View(), []fsm.Exception{
-		{ID: "stays", Block: id, VM: "web", Owner: "ann", EndsAt: now.Add(time.Minute)}, {ID: "due", Block: id, Account: "ann", EndsAt: now},
-		{ID: "sold", Block: id, VM: "web", Owner: "bob"}, {ID: "forgotten", Block: id, VM: "old"}, {ID: "lifted", Block: "b99", Account: "ann"},
-	}, now)
-	var ended []string
-	for _, op := range ops {
-		ended = append(ended, op.(fsm.DeleteObject).ID)
-	}
-	if want := []string{"due", "sold", "forgotten", "lifted"}; !slices.Equal(ended, want) || next != time.Minute {
-		t.Errorf("%q end, and the next in %v", ended, next)
-	}
-}
-
 func TestABlockOnAllVMsCanSparePrivateTraffic(t *testing.T) {
 	b := newBed(t)
 	network := func(shared bool, prefixes ...string) {

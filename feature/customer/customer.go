@@ -3,19 +3,15 @@
 package customer
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // config is the section [customer] of the config file.
@@ -48,34 +44,9 @@ func New() feature.Feature {
 		tokens := newTokenChecker(n)
 		return feature.Parts{
 			Loops:     []feature.Loop{{Name: "tokens", Run: tokens.Run}},
-			Leading:   []feature.Loop{{Name: "tidy", Run: func(ctx context.Context) error { return tidy(ctx, &n) }}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
 			Routes:    append(append(linkRoutes(n.Now), tokenRoutes()...), fixedRoute()),
 			Customers: &httpapi.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}
-}
-
-// keepFixed is how long the fleet remembers that a customer has said that he has fixed something.
-const keepFixed = 7 * 24 * time.Hour
-
-// tidy deletes objects that no longer matter, until ctx ends.
-func tidy(ctx context.Context, n *feature.Node) error {
-	for loop.Sleep(ctx, time.Hour) {
-		var ops []fsm.Op
-		for kind, keep := range map[string]time.Duration{customers.KindFixed.Name(): keepFixed, shared.Revocations.Name(): shared.MaxLinkValidity + time.Hour} {
-			for o := range n.View().Objects(kind) {
-				if n.Now().Sub(o.ChangedAt) > keep && len(ops) < fsm.MaxBatchOps {
-					ops = append(ops, fsm.DeleteObject{Kind: kind, ID: o.ID, IfRevision: o.Revision})
-				}
-			}
-		}
-		if len(ops) == 0 {
-			continue
-		}
-		if _, err := n.Commit(ctx, "node:"+n.ID, ops...); err != nil && ctx.Err() == nil {
-			n.Log.Warn("old records of customers stay for now", "err", err)
-		}
-	}
-	return nil
 }

@@ -89,8 +89,7 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 	for _, q := range quotas {
 		vm, known := view.VM(q.vm)
 		switch {
-		case q.vm != "" && !known: // the VM's id may be used again
-			failed = errors.Join(failed, j.commit(ctx, kindQuota.Delete(q.id, q.revision())))
+		case q.vm != "" && !known: // the quota ends with its VM
 			continue
 		case known && feature.Successor(view, vm.ID) != vm.ID:
 			continue

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -207,12 +206,6 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 		}
 		record.Ended = new(o.ChangedAt.UTC())
 		ops = append(ops, kindRecord.Put(o.ID, record, o))
-	}
-	for o := range kindCeilings.Objects(view) {
-		vm, own := strings.CutPrefix(o.ID, ofVM)
-		if _, known := view.VM(vm); own && !known { // the VM's id may be used again
-			ops = append(ops, kindCeilings.Delete(o.ID, o.Revision))
-		}
 	}
 	ops = append(ops, deleteOldNotes(view)...)
 	return ops[:min(len(ops), fsm.MaxBatchOps)]

@@ -56,6 +56,13 @@ func (k *Info) OfAccount(view *fsm.View, account string) iter.Seq[*fsm.Object] {
 	return k.byOwner.Objects(view, OfAccount+account)
 }
 
+const ofBlock = "block:"
+
+// OfBlock iterates over the objects that belong to a block, by id.
+func (k *Info) OfBlock(view *fsm.View, block string) iter.Seq[*fsm.Object] {
+	return k.byOwner.Objects(view, ofBlock+block)
+}
+
 func (k *Info) ownerKeys(o *fsm.Object) (keys []string) {
 	owner := k.Owner(o)
 	if owner.VM != "" {
@@ -63,6 +70,9 @@ func (k *Info) ownerKeys(o *fsm.Object) (keys []string) {
 	}
 	if owner.Account != "" {
 		keys = append(keys, OfAccount+owner.Account)
+	}
+	if owner.Block != "" {
+		keys = append(keys, ofBlock+owner.Block)
 	}
 	return keys
 }
