@@ -10,5 +10,7 @@
 </li>
 
 <style>
-  li { padding: 7px 9px; }
+  li {
+    padding: 7px 9px;
+  }
 </style>

@@ -26,7 +26,21 @@
 {/if}
 
 <style>
-  .figures { display: flex; gap: 20px; flex-wrap: wrap; }
-  .figures div { display: flex; flex-direction: column; color: var(--muted); font-size: .86rem; }
-  b { font-size: 1.7rem; line-height: 1.15; color: var(--text); font-variant-numeric: tabular-nums; }
+  .figures {
+    display: flex;
+    gap: 20px;
+    flex-wrap: wrap;
+  }
+  .figures div {
+    display: flex;
+    flex-direction: column;
+    color: var(--muted);
+    font-size: 0.86rem;
+  }
+  b {
+    font-size: 1.7rem;
+    line-height: 1.15;
+    color: var(--text);
+    font-variant-numeric: tabular-nums;
+  }
 </style>

@@ -16,6 +16,7 @@
 </script>
 
 <span {id} class="hint" aria-live="polite" data-time={at || undefined}>
-  {#if at}<strong>{withWeekday(at, language.lang)}</strong> {#if passed}<span class="bad">{t().typedTime.passed}</span>{/if}
+  {#if at}<strong>{withWeekday(at, language.lang)}</strong>
+    {#if passed}<span class="bad">{t().typedTime.passed}</span>{/if}
   {:else}<span class:bad={time.failed || time.parsed?.problem}>{time.problem || hint}</span>{/if}
 </span>
