@@ -110,3 +110,5 @@ require (
 )
 
 tool google.golang.org/protobuf/cmd/protoc-gen-go
+
+ignore ./web/ui/node_modules // a dependency of ESLint contains Go source

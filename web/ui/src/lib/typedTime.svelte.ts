@@ -48,6 +48,7 @@ export class TypedTime {
   set(at: string | undefined): void {
     this.request?.abort();
     this.failed = false;
+    // eslint-disable-next-line svelte/prefer-svelte-reactivity -- the date is only formatted
     this.typed = at ? toField(new Date(at)) : '';
     this.parsed = at ? { at, zoned: true } : null;
   }
@@ -75,6 +76,7 @@ export class TypedTime {
   /** Waits for the answer, and returns the time, which is empty only for an empty text. Throws the problem, if there is one. */
   async resolve(): Promise<string> {
     if (this.pending) await this.ask();
+    // eslint-disable-next-line @typescript-eslint/only-throw-error -- forms show a thrown string as it is
     if (this.problem) throw this.problem;
     return this.at;
   }
