@@ -257,9 +257,9 @@ func Try(to *fsm.View, losses []Loss) error {
 	for i := range losses {
 		l := &losses[i]
 		if d := l.dependent; d != nil {
-			id, kept := newIDs[d.block]
+			id, kept := newIDs[d.owner.Block]
 			if !kept {
-				l.Unkept, l.ops = "the restored state refuses block "+d.block, nil
+				l.Unkept, l.ops = "the restored state refuses block "+d.owner.Block, nil
 				continue
 			}
 			l.ops, l.dependent = append(l.ops, d.putFor(id)), nil

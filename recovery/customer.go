@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // backupIsStale reports whether the old state (from) has log entries after the end of the restored one (to).
@@ -52,7 +52,7 @@ func (c *comparison) owners() {
 			continue // c.vms reports it, because the VM would be unblocked
 		}
 		l := Loss{Agreed: true, ops: c.register(vm.ID), What: fmt.Sprintf("VM %s (%s) belongs to %s, but in the restored state to %s",
-			vm.ID, vm.Name, accountText(vm.Owner), accountText(restored.Owner))}
+			vm.ID, vm.Name, objects.Owner{Account: vm.Owner}, objects.Owner{Account: restored.Owner})}
 		if known { // without OwnerOnly, which the format of an old fleet can't express
 			l.ops = []fsm.Op{fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}}
 		}
@@ -82,75 +82,72 @@ func (c *comparison) objects() {
 	if !c.backupIsStale() {
 		return
 	}
-	for _, k := range objectKinds() {
+	for kind := range objects.Kinds() {
+		if kind.Restore == nil {
+			continue
+		}
 		objectIDs := map[string]bool{}
 		for _, v := range []*fsm.View{c.from, c.to} {
-			for o := range v.Objects(k.name) {
+			for o := range kind.Objects(v) {
 				objectIDs[o.ID] = true
 			}
 		}
 		for _, id := range slices.Sorted(maps.Keys(objectIDs)) {
-			c.object(&k, readRecord(c.from, k.name, id), readRecord(c.to, k.name, id))
+			c.object(readRecord(c.from, kind, id), readRecord(c.to, kind, id))
 		}
 	}
 }
 
 // object compares the two versions of an object. Each of them may be nil.
-func (c *comparison) object(k *objectKind, old, restored *record) {
+func (c *comparison) object(old, restored *record) {
 	r := cmp.Or(old, restored)
-	if r == nil || k.customersOnly && r.vm == "" && r.account == "" || c.hasExpired(r) {
+	if r == nil {
 		return
 	}
-	if b, known := c.from.Block(r.block); known {
+	rules := r.kind.Restore.Rules
+	if rules.CustomersOnly && !r.owner.IsCustomer() || c.hasExpired(r.owner) {
+		return
+	}
+	if b, known := c.from.Block(r.owner.Block); known {
 		_, inBackup := c.to.Block(b.ID)
 		if old != nil && !held(c.to, b) {
-			c.add(Loss{What: r.title(k) + " depends on that block being kept", Agreed: true, ops: c.register(r.vm),
+			c.add(Loss{What: r.title() + " depends on that block being kept", Agreed: true, ops: c.register(r.owner.VM),
 				dependent: &dependent{record: *old, rename: inBackup}}, false)
 		}
 		if !inBackup {
 			return
 		}
 	}
-	l := Loss{Agreed: true, Unkept: k.unkept}
+	l := Loss{Agreed: true, Unkept: rules.Advice}
 	switch {
 	case old == nil:
-		l.What, l.ops = " was removed after the backup was made", []fsm.Op{fsm.DeleteObject{Kind: r.kind, ID: r.id}}
-		l.Agreed = r.kind != fsm.ObjectException // an exception that returns unblocks its VMs
-		if k.keepRemoval {
+		l.What, l.ops = " was removed after the backup was made", []fsm.Op{r.kind.Delete(r.ID, 0)}
+		l.Agreed = !rules.Unblocks
+		if rules.KeepRemoval {
 			l.Unkept = ""
 		}
 	case restored == nil:
 		l.What = " was added after the backup was made"
-	case k.differs(old, restored):
+	case len(old.changedFields(restored)) > 0:
 		l.What = " was changed after the backup was made"
 	default:
 		return
 	}
-	l.What = r.title(k) + l.What
-	if old != nil && r.kind == fsm.ObjectQuota {
-		if changes := quotaChanges(old, restored); len(changes) > 0 {
-			l.What += ": " + strings.Join(changes, ", ")
-		}
-		// "reached" records the leader's block and incident, so it has to match the restored ones. With the newer value, the leader would
-		// not lift the restored block of a customer who has bought traffic since.
-		delete(old.fields, "reached")
-		if reached := field[json.RawMessage](restored, "reached"); reached != nil {
-			old.fields["reached"] = reached
-		}
-	}
+	l.What = r.title() + l.What
 	if old != nil {
-		l.ops = append(c.register(r.vm), old.put())
+		backup := cmp.Or(restored, &record{})
+		l.What += old.describeChanges(backup)
+		l.ops = append(c.register(r.owner.VM), old.carryOver(backup))
 	}
 	c.add(l, restored != nil)
 }
 
 // hasExpired reports whether an object has ended by itself in the old state: with its VM, with its block, or by its time.
-func (c *comparison) hasExpired(r *record) bool {
-	if b, known := c.from.Block(r.block); r.block != "" && (!known || b.State.Over() || hasEnded(c.to, b)) {
+func (c *comparison) hasExpired(owner objects.Owner) bool {
+	if b, known := c.from.Block(owner.Block); owner.Block != "" && (!known || b.State.Over() || hasEnded(c.to, b)) {
 		return true
 	}
-	ends := cmp.Or(field[time.Time](r, "ends_at"), field[time.Time](r, "free")) // of an exception; of the domain of a stopped app
-	return !ends.IsZero() && !ends.After(c.from.Time()) || r.vm != "" && c.vmIsObsolete(r.vm)
+	return !owner.Until.IsZero() && !owner.Until.After(c.from.Time()) || owner.VM != "" && c.vmIsObsolete(owner.VM)
 }
 
 // dependent is an object that refers to a block that is carried over, and so needs the block's new id.
@@ -161,18 +158,18 @@ type dependent struct {
 	rename bool
 }
 
-// putFor returns the op that stores the object for the block with the given id.
+// putFor returns the op that stores the object for the block with the given id. The object has either the id of its block, or the fields
+// "id" and "block".
 func (d *dependent) putFor(block string) fsm.Op {
-	r := record{kind: d.kind, id: d.id, fields: maps.Clone(d.fields)}
-	if d.kind == kindForSale {
-		r.id = block
-		return r.put()
+	if d.ID == d.owner.Block {
+		return d.put(block, d.fields)
 	}
+	id, fields := d.ID, maps.Clone(d.fields)
 	if d.rename {
-		_, suffix, _ := strings.Cut(d.id, "-")
-		r.id = block + "-" + suffix
+		_, suffix, _ := strings.Cut(id, "-")
+		id = block + "-" + suffix
 	}
-	r.fields["id"], _ = json.Marshal(r.id) // a string can always be encoded
-	r.fields["block"], _ = json.Marshal(block)
-	return r.put()
+	fields["id"], _ = json.Marshal(id) // a string can always be encoded
+	fields["block"], _ = json.Marshal(block)
+	return d.put(id, fields)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
+const kindForSale = "exceptions_for_sale"
+
 func put(kind, id, data string) fsm.Op { return fsm.PutObject{Kind: kind, ID: id, Data: data} }
 
 func deletion(kind, id string) fsm.Op { return fsm.DeleteObject{Kind: kind, ID: id} }
