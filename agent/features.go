@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/palisade/palisade/agent/internal/lifecycle"
@@ -14,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/pki"
@@ -86,8 +88,13 @@ type featureParts struct {
 
 // settingKinds implements feature.Node.SettingKinds.
 func (p *featureParts) settingKinds() (kinds []string) {
+	for kind := range objects.Kinds() {
+		if kind.Lifecycle.FollowsReinstall {
+			kinds = append(kinds, kind.Name())
+		}
+	}
 	for _, r := range p.routes {
-		if kind := r.SettingKind(); kind != "" {
+		if kind := r.SettingKind(); kind != "" && !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
 	}

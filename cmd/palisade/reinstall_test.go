@@ -3,15 +3,14 @@ package main
 import (
 	"encoding/json"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // TestEverySettingOfAVMFollowsIt finds the routes that write something about one VM. What they store must follow the VM through a
-// reinstallation. It does if the route names the kind of its objects, see feature.Node.SettingKinds. Other routes need a line here.
+// reinstallation. It does if the kind of its objects is declared so. Other routes need a line here.
 func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 	others := map[string]string{
 		"put-vm":         "feature/successor transfers each field",
@@ -20,15 +19,9 @@ func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 		"move-vm":        "starts one migration, which is no setting",
 		"set-vm-home":    "a home belongs to a network card, and a reinstalled VM may be in another segment",
 	}
-	var kinds []string
-	for _, f := range features() {
-		for _, r := range f.New(feature.Node{Steps: func() []feature.Step { return nil }}).Routes {
-			kinds = append(kinds, r.SettingKind())
-		}
-	}
 	for route, kind := range map[string]string{"put-policy": "policy", "put-ceilings": "ceilings", "add-exception": "exception"} {
-		if slices.Contains(kinds, kind) {
-			others[route] = "its route names the kind"
+		if k, declared := objects.Lookup(kind); declared && k.Lifecycle.FollowsReinstall {
+			others[route] = "its kind follows"
 		}
 	}
 	for _, route := range writesAboutAVM(t) {

@@ -33,8 +33,8 @@ func routes() []httpapi.Route {
 		}, list),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: httpapi.ScopeOperator, Billing: true,
-			Summary: "Exempt a VM, an account or a remote network from a block on all VMs", Setting: fsm.ObjectException,
-			Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict},
+			Summary: "Exempt a VM, an account or a remote network from a block on all VMs",
+			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict},
 		}, add),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: httpapi.ScopeOperator, Billing: true,

@@ -31,9 +31,6 @@ func routes() []httpapi.Route {
 		if method != http.MethodGet {
 			o.Scope, o.Codes = httpapi.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
 		}
-		if method == http.MethodPut {
-			o.Setting = fsm.ObjectQuota
-		}
 		return o
 	}
 	return []httpapi.Route{

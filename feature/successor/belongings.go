@@ -1,6 +1,7 @@
 package successor
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/netip"
 	"slices"
@@ -8,30 +9,37 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // belongings finds what belongs to the VMs of a state.
 type belongings struct {
 	view *fsm.View
-	// settings has the objects of features that people have set for a VM, by its id. feature.Node.SettingKinds says how they are found.
-	settings map[string][]*fsm.Object
+	// undeclared has the settings of features outside of this module, by VM. feature.Node.SettingKinds says how they are found.
+	undeclared map[string][]*fsm.Object
 }
 
 func newBelongings(view *fsm.View, kinds []string) *belongings {
-	b := &belongings{view: view, settings: map[string][]*fsm.Object{}}
+	type setting struct {
+		VM string `json:"vm"`
+	}
+	b := &belongings{view: view, undeclared: map[string][]*fsm.Object{}}
 	for _, kind := range kinds {
+		if _, declared := objects.Lookup(kind); declared {
+			continue
+		}
 		for o := range view.Objects(kind) {
-			var of struct {
-				VM string `json:"vm"`
-			}
-			if vm, ok := strings.CutPrefix(o.ID, feature.OfVM); ok {
-				b.settings[vm] = append(b.settings[vm], o)
-			} else if json.Unmarshal([]byte(o.Data), &of) == nil && of.VM != "" {
-				b.settings[of.VM] = append(b.settings[of.VM], o)
-			}
+			s, _ := feature.ReadObject[setting](o)
+			vm := cmp.Or(objects.OwnerInID(o.ID, &s).VM, s.VM)
+			b.undeclared[vm] = append(b.undeclared[vm], o)
 		}
 	}
 	return b
+}
+
+// settings returns the objects of features that people have set for a VM.
+func (b *belongings) settings(vm string) []*fsm.Object {
+	return append(objects.SettingsOf(b.view, vm), b.undeclared[vm]...)
 }
 
 // lack has the blocks, owner and settings that an old VM had and its successor does not have.
@@ -57,7 +65,7 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 			l.settings, l.ops = append(l.settings, "protection"), append(l.ops, fsm.PutGuard{VM: heir.ID, Note: note})
 		}
 	}
-	for _, o := range b.settings[gone.ID] {
+	for _, o := range b.settings(gone.ID) {
 		if name, op, ok := b.transfer(o, heir.ID); ok {
 			l.settings, l.ops = append(l.settings, name), append(l.ops, op)
 		} else if o.Kind == fsm.ObjectQuota && feature.Successor(b.view, gone.ID) == gone.ID {

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -37,4 +38,14 @@ func (k *Info) Expiry(o *fsm.Object) (at time.Time) {
 		return old
 	}
 	return at
+}
+
+// SettingsOf returns the objects of all kinds that would follow a VM through a reinstallation.
+func SettingsOf(view *fsm.View, vm string) (all []*fsm.Object) {
+	for kind := range Kinds() {
+		if kind.Lifecycle.FollowsReinstall {
+			all = slices.AppendSeq(all, kind.OfVM(view, vm))
+		}
+	}
+	return all
 }

@@ -43,18 +43,5 @@ func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
 	_, replaced := shared.Replacement(p.view, vm.ID)
-	return (hasOwner || declared || p.hasObjects(vm.ID)) && !replaced
-}
-
-// hasObjects reports whether a feature has a setting of the VM.
-func (p *Policy) hasObjects(vm string) bool {
-	for kind := range objects.Kinds() {
-		if !kind.Lifecycle.FollowsReinstall {
-			continue
-		}
-		for range kind.OfVM(p.view, vm) {
-			return true
-		}
-	}
-	return false
+	return (hasOwner || declared || len(objects.SettingsOf(p.view, vm.ID)) > 0) && !replaced
 }
