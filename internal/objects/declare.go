@@ -14,7 +14,7 @@ var declared []*Info //nolint:gochecknoglobals // written only while packages ar
 
 // Declare makes a kind known to the program. Call it only to initialize a package-level variable.
 func Declare[T any](spec Spec[T]) Kind[T] {
-	k := New(spec)
+	k := newKind(spec)
 	declared = append(declared, k.Info)
 	return k
 }
@@ -39,8 +39,7 @@ func Lookup(name string) (*Info, bool) {
 	return nil, false
 }
 
-// New returns a kind without declaring it, so none of its rules apply.
-func New[T any](spec Spec[T]) Kind[T] {
+func newKind[T any](spec Spec[T]) Kind[T] {
 	k := Kind[T]{cache: &cache{}, Info: &Info{
 		name: spec.Name, Limit: cmp.Or(spec.Limit, fsm.MaxObjectsOfKind), Access: spec.Access, Lifecycle: spec.Lifecycle,
 		Types: []reflect.Type{reflect.TypeFor[T]()},
