@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -118,7 +117,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err := s.changeVolume(a, b.Volume); err != nil {
 		return nil, err
 	}
-	if web, _ := feature.GetObject[state.Web](v, state.KindWeb, state.WebID); b.Listen == securePort && web.Domain != "" {
+	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
 	if why := portTaken(v, a, listen); why != "" {
@@ -173,12 +172,12 @@ func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *sta
 	if err != nil {
 		return nil, nil, err
 	}
-	o, known := v.Object(state.KindApp, name)
+	o, known := state.Apps.Object(v, name)
 	if !known {
 		return v, nil, nil
 	}
-	a, _ := feature.ReadObject[state.App](o)
-	a.ID, a.Revision = o.ID, o.Revision
+	a, _ := state.Apps.Decode(o)
+	a.ID, a.Stored = o.ID, o
 	return v, &a, nil
 }
 
@@ -196,14 +195,14 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 	if f.Customer(ctx) != "" {
 		res, err = s.proposeWithinQuota(ctx, f, in, a)
 	} else {
-		res, err = f.Propose(ctx, in, feature.PutObject(state.KindApp, a.ID, a, a.Revision),
+		res, err = f.Propose(ctx, in, state.Apps.Put(a.ID, *a, a.Stored),
 			httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
 	}
 	if err != nil {
 		return nil, err
 	}
 	p := s.present(ctx)
-	written, _ := feature.ReadObject[state.App](res.Object) // the catalog may not have it yet, or have a later one
+	written, _ := state.Apps.Decode(res.Object) // the catalog may not have it yet, or have a later one
 	written.ID = a.ID
 	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -67,7 +65,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 			d.Proven = previous.Proven
 		}
 	}
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindDomain, name, d, 0), nil)
+	res, err := f.Propose(ctx, in.WriteInput, state.Domains.Put(name, d, nil), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +87,7 @@ func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainI
 	if d := c.Domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.AccountOf(d)) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
 	}
-	res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: state.KindDomain, ID: name}, nil)
+	res, err := f.Propose(ctx, in.WriteInput, state.Domains.Delete(name, 0), nil)
 	if err != nil {
 		return nil, err
 	}

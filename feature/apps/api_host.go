@@ -69,8 +69,8 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	id := state.NewID("h")
 	token := hostapi.Token{Nodes: c.NodesFor(id), Pin: c.Pins[len(c.Pins)-1], Role: h.Role, Secret: hostapi.NewSecret()}
 	h.Invitation = hostapi.SecretHash(token.Secret)
-	_, err := s.node.Commit(ctx, f.Caller(ctx), feature.PutObject(state.KindHost, id, h, 0),
-		feature.PutObject(state.KindKey, state.KeyID(h.Invitation), state.HostKey{Host: id}, 0))
+	_, err := s.node.Commit(ctx, f.Caller(ctx), state.Hosts.Put(id, h, nil),
+		state.HostKeys.Put(state.KeyID(h.Invitation), state.HostKey{Host: id}, nil))
 	if err != nil {
 		return nil, problem(err)
 	}
@@ -87,11 +87,11 @@ type removeHostInput struct {
 type noOutput struct{}
 
 func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHostInput) (*noOutput, error) {
-	o, known := f.View().Object(state.KindHost, in.ID)
+	o, known := state.Hosts.Object(f.View(), in.ID)
 	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}
-	h, _ := feature.ReadObject[state.Host](o)
+	h, _ := state.Hosts.Decode(o)
 	if !in.Now && (h.State == state.Ready || h.State == state.Leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
@@ -99,10 +99,10 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
 			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
-	ops := []fsm.Op{fsm.DeleteObject{Kind: state.KindHost, ID: in.ID, IfRevision: o.Revision},
-		fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Invitation)}}
+	ops := []fsm.Op{state.Hosts.Delete(in.ID, o.Revision),
+		state.HostKeys.Delete(state.KeyID(h.Invitation), 0)}
 	if h.Token != (hostapi.Hash{}) {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Token)})
+		ops = append(ops, state.HostKeys.Delete(state.KeyID(h.Token), 0))
 	}
 	_, err := s.node.Commit(ctx, f.Caller(ctx), ops...)
 	return &noOutput{}, problem(err)
@@ -127,7 +127,7 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}
 	h.Own = in.Body.Own
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindHost, h.ID, h, h.Revision), nil)
+	res, err := f.Propose(ctx, in.WriteInput, state.Hosts.Put(h.ID, *h, h.Stored), nil)
 	if err != nil {
 		return nil, err
 	}

@@ -23,10 +23,10 @@ type logsInput struct {
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
 	limit := min(in.Limit, apitypes.MaxLines)
 	q := logstore.Query{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
-	a, known := feature.GetObject[state.App](s.node.View(), state.KindApp, in.Name)
+	a, known := state.Apps.Get(s.node.View(), in.Name)
 	owner := a
 	if !known {
-		owner, _ = feature.GetObject[state.App](s.node.View(), state.KindEnded, in.Name)
+		owner, _ = state.EndedApps.Get(s.node.View(), in.Name)
 	}
 	if !mayUse(ctx, f, owner.Account) {
 		return nil, apitypes.ErrNoApp(in.Name)

@@ -18,9 +18,9 @@ import (
 
 // readQuota returns the quota of an account, with only the uploads that nodes still keep. It is zero if the account has none.
 func readQuota(v *fsm.View, account string, now time.Time) (q state.StoredQuota) {
-	if o, known := v.Object(state.KindQuota, account); known {
-		q, _ = feature.ReadObject[state.StoredQuota](o)
-		q.Revision = o.Revision
+	if o, known := state.Quotas.Object(v, account); known {
+		q, _ = state.Quotas.Decode(o)
+		q.Stored = o
 	}
 	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return now.Sub(u.At) > imagestore.UnusedFor })
 	return q
@@ -30,17 +30,16 @@ func readQuota(v *fsm.View, account string, now time.Time) (q state.StoredQuota)
 // quota has changed meanwhile, or, for a new app, if any customer has created one.
 func (s *service) withinQuota(v *fsm.View, a *state.App) ([]fsm.Op, error) {
 	q, c := readQuota(v, a.Account, s.node.Now()), state.ReadAll(v)
-	created, known := v.Object(state.KindCreated, state.CreatedID)
-	if q.Revision == 0 || !known {
+	created, known := state.Creations.Object(v, state.CreatedID)
+	if q.Stored == nil || !known {
 		return nil, errNoQuota()
 	}
-	ops := []fsm.Op{feature.PutObject(state.KindApp, a.ID, a, a.Revision), q.Put(a.Account)}
-	if a.Revision == 0 {
+	ops := []fsm.Op{state.Apps.Put(a.ID, *a, a.Stored), q.Put(a.Account)}
+	if a.Stored == nil {
 		if c.Apps[a.ID] != nil {
 			return nil, problem(&fsm.Error{Code: fsm.CodeRevision})
 		}
-		ops = append(ops, feature.PutObject(state.KindCreated, state.CreatedID, map[string]uint64{"replaces": created.Revision},
-			created.Revision))
+		ops = append(ops, state.Creations.Put(state.CreatedID, state.Creation{Replaces: created.Revision}, created))
 	}
 	return ops, cmp.Or(quota.Check(c, q.AppQuota, a), quota.CheckEndingCopies(c, q.AppQuota, a))
 }
@@ -83,14 +82,16 @@ type setQuotaInput struct {
 }
 
 func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInput) (*stopOutput, error) {
-	if _, known := f.View().Object(state.KindCreated, state.CreatedID); !known {
-		if _, err := s.node.Commit(ctx, f.Caller(ctx), feature.PutObject(state.KindCreated, state.CreatedID, struct{}{}, 0)); err != nil {
+	if _, known := state.Creations.Object(f.View(), state.CreatedID); !known {
+		if _, err := s.node.Commit(ctx, f.Caller(ctx), state.Creations.Put(state.CreatedID, state.Creation{}, nil)); err != nil {
 			return nil, problem(err)
 		}
 	}
 	q := readQuota(f.View(), in.ID, s.node.Now())
-	q.AppQuota, q.Revision = in.Body, 0 // unconditional, so that a busy customer can't keep an admin from lowering the quota
-	res, err := f.Propose(ctx, in.WriteInput, q.Put(in.ID), httpapi.Fields{})
+	q.AppQuota, q.Replaces = in.Body, 0
+	put := state.Quotas.Put(in.ID, q, q.Stored)
+	put.IfRevision = 0 // unconditional, so that a busy customer can't keep an admin from lowering the quota
+	res, err := f.Propose(ctx, in.WriteInput, put, httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}

@@ -48,11 +48,9 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	}
 	// A stop normally fails if the app has changed since it was read. That check is off for staff, so that a customer can't prevent
 	// the stop with constant updates. It stays on if the request names an account, because the change could be a new owner.
-	if f.Customer(ctx) == "" && in.Account == "" {
-		a.Revision = 0
-	}
+	force := f.Customer(ctx) == "" && in.Account == ""
 	p := &live.Snapshot{Catalog: c, Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
-	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName})
+	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName, Force: force})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -46,7 +45,7 @@ func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput)
 		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}
 	t := state.AppTask{ID: state.NewID(a.PlacePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindTask, t.ID, t, 0), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, t, nil), httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +79,7 @@ func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput
 		return nil, httpapi.Refuse(wire.CodeNotFound, "no task of %s runs", a.ID)
 	}
 	t.Ended, t.Reason = s.node.Now(), "was cancelled; it may have run in part"
-	res, err := f.Propose(ctx, in.WriteInput, feature.PutObject(state.KindTask, t.ID, t, t.Revision), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, *t, t.Stored), httpapi.Fields{})
 	if err != nil {
 		return nil, err
 	}

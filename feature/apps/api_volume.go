@@ -181,7 +181,7 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
-	a, _ := feature.GetObject[state.App](f.View(), state.KindApp, id)
+	a, _ := state.Apps.Get(f.View(), id)
 	s.noteSaved(ctx, cmp.Or(v.Kept.Account, a.Account), in.Job, archive.Size)
 	v.Job.Archive = archive
 	if !v.Job.Move {

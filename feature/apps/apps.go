@@ -72,17 +72,11 @@ func New() feature.Feature {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
 				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
-			Routes:  s.routes(),
-			Callers: &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
-			Listen:  cfg.Listen,
-			Screen:  s.screen,
-			MaxObjects: map[string]int{
-				state.KindUsage: state.MaxLedgers, state.KindVersion: (state.KeptVersions + 1) * state.MaxApps,
-				state.KindTask:  (state.KeptTasks + 2) * state.MaxApps,
-				state.KindPlace: 4 * state.MaxApps, // two fronts and two copies for each
-				state.KindEnded: 2 * state.MaxApps, state.KindVolume: 2 * state.MaxApps,
-			},
-			Services: &httpapi.Services{Kind: state.KindApp, Of: s.services, Running: s.running, Change: describeChange},
+			Routes:   s.routes(),
+			Callers:  &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
+			Listen:   cfg.Listen,
+			Screen:   s.screen,
+			Services: &httpapi.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
@@ -57,7 +56,7 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	if e, err := back.open(own.ID, own.Environment); err != nil || e["PASSWORD"] != "s3cret" {
 		t.Error("the host can't decrypt the environment of its app:", e, err)
 	}
-	for o := range b.View().Objects(state.KindApp) {
+	for o := range state.Apps.Objects(b.View()) {
 		if strings.Contains(o.Data, "s3cret") {
 			t.Error("the state has the secret:", o.Data)
 		}
@@ -103,7 +102,7 @@ func TestAnEmptyEnvironmentRemovesAllVariables(t *testing.T) {
 	}{{map[string]string{"A": "b"}, 1}, {nil, 1}, {map[string]string{}, 0}} {
 		request.Environment = c.environment
 		call[AppStatus](b, "PUT", "/v1/apps/shop", request, 200)
-		if a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop"); len(a.Variables) != c.want {
+		if a, _ := state.Apps.Get(b.View(), "shop"); len(a.Variables) != c.want {
 			t.Errorf("after %v: the app has the variables %q", c.environment, a.Variables)
 		}
 	}
@@ -116,11 +115,11 @@ func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 	for range 2 {
 		call[any](b, "DELETE", "/v1/hosts/"+id, nil, 204)
 	}
-	if h, known := feature.GetObject[state.Host](b.View(), state.KindHost, id); !known || h.State != state.Leaving {
+	if h, known := state.Hosts.Get(b.View(), id); !known || h.State != state.Leaving {
 		t.Errorf("the host is %q, want %q", h.State, state.Leaving)
 	}
 	call[any](b, "DELETE", "/v1/hosts/"+id+"?now=true", nil, 204)
-	if _, known := b.View().Object(state.KindHost, id); known {
+	if _, known := state.Hosts.Object(b.View(), id); known {
 		t.Error("the host is still there")
 	}
 }
@@ -147,7 +146,7 @@ func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 	b := newBed(t)
 	app := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
 	call[AppStatus](b, "PUT", "/v1/apps/old", app, 200)
-	b.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"}, 0))
+	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
 	call[any](b, "PUT", "/v1/apps/new", app, 422)
 	call[AppStatus](b, "PUT", "/v1/apps/old", AppRequest{Backs: 2}, 200)
 }

@@ -83,7 +83,7 @@ func newBed(t testing.TB, configure ...func(*Config)) *bed {
 			Find: func(_ *fsm.View, hash [sha256.Size]byte) string { return accounts[hash] },
 		},
 		Backend: b, Version: "test", Routes: b.routes(),
-		Services: []*httpapi.Services{{Kind: state.KindApp, Of: b.services, Change: describeChange}},
+		Services: []*httpapi.Services{{Kind: state.Apps.Name(), Of: b.services, Change: describeChange}},
 		Callers:  []*httpapi.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},
 	})
 	if err != nil {

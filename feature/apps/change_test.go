@@ -4,14 +4,15 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -26,7 +27,7 @@ func (b *bed) runShop() string {
 }
 
 func (b *bed) shopVariables() map[string]string {
-	a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop")
+	a, _ := state.Apps.Get(b.View(), "shop")
 	a.ID = "shop"
 	e, err := a.OpenEnvironment(b.node.Secrets)
 	if err != nil {
@@ -123,5 +124,32 @@ func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
 	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2, StopTimeout: 90}, 200)
 	if a := b.shop(); a.Version != 2 || !a.StopFirst {
 		t.Errorf("the app is %+v", a)
+	}
+}
+
+func TestFieldsOfALaterReleaseSurviveChangesButNoTransfer(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	data := func() string {
+		o, _ := state.Apps.Object(b.View(), "shop")
+		return o.Data
+	}
+	with := func(field string) fsm.Op {
+		return fsm.PutObject{Kind: state.Apps.Name(), ID: "shop", Data: "{" + field + "," + data()[1:]}
+	}
+	b.Set(func() { b.Screen = nil }) // a leader of the later release writes it
+	b.Apply(with(`"later_setting":1`))
+	b.Set(func() { b.Screen = b.screen })
+	if _, err := b.Propose(t.Context(), fsm.Command{Actor: "node:n2", Op: with(`"later_secret":"plain"`)}); err != nil {
+		t.Fatal(err)
+	}
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200)
+	b.plan1()
+	if !strings.Contains(data(), "later_setting") || strings.Contains(data(), "later_secret") {
+		t.Errorf("after changes, the app is %s", data())
+	}
+	call[any](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
+	if strings.Contains(data(), "later_setting") {
+		t.Errorf("after a transfer, the app is %s", data())
 	}
 }

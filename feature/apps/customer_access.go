@@ -82,7 +82,7 @@ func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func
 	}
 	usedUp := len(q.Uploads) >= maxUploads || unused >= q.Disk
 	switch {
-	case q.Revision == 0:
+	case q.Stored == nil:
 		return nil, errNoQuota()
 	case usedUp && save:
 		return nil, httpapi.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -65,10 +64,10 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
 	anns := b.runShop()
 	b.plan1(front, back)
-	b.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"}, 0))
-	b.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "ann", Proven: time.Now()}, 0))
-	b.Apply(feature.PutObject(state.KindUsage, b.month()+"."+back.id,
-		state.Ledger{Name: "m", Entries: []state.Entry{{App: "shop", Account: "ann"}}}, 0))
+	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
+	b.Apply(state.Domains.Put("www.example.org", state.Domain{App: "shop", Account: "ann", Proven: time.Now()}, nil))
+	b.Apply(state.Ledgers.Put(b.month()+"."+back.id,
+		state.Ledger{Name: "m", Entries: []state.Entry{{App: "shop", Account: "ann"}}}, nil))
 	bobs := b.admit("bob", state.AppQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: bobs}, 200)
 	before := b.View().Index()
@@ -139,7 +138,7 @@ func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
 	for _, id := range []string{"p1", "p2"} {
-		b.Apply(feature.PutObject(state.KindPlace, id, state.Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, 0))
+		b.Apply(state.Places.Put(id, state.Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, nil))
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 409)

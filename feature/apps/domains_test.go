@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain/domaintest"
 	fronts "github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -203,8 +202,8 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	if got != "shop HTTP/2.0" {
 		t.Errorf("a visitor of the customer's name reads %q", got)
 	}
-	for o := range b.View().Objects(state.KindCertificate) {
-		if c, _ := feature.ReadObject[state.Certificate](o); len(c.Hosts) != 1 || c.Hosts[w.id] == nil {
+	for o := range state.Certificates.Objects(b.View()) {
+		if c, _ := state.Certificates.Decode(o); len(c.Hosts) != 1 || c.Hosts[w.id] == nil {
 			t.Errorf("the key of %s was given to %d hosts", o.ID, len(c.Hosts))
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 const cleanEvery = time.Minute
@@ -58,8 +58,8 @@ func (s *service) usedImages(c *state.Catalog) map[string]bool {
 	for _, v := range c.Kept {
 		used[v.Saved.Digest] = true
 	}
-	for _, kind := range []string{state.KindRelease, state.KindVersion} {
-		for _, r := range feature.Objects[state.Release](s.node.View(), kind) {
+	for _, kind := range []objects.Kind[state.Release]{state.Releases, state.Versions} {
+		for _, r := range kind.All(s.node.View()) {
 			used[r.Image.Digest] = true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
@@ -25,12 +24,12 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 		return err
 	}
 	v := s.node.View()
-	o, known := v.Object(state.KindHost, id)
+	o, known := state.Hosts.Object(v, id)
 	if !known {
 		return httpapi.Refuse(wire.CodeUnauthorized, "this token was withdrawn; ask for a new one")
 	}
-	h, _ := feature.ReadObject[state.Host](o)
-	_, taken := v.Object(state.KindKey, state.KeyID(q.Token))
+	h, _ := state.Hosts.Decode(o)
+	_, taken := state.HostKeys.Object(v, state.KeyID(q.Token))
 	switch {
 	case h.Token != hostapi.Hash{} && h.Token == q.Token: // the first answer was lost
 		return write(w, s.admitted(id, h.Role))
@@ -50,8 +49,8 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	if a := q.IPv6; h.Role == state.Front && a.Is6() && a.Zone() == "" && a.IsGlobalUnicast() && !a.IsPrivate() {
 		h.Address6 = a
 	}
-	_, err := s.node.Commit(ctx, "host:"+id, feature.PutObject(state.KindHost, id, h, o.Revision),
-		feature.PutObject(state.KindKey, state.KeyID(q.Token), state.HostKey{Host: id}, 0))
+	_, err := s.node.Commit(ctx, "host:"+id, state.Hosts.Put(id, h, o),
+		state.HostKeys.Put(state.KeyID(q.Token), state.HostKey{Host: id}, nil))
 	if err != nil {
 		return problem(err)
 	}
@@ -155,11 +154,11 @@ func knownBacks(c *state.Catalog, front *state.Place, reported []hostapi.BackSta
 // learnKey stores the public key of a place's tunnel. A key that another place has is refused: with it, a host could take that place's
 // packets.
 func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p hostapi.Place) error {
-	o, known := s.node.View().Object(state.KindPlace, p.ID)
+	o, known := state.Places.Object(s.node.View(), p.ID)
 	if !known || p.Key == (hostapi.Key{}) {
 		return nil
 	}
-	place, _ := feature.ReadObject[state.Place](o)
+	place, _ := state.Places.Decode(o)
 	holder := c.Holder[p.Key]
 	switch {
 	case place.Host != host || place.Key == p.Key:
@@ -170,7 +169,7 @@ func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p
 		return httpapi.Refuse(wire.CodeConflict, "the key was changed a moment ago")
 	}
 	place.Key = p.Key
-	_, err := s.node.Commit(ctx, "host:"+host, feature.PutObject(state.KindPlace, p.ID, place, o.Revision))
+	_, err := s.node.Commit(ctx, "host:"+host, state.Places.Put(p.ID, place, o))
 	return err
 }
 

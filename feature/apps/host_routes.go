@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -29,11 +28,11 @@ const invitation = "invited:"
 
 // findHost returns the id of the host whose key has this hash. If the hash is that of a join token, the id has the prefix invitation.
 func findHost(v *fsm.View, hash [sha256.Size]byte) string {
-	key, known := feature.GetObject[state.HostKey](v, state.KindKey, state.KeyID(hash))
+	key, known := state.HostKeys.Get(v, state.KeyID(hash))
 	if !known {
 		return ""
 	}
-	switch h, _ := feature.GetObject[state.Host](v, state.KindHost, key.Host); hostapi.Hash(hash) {
+	switch h, _ := state.Hosts.Get(v, key.Host); hostapi.Hash(hash) {
 	case h.Token:
 		return key.Host
 	case h.Invitation:
@@ -146,7 +145,7 @@ func splitRevision(revision string) (index uint64, hash string) {
 }
 
 func (s *service) known(host string) bool {
-	_, known := s.node.View().Object(state.KindHost, host)
+	_, known := state.Hosts.Object(s.node.View(), host)
 	return known
 }
 
@@ -191,16 +190,16 @@ func (s *service) leave(ctx context.Context, f httpapi.Fleet, _ *struct{}, w htt
 
 // sendAway marks a host as leaving. The leader then has other hosts take over its apps.
 func (s *service) sendAway(ctx context.Context, actor, id string) error {
-	o, known := s.node.View().Object(state.KindHost, id)
+	o, known := state.Hosts.Object(s.node.View(), id)
 	if !known {
 		return httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(id))
 	}
-	h, _ := feature.ReadObject[state.Host](o)
+	h, _ := state.Hosts.Decode(o)
 	if h.State != state.Ready {
 		return nil
 	}
 	h.State, h.Leaving = state.Leaving, s.node.Now()
-	_, err := s.node.Commit(ctx, actor, feature.PutObject(state.KindHost, id, h, o.Revision))
+	_, err := s.node.Commit(ctx, actor, state.Hosts.Put(id, h, o))
 	return problem(err)
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -19,9 +18,9 @@ import (
 func TestAnAppCanReturnToItsLastRelease(t *testing.T) {
 	b := newBed(t)
 	old := hostapi.Image{Digest: "sha256:" + strings.Repeat("1", 64)}
-	b.Apply(feature.PutObject(state.KindApp, "shop", state.App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
-		Limits: hostapi.Limits{CPU: 1, Memory: 1 << 30, Disk: 1 << 30}}, 0))
-	b.Apply(feature.PutObject(state.KindRelease, "shop", state.Release{Version: 1, Image: old}, 0))
+	b.Apply(state.Apps.Put("shop", state.App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
+		Limits: hostapi.Limits{CPU: 1, Memory: 1 << 30, Disk: 1 << 30}}, nil))
+	b.Apply(state.Releases.Put("shop", state.Release{Version: 1, Image: old}, nil))
 	if used := b.usedImages(state.ReadAll(b.View())); !used[old.Digest] || !used["new"] {
 		t.Errorf("only these images are kept: %v", used)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
@@ -33,7 +32,7 @@ func (b *bed) link(vm, address string, port uint16, status int) wire.Problem {
 }
 
 func (b *bed) shop() *state.App {
-	a, _ := feature.GetObject[state.App](b.View(), state.KindApp, "shop")
+	a, _ := state.Apps.Get(b.View(), "shop")
 	a.ID = "shop"
 	return &a
 }

@@ -52,7 +52,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	put(good.Digest, 1)
 	wait.Until(t, "it runs", func() bool { return work().State == "running" })
 	place := status.Places[1].ID
-	wait.Until(t, "it is known to work", func() bool { _, known := b.View().Object(state.KindRelease, "shop"); return known })
+	wait.Until(t, "it is known to work", func() bool { _, known := state.Releases.Object(b.View(), "shop"); return known })
 
 	put(bad.Digest, 2)
 	wait.Until(t, "it has gone back", func() bool { b.later(time.Second); return work().Failed != nil && len(status.Places) == 2 })

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 )
 
 // withApps returns a fleet with n running apps. Each has its own account, quota, release, domain and usage, and 25 share a back. The app
@@ -18,14 +18,14 @@ import (
 func withApps(t testing.TB, n int) *bed {
 	const appsPerBack = 25
 	b := newBed(t)
-	put := func(kind, id string, v any) {
-		if res := b.Apply(feature.PutObject(kind, id, v, 0)); res.Err != nil {
+	put := func(op fsm.Op) {
+		if res := b.Apply(op); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
-	put(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net"})
-	put(state.KindCreated, state.CreatedID, struct{}{})
-	put(state.KindHost, "front", state.Host{Role: state.Front, State: state.Ready, Address: netip.MustParseAddr("203.0.113.5")})
+	put(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
+	put(state.Creations.Put(state.CreatedID, state.Creation{}, nil))
+	put(state.Hosts.Put("front", state.Host{Role: state.Front, State: state.Ready, Address: netip.MustParseAddr("203.0.113.5")}, nil))
 	reports, ledgers := map[string]map[string]hostapi.Place{"front": {}}, map[string][]state.Entry{}
 	for i := range n {
 		name, account, host := fmt.Sprint("app", i), fmt.Sprint("account", i), fmt.Sprint("back", i/appsPerBack)
@@ -34,23 +34,23 @@ func withApps(t testing.TB, n int) *bed {
 		}
 		if reports[host] == nil {
 			reports[host] = map[string]hostapi.Place{}
-			put(state.KindHost, host, state.Host{Role: state.Back, State: state.Ready})
+			put(state.Hosts.Put(host, state.Host{Role: state.Back, State: state.Ready}, nil))
 		}
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30}
 		a := state.App{Account: account, Fronts: 1, Backs: 1, Version: 1, Port: 80, Limits: limits, Number: i + 1, Listen: uint16(8001 + i)}
 		frontID, backID := "pf"+name, "pb"+name
-		put(state.KindApp, name, a)
-		put(state.KindRelease, name, a.Release(b.now()))
-		put(state.KindQuota, account, state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
-		put(state.KindDomain, name+".example.org", state.Domain{App: name, Account: account, Proven: b.now()})
-		put(state.KindPlace, frontID, state.Place{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))})
-		put(state.KindPlace, backID, state.Place{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))})
+		put(state.Apps.Put(name, a, nil))
+		put(state.Releases.Put(name, a.Release(b.now()), nil))
+		put(state.Quotas.Put(account, state.StoredQuota{AppQuota: state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}}, nil))
+		put(state.Domains.Put(name+".example.org", state.Domain{App: name, Account: account, Proven: b.now()}, nil))
+		put(state.Places.Put(frontID, state.Place{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))}, nil))
+		put(state.Places.Put(backID, state.Place{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))}, nil))
 		reports["front"][frontID] = hostapi.Place{ID: frontID, State: hostapi.Running, Backs: []hostapi.BackState{{ID: backID, Up: true}}}
 		reports[host][backID] = hostapi.Place{ID: backID, State: hostapi.Running}
 		ledgers[host] = append(ledgers[host], state.Entry{App: name, Account: account, Usage: hostapi.Usage{CoreHours: 1}})
 	}
 	for host, places := range reports {
-		put(state.KindUsage, b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]})
+		put(state.Ledgers.Put(b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]}, nil))
 		b.contacts.NoteCall(host, netip.Addr{}, places)
 	}
 	b.counter.Count(b.present(t.Context())) // usage that the leader has not written yet

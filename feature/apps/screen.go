@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -28,10 +27,10 @@ func checkBuilds(v *fsm.View) error {
 // screen encrypts the environment of an app before the leader writes it into the log, and decides whether the app needs new containers.
 func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error) {
 	p, ok := op.(fsm.PutObject)
-	if !ok || p.Kind != state.KindApp {
+	if !ok || p.Kind != state.Apps.Name() {
 		return nil, nil, nil
 	}
-	a, ok := feature.ReadObject[state.App](&fsm.Object{Data: p.Data})
+	a, ok := state.Apps.Parse(p.Data)
 	if !ok {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "data", Detail: "is not an app"}, nil
 	}
@@ -40,14 +39,15 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	}
 	view := s.node.View()
 	a.ID = p.ID
-	previous, known := feature.GetObject[state.App](view, state.KindApp, p.ID)
+	stored, _ := state.Apps.Object(view, p.ID)
+	previous, known := state.Apps.Decode(stored)
 	if why := portTaken(view, &a, previous.Listen); why != "" {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "listen", Detail: why}, nil
 	}
 	if refused, err := a.Seal(s.node.Secrets); refused != nil || err != nil {
 		return nil, refused, err
 	}
-	r, _ := feature.GetObject[state.Release](view, state.KindRelease, p.ID)
+	r, _ := state.Releases.Get(view, p.ID)
 	if !known && a.Reuses == "" {
 		a.Tenure = state.NewTenure()
 	}
@@ -65,12 +65,18 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	if a.OriginsSince == 0 && a.Version > previous.Version {
 		a.OriginsSince = a.Version
 	}
-	return feature.PutObject(p.Kind, p.ID, a, p.IfRevision), nil, nil
+	// Fields of a later release survive only from the stored app, and not a transfer. Those in the op could be secrets that this build does
+	// not know how to seal.
+	if transferred {
+		stored = nil
+	}
+	p.Data = state.Apps.Put(p.ID, a, stored).Data
+	return p, nil, nil
 }
 
 // highestPlace returns the highest version among the places that are left of an app, which may have been stopped a moment ago.
 func highestPlace(view *fsm.View, app string) (version int) {
-	for _, p := range feature.Objects[state.Place](view, state.KindPlace) {
+	for _, p := range state.Places.All(view) {
 		if p.App == app {
 			version = max(version, p.Version)
 		}
@@ -83,7 +89,7 @@ func portTaken(view *fsm.View, a *state.App, before uint16) string {
 	if a.Listen == 0 || a.Listen == before {
 		return ""
 	}
-	for o, other := range feature.Objects[state.App](view, state.KindApp) {
+	for o, other := range state.Apps.All(view) {
 		if other.Listen == a.Listen && o.ID != a.ID {
 			return fmt.Sprintf("is the port of the app %s; choose another one, or leave it out", o.ID)
 		}

@@ -5,9 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -20,7 +18,7 @@ func (s *service) services(account string) (all []wire.AccountService) {
 		apps = slices.Collect(maps.Values(c.Apps))
 	}
 	for _, a := range apps {
-		all = append(all, wire.AccountService{Kind: state.KindApp, Name: a.ID, Account: a.Account, Hosts: c.Names(a)})
+		all = append(all, wire.AccountService{Kind: state.Apps.Name(), Name: a.ID, Account: a.Account, Hosts: c.Names(a)})
 	}
 	return all
 }
@@ -38,8 +36,8 @@ func (s *service) running(ctx context.Context, account string) (names []string) 
 
 // describeChange implements httpapi.Services.Change.
 func describeChange(before, after string) (event httpapi.ServiceEvent, account string) {
-	old, existed := feature.ReadObject[state.App](&fsm.Object{Data: before})
-	a, exists := feature.ReadObject[state.App](&fsm.Object{Data: after})
+	old, existed := state.Apps.Parse(before)
+	a, exists := state.Apps.Parse(after)
 	switch {
 	case !exists:
 		return httpapi.ServiceEnded, old.Account

@@ -13,11 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // wanted returns the names that need certificates, each with the fronts that need its key.
@@ -67,14 +65,14 @@ func (i *Issuer) certify(ctx context.Context, c *state.Catalog, wanted map[strin
 		if err == nil && changed {
 			next := *certificate
 			next.Hosts = hosts
-			err = i.commit(ctx, feature.PutObject(state.KindCertificate, name, next, certificate.Revision))
+			err = i.commit(ctx, state.Certificates.Put(name, next, certificate.Stored))
 		}
 		failed = errors.Join(failed, err)
 	}
 	for name, certificate := range c.Certificates {
 		// A certificate that no name needs is kept until it ends: it may be needed again, and authorities issue only a few a week.
 		if wanted[name] == nil && now.After(certificate.Until) {
-			failed = errors.Join(failed, i.commit(ctx, fsm.DeleteObject{Kind: state.KindCertificate, ID: name, IfRevision: certificate.Revision}))
+			failed = errors.Join(failed, i.commit(ctx, state.Certificates.Delete(name, certificate.Stored.Revision)))
 		}
 	}
 	return failed
@@ -128,7 +126,7 @@ func (i *Issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 		if certificate.Hosts, _, err = share(c, &certificate, key, hosts); err != nil {
 			return err
 		}
-		return i.commit(ctx, feature.PutObject(state.KindCertificate, name, certificate, 0))
+		return i.commit(ctx, state.Certificates.Put(name, certificate, nil))
 	})
 }
 
@@ -177,14 +175,14 @@ func (i *Issuer) ask(ctx context.Context, c *state.Catalog, certificate *state.C
 		return nil
 	}
 	// Meanwhile, the certificate may have been replaced or given to more fronts.
-	o, known := i.node.View().Object(state.KindCertificate, certificate.Name)
+	o, known := state.Certificates.Object(i.node.View(), certificate.Name)
 	if !known {
 		return nil
 	}
-	now, ok := feature.ReadObject[state.Certificate](o)
+	now, ok := state.Certificates.Decode(o)
 	if !ok || !bytes.Equal(now.Chain[0], certificate.Chain[0]) {
 		return nil
 	}
 	now.Renew = renew
-	return i.commit(ctx, feature.PutObject(state.KindCertificate, certificate.Name, now, o.Revision))
+	return i.commit(ctx, state.Certificates.Put(certificate.Name, now, o))
 }

@@ -9,10 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // customers checks in DNS which host names of customers lead to their apps. It reserves the names of stopped apps for a while.
@@ -39,7 +37,7 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 		case a == nil && d.Free.IsZero() && !d.Proven.IsZero():
 			next.Free = now.Add(state.KeepName)
 		case a == nil && now.After(d.Free):
-			failed = errors.Join(failed, i.commit(ctx, fsm.DeleteObject{Kind: state.KindDomain, ID: name, IfRevision: d.Revision}))
+			failed = errors.Join(failed, i.commit(ctx, state.Domains.Delete(name, d.Stored.Revision)))
 			continue
 		case a == nil: // still reserved for the account of the stopped app
 			continue
@@ -47,13 +45,13 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 			next.Free, next.Account = time.Time{}, a.Account
 		}
 		if next != *d {
-			failed = errors.Join(failed, i.commit(ctx, feature.PutObject(state.KindDomain, name, next, d.Revision)))
+			failed = errors.Join(failed, i.commit(ctx, state.Domains.Put(name, next, d.Stored)))
 			continue
 		}
 		if !d.Proven.IsZero() || c.Web.Domain == "" {
 			continue
 		}
-		i.try(ctx, forDNS+name, job{name: name, revision: d.Revision}, func(ctx context.Context) error {
+		i.try(ctx, forDNS+name, job{name: name, revision: d.Stored.Revision}, func(ctx context.Context) error {
 			if err := resolver.Leads(ctx, name, c.OwnName(a)); err != nil {
 				if errors.Is(err, domain.ErrOther) {
 					return errors.New("its DNS record does not lead to this app yet")
@@ -62,7 +60,7 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 			}
 			next := *d
 			next.Proven = i.node.Now()
-			return i.commit(ctx, feature.PutObject(state.KindDomain, name, next, d.Revision))
+			return i.commit(ctx, state.Domains.Put(name, next, d.Stored))
 		})
 	}
 	return failed

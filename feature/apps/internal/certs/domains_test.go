@@ -15,11 +15,11 @@ import (
 // TestANameIsReadyUntilItsCertificateEnds: a name stays ready while its certificate can't be renewed, but not without its DNS record.
 func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 	fleet, now := apitest.New(t), time.Now()
-	fleet.Apply(feature.PutObject(state.KindWeb, state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, 0))
-	fleet.Apply(feature.PutObject(state.KindCertificate, "apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, 0))
-	fleet.Apply(feature.PutObject(state.KindHost, "f", state.Host{Role: state.Front, State: state.Ready}, 0))
-	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{}, 0))
-	fleet.Apply(feature.PutObject(state.KindPlace, "p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, 0))
+	fleet.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, nil))
+	fleet.Apply(state.Certificates.Put("apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, nil))
+	fleet.Apply(state.Hosts.Put("f", state.Host{Role: state.Front, State: state.Ready}, nil))
+	fleet.Apply(state.Apps.Put("shop", state.App{}, nil))
+	fleet.Apply(state.Places.Put("p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, nil))
 	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
 		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
 	p := &live.Snapshot{Catalog: state.ReadAll(fleet.View()), Contacts: map[string]live.Contact{"f": {Heard: now, Places: reports}}, Now: now}
@@ -40,15 +40,15 @@ func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 func TestANameBecomesFreeForOthers(t *testing.T) {
 	fleet, now := apitest.New(t), time.Now()
 	i := &Issuer{node: featuretest.Node(fleet, feature.Node{Now: func() time.Time { return now }})}
-	fleet.Apply(feature.PutObject(state.KindApp, "shop", state.App{Account: "acct-66"}, 0))
-	fleet.Apply(feature.PutObject(state.KindDomain, "www.example.org", state.Domain{App: "shop", Account: "acct-42", Proven: now,
-		Free: now.Add(state.KeepName)}, 0))
+	fleet.Apply(state.Apps.Put("shop", state.App{Account: "acct-66"}, nil))
+	fleet.Apply(state.Domains.Put("www.example.org", state.Domain{App: "shop", Account: "acct-42", Proven: now,
+		Free: now.Add(state.KeepName)}, nil))
 	known := func() bool {
 		t.Helper()
 		if err := i.customers(t.Context(), state.ReadAll(fleet.View())); err != nil {
 			t.Fatal(err)
 		}
-		_, known := fleet.View().Object(state.KindDomain, "www.example.org")
+		_, known := state.Domains.Object(fleet.View(), "www.example.org")
 		return known
 	}
 	if !known() {

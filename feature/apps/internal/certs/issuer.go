@@ -187,7 +187,8 @@ func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, er
 	if want.Domain == stored.Domain && want.Wildcard == stored.Wildcard && want.ACME == stored.ACME && want.Thumbprint == stored.Thumbprint {
 		return false, nil
 	}
-	return true, i.commit(ctx, feature.PutObject(state.KindWeb, state.WebID, want, 0))
+	old, _ := state.WebSettings.Object(i.node.View(), state.WebID)
+	return true, i.commit(ctx, state.WebSettings.Put(state.WebID, want, old))
 }
 
 func (i *Issuer) commit(ctx context.Context, ops ...fsm.Op) error {

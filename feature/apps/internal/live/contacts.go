@@ -11,7 +11,6 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
 )
@@ -120,7 +119,7 @@ func (c *Tracker) Current(ctx context.Context) map[string]Contact {
 }
 
 // AnyHost reports whether the fleet has a host.
-func AnyHost(view *fsm.View) bool { return idle.HasObjects(state.KindHost)(view) }
+func AnyHost(view *fsm.View) bool { return state.Hosts.Count(view) > 0 }
 
 // Section returns the part of a node's report to the leader that has its contacts.
 func Section() nodereport.Section {

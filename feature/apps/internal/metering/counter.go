@@ -94,7 +94,7 @@ func (c *Counter) hasWork(view *fsm.View) bool {
 // lastWritten returns the time from which a new leader counts.
 func (c *Counter) lastWritten(now time.Time) time.Time {
 	last := now.Add(-longestGap)
-	for _, l := range feature.Objects[state.Ledger](c.node.View(), state.KindUsage) {
+	for _, l := range state.Ledgers.All(c.node.View()) {
 		if l.Until.After(last) {
 			last = l.Until
 		}

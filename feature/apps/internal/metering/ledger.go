@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -65,7 +64,7 @@ func (c *Counter) Write(ctx context.Context) {
 func (c *Counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []state.Entry {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if first, _ := feature.GetObject[state.Ledger](v, state.KindUsage, of.id(0)); !first.Until.Equal(usage.at) {
+	if first, _ := state.Ledgers.Get(v, of.id(0)); !first.Until.Equal(usage.at) {
 		for _, e := range usage.tried {
 			usage.entries = book(usage.entries, e)
 		}
@@ -77,29 +76,26 @@ func (c *Counter) try(v *fsm.View, of ledgerOf, usage *pendingUsage) []state.Ent
 // ledgerOps returns the ops that add entries to the ledgers of a host in a month.
 func ledgerOps(v *fsm.View, of ledgerOf, more state.Ledger) (ops []fsm.Op) {
 	var all []state.Entry
-	var objects []*fsm.Object
-	for {
-		o, known := v.Object(state.KindUsage, of.id(len(objects)))
+	for n := 0; ; n++ {
+		o, known := state.Ledgers.Object(v, of.id(n))
 		if !known {
 			break
 		}
-		l, _ := feature.ReadObject[state.Ledger](o)
+		l, _ := state.Ledgers.Decode(o)
 		if more.Name == "" && more.Owner == "" { // the host was removed before this leader counted
 			more.Name, more.Owner = l.Name, l.Owner
 		}
-		all, objects = append(all, l.Entries...), append(objects, o)
+		all = append(all, l.Entries...)
 	}
 	for _, e := range more.Entries {
 		all = book(all, e)
 	}
 	n := 0
 	for part := range slices.Chunk(all, maxEntries) {
-		put := feature.PutObject(state.KindUsage, of.id(n), state.Ledger{Name: more.Name, Owner: more.Owner, Until: more.Until, Entries: part}, 0)
+		old, _ := state.Ledgers.Object(v, of.id(n))
+		put := state.Ledgers.Put(of.id(n), state.Ledger{Name: more.Name, Owner: more.Owner, Until: more.Until, Entries: part}, old)
 		more.Until = time.Time{}
-		if n < len(objects) {
-			put.IfRevision = objects[n].Revision
-		}
-		if n >= len(objects) || objects[n].Data != put.Data {
+		if old == nil || old.Data != put.Data {
 			ops = append(ops, put)
 		}
 		n++
@@ -112,15 +108,12 @@ func oldLedgers(v *fsm.View, now time.Time) (ops []fsm.Op) {
 	const maxOps = 500
 	month := MonthOf(now)
 	first := MonthOf(time.Date(now.UTC().Year(), now.UTC().Month()-keepMonths+1, 1, 0, 0, 0, 0, time.UTC))
-	n := 0
-	for range v.Objects(state.KindUsage) {
-		n++
-	}
-	for o := range v.Objects(state.KindUsage) { // the oldest first, because ids begin with the month
+	n := state.Ledgers.Count(v)
+	for o := range state.Ledgers.Objects(v) { // the oldest first, because ids begin with the month
 		if of, _, _ := strings.Cut(o.ID, "."); of >= first && n <= state.MaxLedgers*9/10 || of == month || len(ops) == maxOps {
 			break
 		}
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindUsage, ID: o.ID})
+		ops = append(ops, state.Ledgers.Delete(o.ID, 0))
 		n--
 	}
 	return ops

@@ -37,7 +37,7 @@ func TestLedgersAreBounded(t *testing.T) {
 	apply(more)
 	apply(oldLedgers(fleet.View(), time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)))
 	months, entries := map[string]bool{}, 0
-	for o := range fleet.View().Objects(state.KindUsage) {
+	for o := range state.Ledgers.Objects(fleet.View()) {
 		months[o.ID[:7]] = true
 		entries++
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -34,13 +33,13 @@ func (c *Counter) Answer(_ context.Context, month string) *[]apitypes.UsedThere 
 // Month returns what was used in a month, including what the leader has not committed yet.
 func Month(ctx context.Context, f httpapi.Fleet, month string) []apitypes.UsedThere {
 	all := []apitypes.UsedThere{}
-	for o := range f.View().Objects(state.KindUsage) {
+	for o := range state.Ledgers.Objects(f.View()) {
 		rest, ok := strings.CutPrefix(o.ID, month+".")
 		if !ok { // of another month: skipped without decoding it, because there can be thousands
 			continue
 		}
 		host, _, _ := strings.Cut(rest, ".")
-		l, _ := feature.ReadObject[state.Ledger](o)
+		l, _ := state.Ledgers.Decode(o)
 		for _, e := range l.Entries {
 			all = append(all, apitypes.UsedThere{App: e.App, Account: e.Account, Host: host, HostName: l.Name, Owner: l.Owner, Usage: e.Usage})
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -26,33 +25,40 @@ func (p *plan) forgetEnded() {
 	for _, a := range slices.SortedFunc(maps.Values(p.Ended), func(x, y *state.App) int { return y.Ended.Compare(x.Ended) }) {
 		count[a.Account]++
 		if p.Apps[a.ID] != nil || p.Now.Sub(a.Ended) > state.KeepName || count[a.Account] > maxResting {
-			p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: state.KindEnded, ID: a.ID, IfRevision: a.Revision})
+			p.ops[a.ID] = append(p.ops[a.ID], state.EndedApps.Delete(a.ID, a.Stored.Revision))
 		}
 	}
 }
 
-// EndOptions say what ends together with an app.
+// EndOptions say how an app ends, and what ends with it.
 type EndOptions struct {
 	DeleteVolumes bool // its volume, and those that were kept under its name
 	FreeName      bool // the reservation of its name and port
+	Force         bool // end the app even if it has changed since it was read
 }
 
 // EndOps returns the ops for a request to end an app, which may have been stopped before.
 func EndOps(p *live.Snapshot, a *state.App, in EndOptions) (ops []fsm.Op) {
+	revision := func(of *state.App) uint64 {
+		if in.Force && of == a {
+			return 0
+		}
+		return of.Stored.Revision
+	}
 	running := a.Ended.IsZero()
 	if running {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindApp, ID: a.ID, IfRevision: a.Revision})
+		ops = append(ops, state.Apps.Delete(a.ID, revision(a)))
 	}
 	if running && !in.FreeName {
 		ended := *a
 		ended.Ended, ended.Sealed, ended.Variables = p.Now, nil, nil
-		ops = append(ops, feature.PutObject(state.KindEnded, a.ID, ended, 0))
+		ops = append(ops, state.EndedApps.Put(a.ID, ended, nil))
 	}
 	if ended := p.Ended[a.ID]; in.FreeName && ended != nil {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindEnded, ID: a.ID, IfRevision: ended.Revision})
+		ops = append(ops, state.EndedApps.Delete(a.ID, revision(ended)))
 	}
 	if v := p.VolumeOf(a); running && v.Place != "" {
-		ops = append(ops, fsm.DeleteObject{Kind: state.KindVolume, ID: a.ID, IfRevision: v.Revision})
+		ops = append(ops, state.Volumes.Delete(a.ID, v.Stored.Revision))
 	}
 	if running && !in.DeleteVolumes {
 		ops = append(ops, keepOps(p, a)...)

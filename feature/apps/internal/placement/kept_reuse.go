@@ -5,7 +5,6 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // awaitedBy returns the kept volume whose data a new app is still waiting for, or nil.
@@ -48,7 +47,7 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 			return
 		}
 		v.Place, v.Made = place.ID, kept.Made
-		p.ops[a.ID] = append(p.ops[a.ID], fsm.DeleteObject{Kind: state.KindVolume, ID: state.KeptID(place.ID), IfRevision: kept.Revision})
+		p.ops[a.ID] = append(p.ops[a.ID], state.Volumes.Delete(state.KeptID(place.ID), kept.Stored.Revision))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -63,10 +62,10 @@ func TestAStopThatCrossesTheReuseOfAVolumeKeepsIt(t *testing.T) {
 
 func TestFreeingANameSparesItsNextOwner(t *testing.T) {
 	w, _ := stoppedWithVolume(t)
-	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "ann", Ended: w.now}, 0))
+	w.Apply(state.EndedApps.Put("shop", state.App{Account: "ann", Ended: w.now}, nil))
 	p := w.snapshot()
 	free := EndOps(p, p.Ended["shop"], EndOptions{FreeName: true})
-	w.Apply(feature.PutObject(state.KindEnded, "shop", state.App{Account: "bob", Ended: w.now}, 0))
+	w.Apply(state.EndedApps.Put("shop", state.App{Account: "bob", Ended: w.now}, nil))
 	w.Apply(fsm.Batch{Ops: free, Atomic: true})
 	if state.ReadAll(w.View()).Ended["shop"] == nil {
 		t.Error("a request for ann's app has freed the name of bob's")

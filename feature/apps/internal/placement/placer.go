@@ -146,7 +146,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (busy bool) {
 // hasNewApp reports whether an app that has never worked was stored a moment ago.
 func hasNewApp(c *state.Catalog, now time.Time) bool {
 	for _, a := range c.Apps {
-		if c.Releases[a.ID] == nil && now.Sub(a.Changed).Abs() < eagerFor {
+		if c.Releases[a.ID] == nil && now.Sub(a.Stored.ChangedAt).Abs() < eagerFor {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -26,7 +27,7 @@ func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 
 func TestPlansAreEagerOnlyInTheFirstSecondsOfANewApp(t *testing.T) {
 	now := time.Now()
-	c := &state.Catalog{Apps: map[string]*state.App{"shop": {ID: "shop", Changed: now}}}
+	c := &state.Catalog{Apps: map[string]*state.App{"shop": {ID: "shop", Stored: &fsm.Object{ChangedAt: now}}}}
 	if !hasNewApp(c, now) || hasNewApp(c, now.Add(eagerFor)) {
 		t.Error("plans are not eager for a new app, or stay so")
 	}

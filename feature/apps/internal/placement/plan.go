@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -50,7 +49,7 @@ func (p *plan) run() {
 	}
 	for id := range p.Releases {
 		if p.Apps[id] == nil {
-			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: state.KindRelease, ID: id})
+			p.ops[id] = append(p.ops[id], state.Releases.Delete(id, 0))
 		}
 	}
 	for _, v := range p.Kept {
@@ -61,7 +60,7 @@ func (p *plan) run() {
 	p.forgetTasks()
 	for id := range p.Volumes {
 		if a := p.Apps[id]; a == nil || a.Volume.Path == "" {
-			p.ops[id] = append(p.ops[id], fsm.DeleteObject{Kind: state.KindVolume, ID: id})
+			p.ops[id] = append(p.ops[id], state.Volumes.Delete(id, 0))
 		}
 	}
 	for id := range p.Versions {
@@ -76,7 +75,7 @@ func (p *plan) run() {
 		case len(p.lastingLinks(a)) < len(a.Links): // remove ended links, or they would revive if the account got the VM back
 			changed := *a
 			changed.Links = p.lastingLinks(a)
-			p.ops[id] = append(p.ops[id], feature.PutObject(state.KindApp, id, changed, a.Revision))
+			p.ops[id] = append(p.ops[id], state.Apps.Put(id, changed, a.Stored))
 		case a.Volume.Path != "":
 			p.reconcile(a, true)
 			p.runTask(a) // a task from before the app had its volume
@@ -105,7 +104,7 @@ func (p *plan) run() {
 
 func (p *plan) remove(group string, places ...*state.Place) {
 	for _, place := range places {
-		p.ops[group] = append(p.ops[group], fsm.DeleteObject{Kind: state.KindPlace, ID: place.ID})
+		p.ops[group] = append(p.ops[group], state.Places.Delete(place.ID, 0))
 		p.OfApp[place.App] = without(p.OfApp[place.App], place)
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 	}
@@ -141,7 +140,7 @@ func (p *plan) number(a *state.App) {
 		}
 	}
 	a.Number, a.Network, a.Listen = numbered.Number, numbered.Network, numbered.Listen // so that the next apps get others
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindApp, a.ID, numbered, a.Revision))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Apps.Put(a.ID, numbered, a.Stored))
 }
 
 func (p *plan) explain(a *state.App, reason string) {
@@ -193,7 +192,7 @@ func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 			return err
 		}
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, place, 0))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, *place, nil))
 	p.Add(place)
 	return nil
 }
@@ -210,10 +209,10 @@ func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err 
 // host deletes expired invitations and hosts that have left, and marks a leaving host as gone once nothing runs there.
 func (p *plan) host(h *state.Host) {
 	remove := func() {
-		p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: state.KindHost, ID: h.ID},
-			fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Invitation)})
+		p.ops[h.ID] = append(p.ops[h.ID], state.Hosts.Delete(h.ID, 0),
+			state.HostKeys.Delete(state.KeyID(h.Invitation), 0))
 		if h.Token != (hostapi.Hash{}) {
-			p.ops[h.ID] = append(p.ops[h.ID], fsm.DeleteObject{Kind: state.KindKey, ID: state.KeyID(h.Token)})
+			p.ops[h.ID] = append(p.ops[h.ID], state.HostKeys.Delete(state.KeyID(h.Token), 0))
 		}
 	}
 	switch {
@@ -228,7 +227,7 @@ func (p *plan) host(h *state.Host) {
 	case h.State == state.Leaving && len(p.OnHost[h.ID]) == 0:
 		changed := *h
 		changed.State = state.Gone
-		p.ops[h.ID] = append(p.ops[h.ID], feature.PutObject(state.KindHost, h.ID, changed, h.Revision))
+		p.ops[h.ID] = append(p.ops[h.ID], state.Hosts.Put(h.ID, changed, h.Stored))
 	}
 }
 
@@ -241,7 +240,7 @@ func (p *plan) lastingLinks(a *state.App) []state.VMLink {
 func (p *plan) forgetLinkKeys() {
 	for id := range p.LinkKeys {
 		if _, exists := p.EndedLinks[id]; !exists {
-			p.ops[id] = []fsm.Op{fsm.DeleteObject{Kind: state.KindLinkKey, ID: id}}
+			p.ops[id] = []fsm.Op{state.LinkKeys.Delete(id, 0)}
 		}
 	}
 }

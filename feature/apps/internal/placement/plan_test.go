@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/live"
@@ -47,19 +46,19 @@ func (w *world) host(id string, role state.Role, change func(*state.Host)) {
 	if change != nil {
 		change(&h)
 	}
-	w.Apply(feature.PutObject(state.KindHost, id, h, 0))
+	w.Apply(state.Hosts.Put(id, h, nil))
 	w.contacts[id] = live.Contact{From: netip.MustParseAddr(fmt.Sprintf("198.51.100.%d", len(w.contacts)+1))}
 }
 
 func (w *world) app(change func(*state.App)) {
-	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
+	a, _ := state.Apps.Get(w.View(), "shop")
 	if a.Version == 0 {
 		a = state.App{Version: 1, Fronts: 1, Backs: 1, Arch: "amd64", Port: 80,
 			Limits: hostapi.Limits{CPU: 0.5, Memory: 512 << 20, Disk: 1 << 30}}
 		a.Limits.Processes, a.Limits.Files = 256, 4096
 	}
 	change(&a)
-	w.Apply(feature.PutObject(state.KindApp, "shop", a, 0))
+	w.Apply(state.Apps.Put("shop", a, nil))
 }
 
 func (w *world) snapshot() *live.Snapshot {
@@ -81,7 +80,7 @@ func (w *world) pass(d time.Duration) {
 			for _, p := range c.OnHost[id] {
 				if p.Key == (hostapi.Key{}) {
 					copy(p.Key[:], p.ID)
-					w.Apply(feature.PutObject(state.KindPlace, p.ID, p, 0))
+					w.Apply(state.Places.Put(p.ID, *p, nil))
 				}
 				state := hostapi.Running
 				if !p.Front && (w.broken[p.Version] || w.crashes && p.Version == 3 && w.now.Unix()%4 < 2) {
@@ -157,12 +156,12 @@ func TestHostsThatFailAreReplaced(t *testing.T) {
 	w.want("and stays closed", "b:1 c:1", "")
 	w.off["a"] = false
 
-	w.Apply(feature.PutObject(state.KindHost, "b", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, 0))
+	w.Apply(state.Hosts.Put("b", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
 	w.pass(2 * time.Second)
 	w.want("an owner takes his machine back", "a:1 b:1 c:1", "")
 	w.pass(time.Minute)
 	w.want("and gets it once another has taken over", "a:1 c:1", "")
-	if h, _ := feature.GetObject[state.Host](w.View(), state.KindHost, "b"); h.State != state.Gone {
+	if h, _ := state.Hosts.Get(w.View(), "b"); h.State != state.Gone {
 		t.Errorf("the host is %s", h.State)
 	}
 	w.off["a"], w.off["c"] = true, true
@@ -228,7 +227,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w.want("a version that does not start yet", "a:1 a:2 b:1 b:2", "")
 	w.pass(20 * time.Second)
 	w.want("a version that does not start", "a:1 b:1", "")
-	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
+	a, _ := state.Apps.Get(w.View(), "shop")
 	if a.Version != 1 || a.Newest != 2 || a.Failed == nil || a.Failed.Version != 2 || a.Failed.Place == "" {
 		t.Errorf("the app is %+v and says %+v", a, a.Failed)
 	}
@@ -260,7 +259,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 }
 
 func (w *world) failure() string {
-	a, _ := feature.GetObject[state.App](w.View(), state.KindApp, "shop")
+	a, _ := state.Apps.Get(w.View(), "shop")
 	if a.Failed == nil {
 		return ""
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -25,7 +24,7 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 		return
 	}
 	if r != nil && r.Version < a.First {
-		p.ops[a.ID], r = append(p.ops[a.ID], fsm.DeleteObject{Kind: state.KindRelease, ID: a.ID}), nil
+		p.ops[a.ID], r = append(p.ops[a.ID], state.Releases.Delete(a.ID, 0)), nil
 	}
 	var failed *state.Place
 	waits := false
@@ -33,9 +32,9 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 		switch {
 		case place.Front || place.Version != a.Version:
 		case p.proven(a, place):
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindRelease, a.ID, a.Release(p.Now), 0))
+			p.ops[a.ID] = append(p.ops[a.ID], state.Releases.Put(a.ID, a.Release(p.Now), nil))
 			if r != nil {
-				p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindVersion, state.VersionID(a.ID, r.Version), r, 0))
+				p.ops[a.ID] = append(p.ops[a.ID], state.Versions.Put(state.VersionID(a.ID, r.Version), *r, nil))
 			}
 			return
 		case !p.fails(a, place):
@@ -51,7 +50,7 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 	case failed != nil:
 		report := p.LastReport(failed)
 		failure.Reason, failure.Place = cmp.Or(report.Reason, report.Crash, "no front reaches it"), failed.ID
-	case p.noRoom[a.ID] != "" && p.Now.Sub(a.Changed) > state.RoomFor && p.Now.Sub(p.Began) > live.SilentAfter:
+	case p.noRoom[a.ID] != "" && p.Now.Sub(a.Stored.ChangedAt) > state.RoomFor && p.Now.Sub(p.Began) > live.SilentAfter:
 		failure.Reason = p.noRoom[a.ID]
 	default:
 		return
@@ -61,14 +60,14 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 	reverted.StopFirst = a.StopFirst // the versions stay apart on the way back, too
 	reverted.Newest, reverted.Failed = a.Version, failure
 	// This replaces what was planned for the failed version.
-	p.ops[a.ID] = []fsm.Op{feature.PutObject(state.KindApp, a.ID, reverted, a.Revision)}
+	p.ops[a.ID] = []fsm.Op{state.Apps.Put(a.ID, reverted, a.Stored)}
 }
 
 // forgetVersions deletes earlier releases of an app. They are numbered from 0, the newest first.
 func (p *plan) forgetVersions(app string, forget func(i int, r *state.Release) bool) {
 	for i, r := range p.Versions[app] {
 		if forget(i, r) {
-			p.ops[app] = append(p.ops[app], fsm.DeleteObject{Kind: state.KindVersion, ID: state.VersionID(app, r.Version)})
+			p.ops[app] = append(p.ops[app], state.Versions.Delete(state.VersionID(app, r.Version), 0))
 		}
 	}
 }

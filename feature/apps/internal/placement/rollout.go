@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -95,7 +94,7 @@ func (p *plan) promote(a *state.App, good []*state.Place) (all bool) {
 		case place.Trial:
 			changed := *place
 			changed.Trial, all = false, false // the next plan sees it
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
+			p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
 		}
 	}
 	return all
@@ -214,7 +213,7 @@ func (p *plan) retire(a *state.App, old []*state.Place) {
 		case place.Drain.IsZero():
 			changed := *place
 			changed.Drain = p.Now
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
+			p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
 		case drained > max(drainAtLeast, hostapi.TimeoutOf(a.Timeout)) || drained > drainAtLeast && p.idle(a, place):
 			p.stop(a, place)
 		}
@@ -243,12 +242,12 @@ func (p *plan) markSickAlone(copies []*state.Place) {
 	})
 	for _, place := range copies {
 		alone := anyHealthy && p.LastReport(place).Sick
-		tooSoon := alone && p.Now.Sub(place.Changed) < live.StableAfter // a host must not fill the log by changing its reports
+		tooSoon := alone && p.Now.Sub(place.Stored.ChangedAt) < live.StableAfter // a host must not fill the log by changing its reports
 		if alone == place.SickAlone || tooSoon {
 			continue
 		}
 		changed := *place
 		changed.SickAlone = alone
-		p.ops[place.ID] = []fsm.Op{feature.PutObject(state.KindPlace, place.ID, changed, place.Revision)}
+		p.ops[place.ID] = []fsm.Op{state.Places.Put(place.ID, changed, place.Stored)}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -19,7 +18,7 @@ func (p *plan) stop(a *state.App, place *state.Place) (removed bool) {
 	}
 	if place.Stop.IsZero() {
 		place.Stop, place.Drain = p.Now, cmp.Or(place.Drain, p.Now) // the rest of this plan must see it
-		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, place, place.Revision))
+		p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, *place, place.Stored))
 	}
 	return false
 }

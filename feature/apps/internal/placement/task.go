@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 const (
@@ -28,7 +26,7 @@ func (p *plan) forgetTasks() {
 		for _, t := range tasks {
 			i := slices.Index(kept, t)
 			if i < 0 || i < len(kept)-state.KeptTasks && !t.Ended.IsZero() && (a.Before == nil || t != p.TaskBefore(a)) {
-				p.ops[t.ID] = append(p.ops[t.ID], fsm.DeleteObject{Kind: state.KindTask, ID: t.ID})
+				p.ops[t.ID] = append(p.ops[t.ID], state.Tasks.Delete(t.ID, 0))
 			}
 		}
 	}
@@ -60,7 +58,7 @@ func (p *plan) runTask(a *state.App) {
 		t.Ended = p.Now
 	}
 	if t.Reason != "" || t.Placed != open.Placed {
-		p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindTask, t.ID, t, t.Revision))
+		p.ops[a.ID] = append(p.ops[a.ID], state.Tasks.Put(t.ID, t, t.Stored))
 	}
 }
 
@@ -115,7 +113,7 @@ func (p *plan) runBefore(a *state.App) {
 	case t == nil:
 		t = &state.AppTask{ID: a.FirstTaskID(), App: a.ID, Command: a.Before.Command, Version: a.Version, Asked: p.Now}
 		if p.OpenTask(a) == nil {
-			p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindTask, t.ID, t, 0))
+			p.ops[a.ID] = append(p.ops[a.ID], state.Tasks.Put(t.ID, *t, nil))
 		}
 		return
 	case t.Succeeded():
@@ -126,5 +124,5 @@ func (p *plan) runBefore(a *state.App) {
 		changed.ReturnTo(r)
 		changed.Newest, changed.Failed = a.Version, &state.FailedVersion{Version: a.Version, Reason: t.Failure(), Place: t.ID, At: p.Now}
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindApp, a.ID, changed, a.Revision))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Apps.Put(a.ID, changed, a.Stored))
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -122,7 +121,7 @@ func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 	if outdated {
 		changed.Drain = p.Now
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
 	return true
 }
 
@@ -147,5 +146,5 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		p.explain(a, err.Error())
 		return
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], feature.PutObject(state.KindPlace, place.ID, changed, place.Revision))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
 }

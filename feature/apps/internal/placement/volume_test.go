@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -59,7 +58,7 @@ func TestAHostThatDoesNotKnowVolumesGetsNoVisitors(t *testing.T) {
 
 func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 	w := withVolume(t)
-	w.Apply(feature.PutObject(state.KindHost, "a", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, 0))
+	w.Apply(state.Hosts.Put("a", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
 	for _, fault := range []string{"the disk is full", ""} {
 		w.pass(leavePatience + time.Minute)
 		v := w.last.Volumes["shop"]

@@ -30,7 +30,7 @@ func takenByCopies(c *state.Catalog, a *state.App) (most state.AppQuota) {
 		most.Disk = max(most.Disk, (l.Disk+image.Space())*int64(copies))
 	}
 	count(a.Limits, a.Image, a.Backs)
-	if a.Revision == 0 { // what is left with its name belongs to an earlier app
+	if a.Stored == nil { // what is left with its name belongs to an earlier app
 		return most
 	}
 	if r := c.Releases[a.ID]; r != nil && r.Version >= a.First {

@@ -11,13 +11,14 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // App is a container image, and how many hosts run it.
 type App struct {
-	ID       string    `json:"-"` // its name
-	Revision uint64    `json:"-"`
-	Changed  time.Time `json:"-"`
+	ID     string      `json:"-"` // its name
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	Account string `json:"account,omitempty"` // a block on the account stops the app
 	Fronts  int    `json:"fronts"`
@@ -64,7 +65,7 @@ type App struct {
 
 	Restarts int       `json:"restarts,omitempty"` // how often people have asked for new containers
 	Reuses   string    `json:"reuses,omitempty"`   // the place of the KeptVolume with which the app begins
-	Ended    time.Time `json:"ended,omitzero"`     // only in objects of KindEnded
+	Ended    time.Time `json:"ended,omitzero"`     // only in objects of EndedApps
 
 	Listen uint16 `json:"listen,omitempty"` // the port on fronts; the leader chooses one if it is 0
 	// Number is unique among apps. Network and the port of the tunnels follow from it. The leader chooses it. 0: not yet.
@@ -91,7 +92,7 @@ func (a *App) DNS() netip.Addr { return HostIn(a.Network, 253) }
 const (
 	MaxFronts      = 9
 	MaxBacks       = 200
-	MaxApps        = 5000
+	MaxApps        = shared.MaxApps
 	maxEnvironment = 6 << 10 // bytes of names and values: an object has 16 KiB
 	maxTimeout     = 3600    // seconds
 	FirstBackAt    = 10      // addresses below are those of fronts

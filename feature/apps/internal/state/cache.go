@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // Cache keeps the catalog of this node up to date.
@@ -68,12 +69,17 @@ func (k *Cache) Run(ctx context.Context) error {
 // concerns reports whether an event changes the catalog.
 func (c *Catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		kinds := []string{KindHost, KindApp, KindPlace, KindWeb, KindDomain, KindCertificate, KindRelease, KindVersion, KindLinkKey,
-			KindTask, KindVolume, KindEnded, fsm.ObjectPassive}
-		return slices.Contains(kinds, e.Object.Kind)
+		return e.Object.Kind == fsm.ObjectPassive || slices.ContainsFunc(catalogKinds(), func(k *objects.Info) bool { return k.ChangedBy(e) })
 	}
 	if e.VM != nil && c.LinkedVMs[e.VM.ID] {
 		return true
 	}
 	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil
+}
+
+func catalogKinds() []*objects.Info {
+	return []*objects.Info{
+		Hosts.Info, Apps.Info, EndedApps.Info, Places.Info, Releases.Info, Versions.Info, Tasks.Info, Volumes.Info, LinkKeys.Info,
+		WebSettings.Info, Domains.Info, Certificates.Info,
+	}
 }

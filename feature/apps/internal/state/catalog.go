@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -60,19 +59,19 @@ func ReadAll(v *fsm.View) *Catalog {
 		Holder: map[hostapi.Key]string{}, Stopped: map[string]*fsm.Block{}, Silenced: map[string]*fsm.Block{}, Next: make(chan struct{}),
 		Releases: map[string]*Release{}, Versions: map[string][]*Release{}, OfAccount: map[string][]*App{},
 	}
-	for o, h := range feature.Objects[Host](v, KindHost) {
-		h.ID, h.Revision = o.ID, o.Revision
+	for o, h := range Hosts.All(v) {
+		h.ID, h.Stored = o.ID, o
 		c.Hosts[h.ID] = &h
 	}
-	for o, a := range feature.Objects[App](v, KindApp) {
-		a.ID, a.Revision, a.Changed = o.ID, o.Revision, o.ChangedAt
+	for o, a := range Apps.All(v) {
+		a.ID, a.Stored = o.ID, o
 		c.Apps[a.ID], c.OfAccount[a.Account] = &a, append(c.OfAccount[a.Account], &a)
 		c.readBlocks(v, a.Account)
 	}
-	for o, r := range feature.Objects[Release](v, KindRelease) {
+	for o, r := range Releases.All(v) {
 		c.Releases[o.ID] = &r
 	}
-	for o, r := range feature.Objects[Release](v, KindVersion) {
+	for o, r := range Versions.All(v) {
 		app, _, _ := strings.Cut(o.ID, ".")
 		c.Versions[app] = append(c.Versions[app], &r)
 	}
@@ -83,8 +82,8 @@ func ReadAll(v *fsm.View) *Catalog {
 	c.readVolumes(v)
 	settings := v.Settings()
 	c.Page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
-	for o, p := range feature.Objects[Place](v, KindPlace) {
-		p.ID, p.Revision, p.Changed = o.ID, o.Revision, o.ChangedAt
+	for o, p := range Places.All(v) {
+		p.ID, p.Stored = o.ID, o
 		p.Kept = c.Kept[p.ID] != nil
 		c.Add(&p)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -15,8 +14,8 @@ const KeepName = 30 * 24 * time.Hour
 
 func (c *Catalog) readEnded(v *fsm.View) {
 	c.Ended = map[string]*App{}
-	for o, a := range feature.Objects[App](v, KindEnded) {
-		a.ID, a.Revision = o.ID, o.Revision
+	for o, a := range EndedApps.All(v) {
+		a.ID, a.Stored = o.ID, o
 		c.Ended[a.ID] = &a
 		c.readBlocks(v, a.Account)
 	}

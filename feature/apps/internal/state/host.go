@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
 )
 
 // Role is what a host does.
@@ -36,8 +37,8 @@ const (
 // Host is a machine that somebody lends to the fleet. Its load and health are not in the state. Neither is the IP address of a back,
 // because the machine can stand in its owner's home.
 type Host struct {
-	ID       string `json:"-"`
-	Revision uint64 `json:"-"`
+	ID     string      `json:"-"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	Name  string `json:"name,omitempty"` // as the machine calls itself
 	Role  Role   `json:"role"`

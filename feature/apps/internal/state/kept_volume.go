@@ -61,9 +61,9 @@ func (c *Catalog) ReplacedVolume(a *App) string {
 
 // DeleteKept returns the ops that delete a kept volume with its data.
 func (c *Catalog) DeleteKept(v *Volume) []fsm.Op {
-	ops := []fsm.Op{fsm.DeleteObject{Kind: KindVolume, ID: KeptID(v.Place), IfRevision: v.Revision}}
+	ops := []fsm.Op{Volumes.Delete(KeptID(v.Place), v.Stored.Revision)}
 	if c.Places[v.Place] != nil {
-		ops = append(ops, fsm.DeleteObject{Kind: KindPlace, ID: v.Place})
+		ops = append(ops, Places.Delete(v.Place, 0))
 	}
 	return ops
 }

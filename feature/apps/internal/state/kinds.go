@@ -2,47 +2,53 @@
 // which joins them.
 package state
 
-// The kinds of this feature's objects in the replicated state.
-const (
-	KindHost  = "app_host"     // Host, by its id
-	KindKey   = "app_host_key" // HostKey, by the hash of a key in hexadecimal digits
-	KindApp   = "app"          // App, by its name
-	KindPlace = "app_place"    // Place, by its id
-	KindUsage = "app_usage"    // Ledger, by month and host
+import (
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-// The kinds of objects about host names.
-const (
-	KindWeb         = "app_web"         // Web, with the id WebID
-	KindDomain      = "app_domain"      // Domain, by its name
-	KindCertificate = "app_certificate" // Certificate, by the name that it is for
-	WebID           = "fleet"
+// The kinds that other packages read as well, for example for restore plans. Package shared has their rules.
+var (
+	Hosts   = objects.Extend[Host](shared.AppHosts)
+	Apps    = objects.Extend[App](shared.Apps)
+	Domains = objects.Extend[Domain](shared.AppDomains)
+	Volumes = objects.Extend[Volume](shared.AppVolumes) // by the name of the app, or by KeptID
+	Quotas  = objects.Extend[StoredQuota](shared.AppQuotas)
 )
 
-// KindEnded is the kind of the objects with an App that was stopped, by its name. They have no variables.
-const KindEnded = "app_ended"
+var (
+	// HostKeys have the ids of KeyID.
+	HostKeys = objects.Declare(objects.Spec[HostKey]{Name: "app_host_key"})
+	// EndedApps are the apps that were stopped, by name. They have no variables.
+	EndedApps = objects.Declare(objects.Spec[App]{
+		Name: "app_ended", Limit: 2 * MaxApps,
+		Owner: func(_ string, a *App) objects.Owner { return objects.Owner{Account: a.Account} },
+	})
+	// Places have random ids. The limit allows two fronts and two copies for each app.
+	Places = objects.Declare(objects.Spec[Place]{Name: "app_place", Limit: 4 * MaxApps})
+	// Releases have the names of their apps as ids.
+	Releases = objects.Declare(objects.Spec[Release]{Name: "app_release"})
+	// Versions are the earlier releases of apps, by VersionID.
+	Versions = objects.Declare(objects.Spec[Release]{Name: "app_version", Limit: (KeptVersions + 1) * MaxApps})
+	// Tasks have the same ids as the places in which they run.
+	Tasks = objects.Declare(objects.Spec[AppTask]{Name: "app_task", Limit: (KeptTasks + 2) * MaxApps})
+	// LinkKeys have the ids of LinkID.
+	LinkKeys = objects.Declare(objects.Spec[LinkKey]{Name: "app_link_key"})
+	// Certificates have the host names that they are for as ids.
+	Certificates = objects.Declare(objects.Spec[Certificate]{Name: "app_certificate"})
+	// Ledgers have ids that begin with the month and the host.
+	Ledgers = objects.Declare(objects.Spec[Ledger]{Name: "app_usage", Limit: MaxLedgers})
+	// WebSettings has one object, WebID.
+	WebSettings = objects.Declare(objects.Spec[Web]{Name: "app_web"})
+	// Creations has one object, CreatedID.
+	Creations = objects.Declare(objects.Spec[Creation]{Name: "app_created"})
+)
 
-// KindRelease is the kind of the objects that have a Release, by the name of the app.
-const KindRelease = "app_release"
-
-// KindVersion is the kind of the objects that have the earlier releases of apps, see VersionID.
-const KindVersion = "app_version"
-
-// KindTask is the kind of the objects with an AppTask. A task has the same id as the place in which it runs.
-const KindTask = "app_task"
-
-// KindVolume is the kind of the objects with a volume, by the name of the app or by KeptID.
-const KindVolume = "app_volume"
-
-// KindLinkKey is the kind of the objects with a LinkKey, see LinkID.
-const KindLinkKey = "app_link_key"
-
-// KindQuota is the kind of the objects with a StoredQuota, by account.
-const KindQuota = "app_quota"
-
-// One object of KindCreated is written whenever a customer creates an app. No op can require that an object does not exist, so without it,
-// two customers could create the same name at a time, and the second one would get the app of the first.
-const KindCreated, CreatedID = "app_created", "by_customers"
+// The ids of the objects that exist only once.
+const (
+	WebID     = "fleet"
+	CreatedID = "by_customers"
+)
 
 // AppsFormat is the command format of the first release that knows apps.
 const AppsFormat = 5

@@ -3,7 +3,6 @@ package state
 import (
 	"net/netip"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -46,7 +45,7 @@ func LinkedVM(v *fsm.View, a *App, l VMLink) *fsm.VM {
 // readLinks reads the keys of links, and finds the links that have ended.
 func (c *Catalog) readLinks(v *fsm.View) {
 	c.LinkKeys, c.LinkedVMs, c.EndedLinks = map[string]hostapi.Key{}, map[string]bool{}, map[string]bool{}
-	for o, k := range feature.Objects[LinkKey](v, KindLinkKey) {
+	for o, k := range LinkKeys.All(v) {
 		c.LinkKeys[o.ID], c.Holder[k.Key] = k.Key, o.ID
 	}
 	for _, a := range c.AppsWithTunnels() {

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/fsm"
 )
 
 // Place is an app's front or back on a host. It has a copy of all that its host needs, so that a new version of the app does not change the
 // places of the old one.
 type Place struct {
-	ID       string    `json:"-"`
-	Revision uint64    `json:"-"`
-	Changed  time.Time `json:"-"`
-	Kept     bool      `json:"-"` // it only holds a KeptVolume
+	ID     string      `json:"-"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
+	Kept   bool        `json:"-"` // it only holds a KeptVolume
 
 	App     string      `json:"app"`
 	Host    string      `json:"host"`

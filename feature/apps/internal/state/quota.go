@@ -3,7 +3,6 @@ package state
 import (
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -18,9 +17,9 @@ type AppQuota struct {
 // StoredQuota is written with every change that a customer makes, so that two changes at a time can't both take what is left.
 type StoredQuota struct {
 	AppQuota
-	Revision uint64   `json:"-"`
-	Uploads  []Upload `json:"uploads,omitempty"`
-	Replaces uint64   `json:"replaces,omitempty"` // the previous revision, so that each write changes the data and gets a new revision
+	Stored   *fsm.Object `json:"-"` // from which it was read; nil if it is new
+	Uploads  []Upload    `json:"uploads,omitempty"`
+	Replaces uint64      `json:"replaces,omitempty"` // the previous revision, so that each write changes the data and gets a new revision
 }
 
 // Upload is an image that a customer has sent lately. It entitles the customer to use the image.
@@ -35,6 +34,14 @@ type Upload struct {
 
 // Put returns the op that stores the quota unless it has changed since it was read.
 func (q *StoredQuota) Put(account string) fsm.Op {
-	q.Replaces = q.Revision
-	return feature.PutObject(KindQuota, account, q, q.Revision)
+	if q.Stored != nil {
+		q.Replaces = q.Stored.Revision
+	}
+	return Quotas.Put(account, *q, q.Stored)
+}
+
+// Creation is rewritten whenever a customer creates an app. No op can require that an object does not exist, so without it, two customers
+// could create the same name at a time, and the second one would get the app of the first.
+type Creation struct {
+	Replaces uint64 `json:"replaces,omitempty"` // the previous revision
 }

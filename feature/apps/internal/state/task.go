@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -17,8 +16,8 @@ const maxCommand = 1024 // bytes
 
 // AppTask is a command that runs once, in a container of its own with the app's image, variables and links.
 type AppTask struct {
-	ID       string `json:"id" doc:"Also for the query place of GET /v1/apps/{name}/logs"`
-	Revision uint64 `json:"-"`
+	ID     string      `json:"id" doc:"Also for the query place of GET /v1/apps/{name}/logs"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	App     string    `json:"app"`
 	Command []string  `json:"command" nullable:"false"`
@@ -61,8 +60,8 @@ func CommandFault(command []string) string {
 
 func (c *Catalog) readTasks(v *fsm.View) {
 	c.Tasks = map[string][]*AppTask{}
-	for o, t := range feature.Objects[AppTask](v, KindTask) {
-		t.Revision = o.Revision
+	for o, t := range Tasks.All(v) {
+		t.Stored = o
 		c.Tasks[t.App] = append(c.Tasks[t.App], &t)
 	}
 	for _, tasks := range c.Tasks {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -44,7 +43,7 @@ func (a *App) VolumeFault(largest int64) string {
 
 // Volume says where the data of an app is.
 type Volume struct {
-	Revision uint64 `json:"-"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	Tenure string `json:"tenure,omitempty"` // of the app
 	Place  string `json:"place"`
@@ -74,7 +73,7 @@ type VolumeResult struct {
 }
 
 // Put returns the op that stores the volume unless it has changed since it was read.
-func (v *Volume) Put(app string) fsm.Op { return feature.PutObject(KindVolume, app, v, v.Revision) }
+func (v *Volume) Put(app string) fsm.Op { return Volumes.Put(app, *v, v.Stored) }
 
 // End ends the job. After a fault, the data is where it was before.
 func (v *Volume) End(now time.Time, fault string) {
@@ -93,8 +92,8 @@ func (v *Volume) Loads() bool {
 func (c *Catalog) readVolumes(view *fsm.View) {
 	c.Volumes, c.Kept, c.LegalHold = map[string]*Volume{}, map[string]*Volume{}, map[string]bool{}
 	c.KeepsVolumes = view.Writes() >= LifecycleFormat
-	for o, v := range feature.Objects[Volume](view, KindVolume) {
-		v.Revision = o.Revision
+	for o, v := range Volumes.All(view) {
+		v.Stored = o
 		if v.isKept() {
 			c.Kept[v.Place], c.LegalHold[v.Kept.Account] = &v, UnderLegalHold(view, v.Kept.Account)
 		} else {
@@ -108,8 +107,8 @@ func (c *Catalog) VolumeOf(a *App) Volume {
 	switch v := c.Volumes[a.ID]; {
 	case v == nil:
 		return Volume{Tenure: a.Tenure}
-	case v.Tenure != a.Tenure: // of an earlier app with this name
-		return Volume{Tenure: a.Tenure, Revision: v.Revision}
+	case v.Tenure != a.Tenure: // of an earlier app with this name, so Put must keep none of its data
+		return Volume{Tenure: a.Tenure, Stored: &fsm.Object{Revision: v.Stored.Revision}}
 	default:
 		return *v
 	}

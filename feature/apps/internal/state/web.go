@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -21,8 +20,8 @@ type Web struct {
 
 // Domain is a host name of a customer that leads to an app.
 type Domain struct {
-	Name     string `json:"-"`
-	Revision uint64 `json:"-"`
+	Name   string      `json:"-"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	App     string    `json:"app"`
 	Account string    `json:"account,omitempty"`
@@ -34,8 +33,8 @@ type Domain struct {
 
 // Certificate is a certificate with its key.
 type Certificate struct {
-	Name     string `json:"-"`
-	Revision uint64 `json:"-"`
+	Name   string      `json:"-"`
+	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	Chain  [][]byte  `json:"chain"` // DER
 	ACME   string    `json:"acme"`  // the authority's directory
@@ -47,15 +46,15 @@ type Certificate struct {
 }
 
 func (c *Catalog) readWeb(v *fsm.View) {
-	c.Web, _ = feature.GetObject[Web](v, KindWeb, WebID)
+	c.Web, _ = WebSettings.Get(v, WebID)
 	c.Domains, c.DomainsOf, c.Certificates = map[string]*Domain{}, map[string][]*Domain{}, map[string]*Certificate{}
-	for o, d := range feature.Objects[Domain](v, KindDomain) {
-		d.Name, d.Revision = o.ID, o.Revision
+	for o, d := range Domains.All(v) {
+		d.Name, d.Stored = o.ID, o
 		c.Domains[d.Name] = &d
 		c.DomainsOf[d.App] = append(c.DomainsOf[d.App], &d)
 	}
-	for o, certificate := range feature.Objects[Certificate](v, KindCertificate) {
-		certificate.Name, certificate.Revision = o.ID, o.Revision
+	for o, certificate := range Certificates.All(v) {
+		certificate.Name, certificate.Stored = o.ID, o
 		c.Certificates[certificate.Name] = &certificate
 	}
 }

@@ -182,8 +182,8 @@ func (k *Linker) connect(ctx context.Context, c *state.Catalog, id string, spec 
 		}
 		k.ends[id] = e
 	}
-	if stored, _ := feature.GetObject[state.LinkKey](k.node.View(), state.KindLinkKey, id); stored.Key != e.key {
-		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, feature.PutObject(state.KindLinkKey, id, state.LinkKey{Key: e.key}, 0)); err != nil {
+	if stored, _ := state.LinkKeys.Get(k.node.View(), id); stored.Key != e.key {
+		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, state.LinkKeys.Put(id, state.LinkKey{Key: e.key}, nil)); err != nil {
 			return fmt.Errorf("the VM's node can't store the key of its tunnel: %w", err)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -30,7 +30,7 @@ func newLinkRules() linkRules {
 		Names:  restrict.Names{Table: "app_links", Label: "app_links", Title: "links of apps"},
 		Decide: decideLinkRules, Render: renderLinkRules,
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
-			return o.Kind == state.KindApp || o.Kind == state.KindEnded
+			return o.Kind == state.Apps.Name() || o.Kind == state.EndedApps.Name()
 		},
 	})}
 }
@@ -42,8 +42,8 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 	for _, vm := range s.VMs {
 		here[vm.ID] = true
 	}
-	for _, kind := range []string{state.KindApp, state.KindEnded} {
-		for _, a := range feature.Objects[state.App](s.View, kind) {
+	for _, kind := range []objects.Kind[state.App]{state.Apps, state.EndedApps} {
+		for _, a := range kind.All(s.View) {
 			for _, l := range a.Links {
 				if here[l.VM] && state.LinkedVM(s.View, &a, l) != nil && a.Network.IsValid() {
 					measures = append(measures, portMeasures(l, a.Network)...)
