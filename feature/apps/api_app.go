@@ -100,7 +100,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
 		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
-		a.OwnHosts = ownHostsByDefault(state.ReadAll(v), b)
+		a.OwnHosts = ownHostsByDefault(v, b)
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
 		return nil, otherAccount(a)
 	}
@@ -124,7 +124,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
 	}
 	if !known {
-		if err := inherit(state.ReadAll(v), v, a); err != nil {
+		if err := inherit(v, a); err != nil {
 			return nil, err
 		}
 	}
@@ -201,7 +201,7 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 	if err != nil {
 		return nil, err
 	}
-	p := s.present(ctx)
+	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	written, _ := state.Apps.Decode(res.Object) // the catalog may not have it yet, or have a later one
 	written.ID = a.ID
 	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
@@ -291,11 +291,11 @@ type stopInput struct {
 type stopOutput struct{ httpapi.WriteHeaders }
 
 // ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
-func ownHostsByDefault(c *state.Catalog, b *AppRequest) bool {
+func ownHostsByDefault(v *fsm.View, b *AppRequest) bool {
 	if len(b.Link) == 0 && b.Volume == nil {
 		return false
 	}
-	for _, h := range c.Hosts {
+	for _, h := range state.Hosts.All(v) {
 		if h.Own && h.Role == state.Back && h.State == state.Ready {
 			return true
 		}

@@ -31,9 +31,10 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := state.ReadAll(v)
-	a := c.Apps[in.Name]
 	name, fault := domain.Name(in.Domain)
+	claimed, _ := state.Domains.Get(v, name)
+	c := state.ReadApps(v, in.Name, claimed.App)
+	a := c.Apps[in.Name]
 	switch {
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, apitypes.ErrNoApp(in.Name)
@@ -70,7 +71,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 		return nil, err
 	}
 	out := &domainOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision)}
-	p := s.present(ctx)
+	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	for _, listed := range certs.Status(p, a, nil) {
 		if listed.Name == name {
 			out.Body = listed
@@ -83,7 +84,7 @@ type noDomainOutput struct{ httpapi.WriteHeaders }
 
 func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*noDomainOutput, error) {
 	name, fault := domain.Name(in.Domain)
-	c := state.ReadAll(f.View())
+	c := state.ReadApps(f.View(), in.Name)
 	if d := c.Domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.AccountOf(d)) {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
 	}

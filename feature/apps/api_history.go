@@ -25,7 +25,7 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, nil, apitypes.ErrNoApp(name)
 	}
-	return state.ReadAll(v), a, s.checkLeader(ctx, f)
+	return state.ReadApps(v, name), a, s.checkLeader(ctx, f)
 }
 
 // transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.

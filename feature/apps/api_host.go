@@ -9,7 +9,6 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -21,7 +20,7 @@ import (
 const tokenLife = time.Hour
 
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
-	p, used := s.present(ctx), metering.Month(ctx, f, s.month())
+	p, used := s.contacts.Snapshot(ctx, state.ReadAll(f.View())), metering.Read(ctx, f, metering.Query{Month: s.month()})
 	out := HostList{Items: []ListedHost{}}
 	for _, h := range p.Hosts {
 		listed := ListedHost{
@@ -44,11 +43,6 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	return &feature.Output[HostList]{Body: out}, nil
 }
 
-// present returns all hosts and apps as they are now.
-func (s *service) present(ctx context.Context) *live.Snapshot {
-	return &live.Snapshot{Catalog: state.ReadAll(s.node.View()), Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
-}
-
 type inviteInput struct{ Body Invitation }
 
 func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) (*feature.Output[Invited], error) {
@@ -56,7 +50,7 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	if err := checkBuilds(v); err != nil {
 		return nil, err
 	}
-	c := state.ReadAll(v)
+	var c state.Catalog
 	c.ReadNodes(v, s.cfg.endpoints())
 	if len(c.Nodes) == 0 || len(c.Pins) == 0 {
 		return nil, httpapi.Refuse(wire.CodeConflict, "hosts can't reach any node: set apps.listen in the config file of the nodes")
@@ -95,7 +89,7 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 	if !in.Now && (h.State == state.Ready || h.State == state.Leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
-	if apps := state.ReadAll(f.View()).VolumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
+	if apps := state.ReadHost(f.View(), in.ID).VolumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
 		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
 			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
@@ -122,12 +116,13 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 	if err := checkLifecycleFormat(v); err != nil {
 		return nil, err
 	}
-	h := state.ReadAll(v).Hosts[in.ID]
-	if h == nil {
+	stored, _ := state.Hosts.Object(v, in.ID)
+	h, known := state.Hosts.Decode(stored)
+	if !known {
 		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
 	}
 	h.Own = in.Body.Own
-	res, err := f.Propose(ctx, in.WriteInput, state.Hosts.Put(h.ID, *h, h.Stored), nil)
+	res, err := f.Propose(ctx, in.WriteInput, state.Hosts.Put(in.ID, h, stored), nil)
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func keptStatus(c *state.Catalog, v *state.Volume) apitypes.KeptVolumeStatus {
 
 func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[apitypes.KeptVolumeList], error) {
 	out := apitypes.KeptVolumeList{Items: []apitypes.KeptVolumeStatus{}}
-	c := state.ReadAll(f.View())
+	c := callersCatalog(ctx, f)
 	for _, v := range c.Kept {
 		if mayUse(ctx, f, v.Kept.Account) {
 			out.Items = append(out.Items, keptStatus(c, v))
@@ -44,7 +44,8 @@ func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) 
 	if err != nil {
 		return nil, nil, err
 	}
-	c := state.ReadAll(view)
+	stored, _ := state.Volumes.Get(view, state.KeptID(id))
+	c := state.ReadApps(view, stored.Kept.App)
 	if v := c.Kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
 		return c, v, nil
 	}

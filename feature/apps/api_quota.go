@@ -29,14 +29,14 @@ func readQuota(v *fsm.View, account string, now time.Time) (q state.StoredQuota)
 // withinQuota returns the ops that write the app of a customer, or an error if the app exceeds the quota. The ops fail if the app or the
 // quota has changed meanwhile, or, for a new app, if any customer has created one.
 func (s *service) withinQuota(v *fsm.View, a *state.App) ([]fsm.Op, error) {
-	q, c := readQuota(v, a.Account, s.node.Now()), state.ReadAll(v)
+	q, c := readQuota(v, a.Account, s.node.Now()), state.ReadAccount(v, a.Account)
 	created, known := state.Creations.Object(v, state.CreatedID)
 	if q.Stored == nil || !known {
 		return nil, errNoQuota()
 	}
 	ops := []fsm.Op{state.Apps.Put(a.ID, *a, a.Stored), q.Put(a.Account)}
 	if a.Stored == nil {
-		if c.Apps[a.ID] != nil {
+		if _, taken := state.Apps.Object(v, a.ID); taken {
 			return nil, problem(&fsm.Error{Code: fsm.CodeRevision})
 		}
 		ops = append(ops, state.Creations.Put(state.CreatedID, state.Creation{Replaces: created.Revision}, created))
@@ -69,7 +69,7 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 		return nil, httpapi.RefuseField("query.account", "", "is missing")
 	}
 	v := f.View()
-	c := state.ReadAll(v)
+	c := state.ReadAccount(v, account)
 	out := apitypes.AppQuotaStatus{Account: account, Limit: readQuota(v, account, s.node.Now()).AppQuota,
 		Taken: quota.Taken(c, account, c.OfAccount[account])}
 	return &feature.Output[apitypes.AppQuotaStatus]{Body: out}, nil

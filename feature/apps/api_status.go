@@ -18,11 +18,13 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
 
 func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
-	p, leader := s.present(ctx), askLeader(ctx, f)
+	p := s.contacts.Snapshot(ctx, callersCatalog(ctx, f))
+	leader := askLeader(ctx, f, p.Catalog)
 	out := AppList{Items: []AppStatus{}}
 	for _, name := range slices.Sorted(maps.Keys(p.Apps)) {
 		if a := p.Apps[name]; mayUse(ctx, f, a.Account) {
@@ -33,14 +35,16 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 }
 
 func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
-	p := s.present(ctx)
-	a := p.Apps[in.Name]
+	c := state.ReadApps(f.View(), in.Name)
+	a := c.Apps[in.Name]
 	if a == nil || !mayUse(ctx, f, a.Account) {
 		return nil, apitypes.ErrNoApp(in.Name)
 	}
-	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f))
+	p := s.contacts.Snapshot(ctx, c)
+	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f, c))
 	out.Links = s.linksOf(ctx, f, p, a)
-	out.Usage = sum(metering.Month(ctx, f, s.month()), func(u *UsedThere) bool { return u.App == a.ID && u.Account == a.Account })
+	used := metering.Read(ctx, f, metering.Query{Month: s.month(), App: a.ID})
+	out.Usage = sum(used, func(u *UsedThere) bool { return u.Account == a.Account })
 	return &feature.Output[AppStatus]{Body: out}, nil
 }
 
@@ -50,17 +54,23 @@ type leaderAnswer struct {
 	waits map[string]string // see certs.AskWaits
 }
 
-// askLeader returns what only the leader knows. If the leader does not answer, the result is empty, because the status of an app is useful
-// without it.
-func askLeader(ctx context.Context, f httpapi.Fleet) (answer leaderAnswer) {
+// askLeader returns what only the leader knows about the apps of a catalog. If the leader does not answer, the result is empty, because
+// the status of an app is useful without it.
+func askLeader(ctx context.Context, f httpapi.Fleet, c *state.Catalog) (answer leaderAnswer) {
 	leader := f.Leader()
-	if leader == "" {
+	if leader == "" || len(c.Apps) == 0 {
 		return answer
 	}
-	if all, err := httpapi.AskOne(ctx, f, placement.AskReasons, struct{}{}, leader); err == nil && all != nil {
+	const maxNames = fsm.MaxQuestionBytes / 512 // a host name has up to 253 bytes
+	var apps placement.Query
+	var domains certs.Query
+	if names := c.HostNames(); max(len(c.Apps), len(names)) <= maxNames {
+		apps.Apps, domains.Names = slices.Collect(maps.Keys(c.Apps)), names
+	}
+	if all, err := httpapi.AskOne(ctx, f, placement.AskReasons, apps, leader); err == nil && all != nil {
 		answer.short = *all
 	}
-	if all, err := httpapi.AskOne(ctx, f, certs.AskWaits, struct{}{}, leader); err == nil && all != nil {
+	if all, err := httpapi.AskOne(ctx, f, certs.AskWaits, domains, leader); err == nil && all != nil {
 		answer.waits = *all
 	}
 	return answer

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -28,7 +27,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	if err != nil {
 		return nil, err
 	}
-	c := state.ReadAll(v)
+	c := state.ReadApps(v, in.Name)
 	a := c.Apps[in.Name]
 	if done, known := v.Remembered(f.Caller(ctx), in.Key); known && a == nil { // the answer to an earlier try was lost
 		done.Replayed = true
@@ -49,7 +48,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	// A stop normally fails if the app has changed since it was read. That check is off for staff, so that a customer can't prevent
 	// the stop with constant updates. It stays on if the request names an account, because the change could be a new owner.
 	force := f.Customer(ctx) == "" && in.Account == ""
-	p := &live.Snapshot{Catalog: c, Contacts: s.contacts.Current(ctx), Now: s.node.Now()}
+	p := s.contacts.Snapshot(ctx, c)
 	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName, Force: force})
 	if len(ops) == 0 {
 		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
@@ -77,7 +76,8 @@ func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops
 }
 
 // inherit gives a new app the port and the volume that a stopped app of the same name and account has left.
-func inherit(c *state.Catalog, v *fsm.View, a *state.App) error {
+func inherit(v *fsm.View, a *state.App) error {
+	c := state.ReadApps(v, a.ID)
 	if old := c.RestsFor(a.ID, a.Account); old != nil && old.Account != "" { // staff may give away the name of an app without an account
 		return httpapi.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
 			`still come; "palisade app stop %[1]s --free-name --account=%[4]s" frees it`,

@@ -46,7 +46,7 @@ func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput
 	if err != nil {
 		return nil, err
 	}
-	out.Items = slices.DeleteFunc(metering.Month(ctx, f, out.Month), func(u UsedThere) bool { return account != "" && u.Account != account })
+	out.Items = metering.Read(ctx, f, metering.Query{Month: out.Month, Account: account})
 	slices.SortFunc(out.Items, func(a, b UsedThere) int {
 		return cmp.Or(strings.Compare(a.Account, b.Account), strings.Compare(a.App, b.App), strings.Compare(a.Host, b.Host))
 	})
@@ -64,10 +64,7 @@ func (s *service) ownUsage(ctx context.Context, f httpapi.Fleet, _ *struct{}, w 
 		return err
 	}
 	out := hostapi.HostUsage{Month: s.month(), Apps: []hostapi.AppUsage{}}
-	for _, u := range metering.Month(ctx, f, out.Month) {
-		if u.Host != host {
-			continue
-		}
+	for _, u := range metering.Read(ctx, f, metering.Query{Month: out.Month, Host: host}) {
 		i := slices.IndexFunc(out.Apps, func(other hostapi.AppUsage) bool { return other.App == u.App })
 		if i < 0 {
 			i = len(out.Apps)

@@ -201,7 +201,7 @@ func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string
 	if view, err = f.ReadStrong(ctx); err != nil {
 		return "", v, err
 	}
-	c := state.ReadAll(view)
+	c := state.ReadHost(view, host)
 	for _, p := range c.OnHost[host] {
 		id, v := p.App, c.Volumes[p.App]
 		if p.Kept {

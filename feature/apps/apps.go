@@ -101,5 +101,6 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(vmlink.AskLinks.By(s.linker.Answer))
-	add(metering.AskUsage.By(s.counter.Answer))
+	add(metering.AskPending.By(s.counter.Answer))
+	add(metering.AskMonth().By(s.counter.AnswerMonth))
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -128,6 +129,10 @@ func (b *bed) now() time.Time {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	return time.Now().Add(b.ahead)
+}
+
+func (b *bed) snapshot() *live.Snapshot {
+	return b.contacts.Snapshot(b.t.Context(), state.ReadAll(b.View()))
 }
 
 func (b *bed) later(d time.Duration) {

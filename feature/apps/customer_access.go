@@ -29,6 +29,14 @@ func mayUse(ctx context.Context, f httpapi.Fleet, account string) bool {
 	return f.Customer(ctx) == "" || f.Customer(ctx) == account
 }
 
+// callersCatalog returns a catalog with at least all that the caller may list. Each item must still pass mayUse.
+func callersCatalog(ctx context.Context, f httpapi.Fleet) *state.Catalog {
+	if customer := f.Customer(ctx); customer != "" {
+		return state.ReadAccount(f.View(), customer)
+	}
+	return state.ReadAll(f.View())
+}
+
 // askedAccount returns the account that a request is about: for a customer his own.
 func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, error) {
 	if asked != "" && !mayUse(ctx, f, asked) {
@@ -39,7 +47,7 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 
 // admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
 func (s *service) admitChange(v *fsm.View, account, name string, a *state.App, b *AppRequest) error {
-	c := state.ReadAll(v)
+	c := state.ReadApps(v, name)
 	taken := a != nil && a.Account != account
 	if a == nil {
 		inDNS := slices.ContainsFunc(c.DomainsOf[name], func(d *state.Domain) bool { return d.Account != account })
@@ -50,7 +58,7 @@ func (s *service) admitChange(v *fsm.View, account, name string, a *state.App, b
 		return httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
 	case b.Listen != 0 && (taken || a == nil || b.Listen != a.Listen):
 		return httpapi.Refuse(wire.CodeForbidden, "the fleet chooses the port for visitors; leave it out")
-	case b.Image != "" && !hasImage(c, account, b.Image) &&
+	case b.Image != "" && !hasImage(state.ReadAccount(v, account), account, b.Image) &&
 		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u state.Upload) bool { return u.Digest == b.Image }):
 		return errNotStored(b.Image)
 	case taken && b.Image == "":
@@ -72,7 +80,7 @@ func hasImage(c *state.Catalog, account, digest string) bool {
 // admitUpload keeps a customer from filling the disks of nodes. The caller must call done unless there is an error. Saves have a
 // budget of their own, so that they never stand in the way of a restore.
 func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func(), err error) {
-	q, c := readQuota(v, account, s.node.Now()), state.ReadAll(v)
+	q, c := readQuota(v, account, s.node.Now()), state.ReadAccount(v, account)
 	q.Uploads = slices.DeleteFunc(q.Uploads, func(u state.Upload) bool { return u.Save != save })
 	unused := int64(0)
 	for _, u := range q.Uploads {

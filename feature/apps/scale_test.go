@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -18,6 +21,8 @@ import (
 func withApps(t testing.TB, n int) *bed {
 	const appsPerBack = 25
 	b := newBed(t)
+	b.Set(func() { b.Screen = nil }) // it would choose other tenures
+	defer b.Set(func() { b.Screen = b.screen })
 	put := func(op fsm.Op) {
 		if res := b.Apply(op); res.Err != nil {
 			t.Fatal(res.Err)
@@ -38,6 +43,7 @@ func withApps(t testing.TB, n int) *bed {
 		}
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30}
 		a := state.App{Account: account, Fronts: 1, Backs: 1, Version: 1, Port: 80, Limits: limits, Number: i + 1, Listen: uint16(8001 + i)}
+		a.Network = netip.PrefixFrom(state.HostIn(b.cfg.Network, a.Number<<8), 24)
 		frontID, backID := "pf"+name, "pb"+name
 		put(state.Apps.Put(name, a, nil))
 		put(state.Releases.Put(name, a.Release(b.now()), nil))
@@ -53,7 +59,7 @@ func withApps(t testing.TB, n int) *bed {
 		put(state.Ledgers.Put(b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]}, nil))
 		b.contacts.NoteCall(host, netip.Addr{}, places)
 	}
-	b.counter.Count(b.present(t.Context())) // usage that the leader has not written yet
+	b.counter.Count(b.snapshot()) // usage that the leader has not written yet
 	return b
 }
 
@@ -83,5 +89,50 @@ func BenchmarkOneApp(b *testing.B) {
 				})
 			}
 		})
+	}
+}
+
+// Allocations stand in for time, which depends on the machine.
+func TestRequestsAboutOneAppDoNotGrowWithTheFleet(t *testing.T) {
+	requests := maps.Clone(requestsAboutOne)
+	for _, path := range []string{"/v1/apps", "/v1/app-usage", apitypes.KeptPath} {
+		requests["customer lists "+path] = func(b *bed, _ int) { b.as("ann", "GET", path, nil, 200) }
+	}
+	requests["customer changes app"] = func(b *bed, i int) { b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Timeout: 1 + i}, 200) }
+	small, large := withApps(t, 25), withApps(t, 1000)
+	for name, request := range requests {
+		allocations := func(b *bed) float64 {
+			i := 0
+			next := func() { i++; request(b, i) }
+			return min(testing.AllocsPerRun(1, next), testing.AllocsPerRun(1, next)) // now and then, a change rebuilds an index
+		}
+		if few, many := allocations(small), allocations(large); many > 2*few {
+			t.Errorf("%s: %v allocations among 25 apps, and %v among 1,000", name, few, many)
+		}
+	}
+}
+
+func TestOneAppIsShownAsInTheListOfAll(t *testing.T) {
+	b := withApps(t, 30)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200) // no host has room, so the leader has a reason
+	b.plan1()
+	for _, listed := range call[AppList](b, "GET", "/v1/apps", nil, 200).Items {
+		shown := call[AppStatus](b, "GET", "/v1/apps/"+listed.Name, nil, 200)
+		shown.Usage = nil // lists leave it out
+		if !reflect.DeepEqual(shown, listed) || shown.State != "running" || (shown.Reason != "") != (shown.Name == "shop") {
+			t.Errorf("the app is %+v, but is listed as %+v", shown, listed)
+		}
+	}
+}
+
+func TestALeaderOfAnEarlierReleaseTellsItsPendingUsage(t *testing.T) {
+	b := withApps(t, 2)
+	want := b.as("ann", "GET", "/v1/app-usage", nil, 200)
+	for _, topic := range []string{string(metering.AskPending), string(metering.AskMonth())} {
+		b.Set(func() { delete(b.Peers["n1"].Answers, topic) })
+		answersMonth := topic == string(metering.AskPending)
+		if got := b.as("ann", "GET", "/v1/app-usage", nil, 200); (got == want) != answersMonth {
+			t.Errorf("without %s, the usage is %s; with all questions it is %s", topic, got, want)
+		}
 	}
 }

@@ -76,10 +76,8 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 
 // highestPlace returns the highest version among the places that are left of an app, which may have been stopped a moment ago.
 func highestPlace(view *fsm.View, app string) (version int) {
-	for _, p := range state.Places.All(view) {
-		if p.App == app {
-			version = max(version, p.Version)
-		}
+	for _, p := range state.PlacesOf(view, app) {
+		version = max(version, p.Version)
 	}
 	return version
 }
@@ -89,9 +87,9 @@ func portTaken(view *fsm.View, a *state.App, before uint16) string {
 	if a.Listen == 0 || a.Listen == before {
 		return ""
 	}
-	for o, other := range state.Apps.All(view) {
-		if other.Listen == a.Listen && o.ID != a.ID {
-			return fmt.Sprintf("is the port of the app %s; choose another one, or leave it out", o.ID)
+	for other := range state.AppsAtPort(view, a.Listen) {
+		if other != a.ID {
+			return fmt.Sprintf("is the port of the app %s; choose another one, or leave it out", other)
 		}
 	}
 	return ""

@@ -25,7 +25,7 @@ func (s *service) services(account string) (all []wire.AccountService) {
 
 // running implements httpapi.Services.Running.
 func (s *service) running(ctx context.Context, account string) (names []string) {
-	p := s.present(ctx)
+	p := s.contacts.Snapshot(ctx, state.ReadAccount(s.node.View(), account))
 	for _, a := range p.OfAccount[account] {
 		if s.status(p, a, leaderAnswer{}).State == "running" {
 			names = append(names, a.ID)

@@ -24,7 +24,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 		front.sent += sent
 		front.tell()
 		back.tell()
-		b.counter.Count(b.present(t.Context()))
+		b.counter.Count(b.snapshot())
 	}
 	check := func(what string, u *hostapi.Usage, hours float64, sent uint64) {
 		t.Helper()
@@ -78,7 +78,7 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b.later(30 * time.Minute)
 	front.tell()
 	back.tell()
-	b.counter.Count(b.present(t.Context()))
+	b.counter.Count(b.snapshot())
 	call[any](b, "DELETE", "/v1/hosts/"+back.id+"?now=true", nil, 204)
 	for _, when := range []string{"before", "after"} {
 		if all := call[UsageList](b, "GET", "/v1/app-usage", nil, 200).Items; len(all) != 1 || all[0].Owner != "ann" || all[0].HostName != "m" {

@@ -46,7 +46,12 @@ const (
 
 // AskWaits asks the leader why names can't be found in DNS or have no new certificate. The answer has the reasons by the ids of the jobs:
 // forDNS or forCertificate, followed by the host name.
-const AskWaits fsm.Question[struct{}, map[string]string] = "app_domains"
+const AskWaits fsm.Question[Query, map[string]string] = "app_domains"
+
+// Query narrows AskWaits. A leader of an earlier release ignores it.
+type Query struct {
+	Names []string `json:"names,omitempty"` // host names; empty for all
+}
 
 // Options come from the section [apps] of the config file.
 type Options struct {
@@ -90,15 +95,22 @@ func NewIssuer(n feature.Node, cfg Options, catalogs *state.Cache, hosts *live.T
 }
 
 // Answer answers AskWaits. It returns nil unless this node leads.
-func (i *Issuer) Answer(context.Context, struct{}) *map[string]string {
+func (i *Issuer) Answer(_ context.Context, q Query) *map[string]string {
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	if !i.leading {
 		return nil
 	}
+	var ids []string
+	for _, name := range q.Names {
+		ids = append(ids, forDNS+name, forCertificate+name)
+	}
+	if len(ids) == 0 {
+		ids = slices.Collect(maps.Keys(i.jobs))
+	}
 	all := map[string]string{}
-	for id, j := range i.jobs {
-		if j.reason != "" {
+	for _, id := range ids {
+		if j := i.jobs[id]; j != nil && j.reason != "" {
 			all[id] = j.reason
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/nodereport"
 )
 
@@ -56,9 +57,6 @@ func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.
 // SilentAfter is how long a host can be quiet and still get new places.
 const SilentAfter = 3 * hostapi.ReportEvery
 
-// AskContacts asks a node for the hosts that have called it.
-const AskContacts fsm.Question[struct{}, map[string]Contact] = "app_hosts"
-
 // Tracker holds the contacts of this node, by host.
 type Tracker struct {
 	node feature.Node
@@ -95,27 +93,35 @@ func (c *Tracker) Forget(keep map[string]*state.Host) {
 }
 
 // Answer answers AskContacts.
-func (c *Tracker) Answer(context.Context, struct{}) *map[string]Contact {
+func (c *Tracker) Answer(_ context.Context, q Query) *map[string]Contact {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	all := maps.Clone(c.all)
+	if q.Places == nil {
+		return new(maps.Clone(c.all))
+	}
+	all := map[string]Contact{}
+	for host, places := range q.Places {
+		if contact, known := c.all[host]; known {
+			all[host] = contact.only(places)
+		}
+	}
 	return &all
 }
 
 const askTimeout = 2 * time.Second
 
-// Current returns the newest contact of each host, as far as the nodes answer in time.
-func (c *Tracker) Current(ctx context.Context) map[string]Contact {
-	all := *c.Answer(ctx, struct{}{})
-	if !AnyHost(c.node.View()) {
-		return all
-	}
-	for node, answer := range feature.AskAll(ctx, &c.node, askTimeout, AskContacts, struct{}{}) {
-		if node != c.node.ID {
-			newer(all, *answer)
+// Snapshot asks all nodes what the hosts of a catalog have reported about its places. It is for routes.
+func (c *Tracker) Snapshot(ctx context.Context, catalog *state.Catalog) *Snapshot {
+	q := queryFor(catalog)
+	all := *c.Answer(ctx, q)
+	if len(catalog.Hosts) > 0 {
+		// The hosts of a silent node soon call another one. Until they do, they are shown as silent themselves.
+		answers, _ := fanout.Ask(ctx, fanout.Members(c.node.View(), c.node.Ask, askTimeout), AskContacts, q)
+		for _, a := range answers {
+			newer(all, *a.Answer)
 		}
 	}
-	return all
+	return &Snapshot{Catalog: catalog, Contacts: all, Now: c.node.Now()}
 }
 
 // AnyHost reports whether the fleet has a host.
@@ -123,13 +129,13 @@ func AnyHost(view *fsm.View) bool { return state.Hosts.Count(view) > 0 }
 
 // Section returns the part of a node's report to the leader that has its contacts.
 func Section() nodereport.Section {
-	return nodereport.While(AnyHost, AskContacts.Ask(struct{}{}))
+	return nodereport.While(AnyHost, AskContacts.Ask(Query{}))
 }
 
 // Reported returns the newest contact of each host from the nodes' reports. It is for the leader's loops.
 func (c *Tracker) Reported(ctx context.Context) map[string]Contact {
 	entries := c.node.Reports.Latest(ctx, Section())
-	all := *c.Answer(ctx, struct{}{})
+	all := *c.Answer(ctx, Query{})
 	for _, e := range entries {
 		if e.Report == nil {
 			continue

@@ -11,56 +11,107 @@ import (
 	"github.com/palisade/palisade/httpapi"
 )
 
-// AskUsage asks the leader for the usage of a month that it has not committed to the replicated state yet.
-const AskUsage fsm.Question[string, []apitypes.UsedThere] = "app_usage"
+// Query selects the usage of a month. Each other field that is set narrows it.
+type Query struct {
+	Month   string `json:"month"`
+	App     string `json:"app,omitempty"`
+	Account string `json:"account,omitempty"`
+	Host    string `json:"host,omitempty"`
+}
 
-// Answer answers AskUsage.
-func (c *Counter) Answer(_ context.Context, month string) *[]apitypes.UsedThere {
+func (q *Query) hasLedger(of ledgerOf) bool {
+	return of.month == q.Month && (q.Host == "" || q.Host == of.host)
+}
+
+func (q *Query) hasEntry(app, account string) bool {
+	return (q.App == "" || q.App == app) && (q.Account == "" || q.Account == account)
+}
+
+// appendEntries appends the selected entries of a host's ledger to all.
+func (q *Query) appendEntries(all []apitypes.UsedThere, host string, l state.Ledger) []apitypes.UsedThere {
+	for i := range l.Entries {
+		if e := &l.Entries[i]; q.hasEntry(e.App, e.Account) {
+			all = append(all, apitypes.UsedThere{App: e.App, Account: e.Account, Host: host, HostName: l.Name, Owner: l.Owner, Usage: e.Usage})
+		}
+	}
+	return all
+}
+
+// AskPending asks the leader for the usage that it has not committed yet.
+const AskPending fsm.Question[Query, []apitypes.UsedThere] = "app_pending_usage"
+
+// AskMonth returns the question that earlier releases use instead of AskPending. It always covers a whole month.
+func AskMonth() fsm.Question[string, []apitypes.UsedThere] {
+	return fsm.Question[string, []apitypes.UsedThere](state.Ledgers.Name())
+}
+
+// Answer answers AskPending.
+func (c *Counter) Answer(_ context.Context, q Query) *[]apitypes.UsedThere {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	all := []apitypes.UsedThere{}
 	for of, usage := range c.pending {
-		for _, e := range slices.Concat(usage.tried, usage.entries) {
-			if of.month == month {
-				all = append(all, apitypes.UsedThere{App: e.App, Account: e.Account, Host: of.host, HostName: usage.name, Owner: usage.owner,
-					Usage: e.Usage})
-			}
+		if q.hasLedger(of) {
+			all = q.appendEntries(all, of.host, state.Ledger{Name: usage.name, Owner: usage.owner, Entries: usage.tried})
+			all = q.appendEntries(all, of.host, state.Ledger{Name: usage.name, Owner: usage.owner, Entries: usage.entries})
 		}
 	}
 	return &all
 }
 
-// Month returns what was used in a month, including what the leader has not committed yet.
-func Month(ctx context.Context, f httpapi.Fleet, month string) []apitypes.UsedThere {
-	all := []apitypes.UsedThere{}
-	for o := range state.Ledgers.Objects(f.View()) {
-		rest, ok := strings.CutPrefix(o.ID, month+".")
-		if !ok { // of another month: skipped without decoding it, because there can be thousands
-			continue
-		}
-		host, _, _ := strings.Cut(rest, ".")
-		l, _ := state.Ledgers.Decode(o)
-		for _, e := range l.Entries {
-			all = append(all, apitypes.UsedThere{App: e.App, Account: e.Account, Host: host, HostName: l.Name, Owner: l.Owner, Usage: e.Usage})
-		}
-	}
-	leader := f.Leader()
-	if leader == "" {
-		return all
-	}
-	pending, err := httpapi.AskOne(ctx, f, AskUsage, month, leader)
-	if err != nil || pending == nil { // the committed usage is useful even without the last hour
-		return all
-	}
-	for _, u := range *pending {
-		i := slices.IndexFunc(all, func(other apitypes.UsedThere) bool {
-			return other.Host == u.Host && other.App == u.App && other.Account == u.Account
-		})
-		if i < 0 {
+// AnswerMonth answers AskMonth.
+func (c *Counter) AnswerMonth(ctx context.Context, month string) *[]apitypes.UsedThere {
+	return c.Answer(ctx, Query{Month: month})
+}
+
+// Read returns the selected usage, including what the leader has not committed yet.
+func Read(ctx context.Context, f httpapi.Fleet, q Query) []apitypes.UsedThere {
+	type key struct{ host, app, account string }
+	all, positions := []apitypes.UsedThere{}, map[key]int{}
+	for _, u := range append(committed(f.View(), q), uncommitted(ctx, f, q)...) {
+		k := key{u.Host, u.App, u.Account}
+		if i, listed := positions[k]; listed {
+			all[i].Add(u.Usage)
+		} else {
+			positions[k] = len(all)
 			all = append(all, u)
-			continue
 		}
-		all[i].Add(u.Usage)
 	}
 	return all
+}
+
+func committed(v *fsm.View, q Query) (all []apitypes.UsedThere) {
+	ledgers := state.Ledgers.Objects(v)
+	if q.App != "" {
+		ledgers = state.LedgersOfApp(v, q.Month, q.App)
+	} else if q.Account != "" {
+		ledgers = state.LedgersOfAccount(v, q.Month, q.Account)
+	}
+	for o := range ledgers {
+		month, rest, _ := strings.Cut(o.ID, ".")
+		host, _, _ := strings.Cut(rest, ".")
+		if q.hasLedger(ledgerOf{month, host}) {
+			l, _ := state.Ledgers.Decode(o)
+			all = q.appendEntries(all, host, l)
+		}
+	}
+	return all
+}
+
+// uncommitted returns nothing if the leader does not answer, because the committed usage is useful even without the last hour.
+func uncommitted(ctx context.Context, f httpapi.Fleet, q Query) []apitypes.UsedThere {
+	leader := f.Leader()
+	if leader == "" {
+		return nil
+	}
+	pending, err := httpapi.AskOne(ctx, f, AskPending, q, leader)
+	if err == nil && pending == nil {
+		pending, err = httpapi.AskOne(ctx, f, AskMonth(), q.Month, leader)
+	}
+	if err != nil || pending == nil {
+		return nil
+	}
+	return slices.DeleteFunc(*pending, func(u apitypes.UsedThere) bool {
+		return !q.hasLedger(ledgerOf{q.Month, u.Host}) || !q.hasEntry(u.App, u.Account)
+	})
 }

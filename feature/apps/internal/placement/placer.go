@@ -27,7 +27,12 @@ const (
 )
 
 // AskReasons asks the leader why apps have fewer places than they should, by app.
-const AskReasons fsm.Question[struct{}, map[string]string] = "app_reasons"
+const AskReasons fsm.Question[Query, map[string]string] = "app_reasons"
+
+// Query narrows AskReasons. A leader of an earlier release ignores it.
+type Query struct {
+	Apps []string `json:"apps,omitempty"` // empty for all
+}
 
 // Placer puts apps on hosts while this node leads.
 type Placer struct {
@@ -48,13 +53,21 @@ func NewPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, host
 }
 
 // Answer answers AskReasons.
-func (p *Placer) Answer(context.Context, struct{}) *map[string]string {
+func (p *Placer) Answer(_ context.Context, q Query) *map[string]string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.reasons == nil { // this node does not lead
 		return nil
 	}
-	all := maps.Clone(p.reasons)
+	if len(q.Apps) == 0 {
+		return new(maps.Clone(p.reasons))
+	}
+	all := map[string]string{}
+	for _, app := range q.Apps {
+		if reason := p.reasons[app]; reason != "" {
+			all[app] = reason
+		}
+	}
 	return &all
 }
 

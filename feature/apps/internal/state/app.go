@@ -3,9 +3,11 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"net/netip"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -167,3 +169,8 @@ func (a *App) Disowns(place *Place) bool {
 
 // DefaultStopTimeout is how many seconds a copy has to end, unless its app has a setting. Hosts of earlier builds know no other time.
 const DefaultStopTimeout = 30
+
+// AppsAtPort iterates over the names of the apps that have a port for visitors.
+func AppsAtPort(v *fsm.View, port uint16) iter.Seq[string] {
+	return appsByPort.IDs(v, strconv.Itoa(int(port)))
+}

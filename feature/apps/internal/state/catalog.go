@@ -1,16 +1,14 @@
 package state
 
 import (
-	"cmp"
 	"net/netip"
-	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
 
-// Catalog is what the replicated state says about apps at one log index, decoded and indexed. It is not changed afterwards.
+// Catalog is what the replicated state says about apps at one log index, joined and indexed. It has either the whole fleet (ReadAll)
+// or some apps (ReadApps). Whoever has read a catalog may change it, but the one from a Cache is shared.
 type Catalog struct {
 	Hosts  map[string]*Host
 	Apps   map[string]*App
@@ -18,7 +16,7 @@ type Catalog struct {
 	OnHost map[string][]*Place
 	OfApp  map[string][]*Place    // without those of tasks and kept volumes
 	Holder map[hostapi.Key]string // id of the place by the public key of its tunnel
-	// Stopped has the accounts whose apps must not run, with the block. silenced has those whose containers may answer requests but reach
+	// Stopped has the accounts whose apps must not run, with the block. Silenced has those whose containers may answer requests but reach
 	// nothing themselves.
 	Stopped, Silenced map[string]*fsm.Block
 	Page              hostapi.Suspension // for visitors of apps whose block is a redirect
@@ -51,48 +49,6 @@ type Catalog struct {
 	Next chan struct{} // closed once there is a newer catalog
 }
 
-// ReadAll returns the catalog of the whole fleet.
-func ReadAll(v *fsm.View) *Catalog {
-	c := &Catalog{
-		Hosts: map[string]*Host{}, Apps: map[string]*App{}, Places: map[string]*Place{},
-		OnHost: map[string][]*Place{}, OfApp: map[string][]*Place{}, TaskPlaces: map[string][]*Place{},
-		Holder: map[hostapi.Key]string{}, Stopped: map[string]*fsm.Block{}, Silenced: map[string]*fsm.Block{}, Next: make(chan struct{}),
-		Releases: map[string]*Release{}, Versions: map[string][]*Release{}, OfAccount: map[string][]*App{},
-	}
-	for o, h := range Hosts.All(v) {
-		h.ID, h.Stored = o.ID, o
-		c.Hosts[h.ID] = &h
-	}
-	for o, a := range Apps.All(v) {
-		a.ID, a.Stored = o.ID, o
-		c.Apps[a.ID], c.OfAccount[a.Account] = &a, append(c.OfAccount[a.Account], &a)
-		c.readBlocks(v, a.Account)
-	}
-	for o, r := range Releases.All(v) {
-		c.Releases[o.ID] = &r
-	}
-	for o, r := range Versions.All(v) {
-		app, _, _ := strings.Cut(o.ID, ".")
-		c.Versions[app] = append(c.Versions[app], &r)
-	}
-	for _, earlier := range c.Versions {
-		slices.SortFunc(earlier, func(a, b *Release) int { return b.Version - a.Version })
-	}
-	c.readEnded(v)
-	c.readVolumes(v)
-	settings := v.Settings()
-	c.Page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
-	for o, p := range Places.All(v) {
-		p.ID, p.Stored = o.ID, o
-		p.Kept = c.Kept[p.ID] != nil
-		c.Add(&p)
-	}
-	c.readWeb(v)
-	c.readLinks(v)
-	c.readTasks(v)
-	return c
-}
-
 // Add adds a place to the catalog and its indexes.
 func (c *Catalog) Add(p *Place) {
 	c.Places[p.ID] = p
@@ -104,22 +60,5 @@ func (c *Catalog) Add(p *Place) {
 	}
 	if p.Key != (hostapi.Key{}) {
 		c.Holder[p.Key] = p.ID
-	}
-}
-
-// readBlocks finds out what the blocks on an account mean for its apps. Only blocks that cut off matter. The others apply to addresses of
-// VMs, which apps do not have.
-func (c *Catalog) readBlocks(v *fsm.View, account string) {
-	if account == "" || v.WatchOnly() {
-		return
-	}
-	for b := range v.ActiveOn(fsm.Target{Account: account}) {
-		switch {
-		case !b.Kind.CutsOff():
-		case b.Direction == fsm.Out:
-			c.Silenced[account] = b
-		case c.Stopped[account] == nil || b.Kind != fsm.Redirect: // as for VMs, a page is shown only if no other block drops
-			c.Stopped[account] = b
-		}
 	}
 }

@@ -5,21 +5,10 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/palisade/palisade/fsm"
 )
 
 // KeepName is how long a customer's host name stays reserved for the account after the app was stopped.
 const KeepName = 30 * 24 * time.Hour
-
-func (c *Catalog) readEnded(v *fsm.View) {
-	c.Ended = map[string]*App{}
-	for o, a := range EndedApps.All(v) {
-		a.ID, a.Stored = o.ID, o
-		c.Ended[a.ID] = &a
-		c.readBlocks(v, a.Account)
-	}
-}
 
 // AppOrEnded returns the app with this name, even if it was stopped; nil if there is none.
 func (c *Catalog) AppOrEnded(name string) *App { return cmp.Or(c.Apps[name], c.Ended[name]) }

@@ -3,6 +3,9 @@
 package state
 
 import (
+	"cmp"
+	"strconv"
+
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
@@ -42,6 +45,21 @@ var (
 	WebSettings = objects.Declare(objects.Spec[Web]{Name: "app_web"})
 	// Creations has one object, CreatedID.
 	Creations = objects.Declare(objects.Spec[Creation]{Name: "app_created"})
+)
+
+// Indexes let a request about one app read only that app's objects.
+var (
+	placesByApp   = Places.Index(func(_ string, p *Place) []string { return []string{p.App} })
+	placesByHost  = Places.Index(func(_ string, p *Place) []string { return []string{p.Host} })
+	tasksByApp    = Tasks.Index(func(_ string, t *AppTask) []string { return []string{t.App} })
+	domainsByApp  = Domains.Index(func(_ string, d *Domain) []string { return []string{d.App} })
+	versionsByApp = Versions.Index(func(id string, _ *Release) []string { return []string{appOfVersion(id)} })
+	volumesByApp  = Volumes.Index(func(id string, v *Volume) []string { return []string{cmp.Or(v.Kept.App, id)} })
+	hostsByRole   = Hosts.Index(func(_ string, h *Host) []string { return []string{h.Role} })
+	appsByPort    = Apps.Index(func(_ string, a *App) []string { return []string{strconv.Itoa(int(a.Listen))} })
+
+	ledgersByApp     = Ledgers.Index(ledgerKeys(func(e Entry) string { return e.App }))
+	ledgersByAccount = Ledgers.Index(ledgerKeys(func(e Entry) string { return e.Account }))
 )
 
 // The ids of the objects that exist only once.

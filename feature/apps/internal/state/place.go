@@ -2,6 +2,7 @@ package state
 
 import (
 	"crypto/rand"
+	"iter"
 	"net/netip"
 	"strings"
 	"time"
@@ -78,4 +79,9 @@ func HostIn(p netip.Prefix, n int) netip.Addr {
 	v := uint32(a[0])<<24 | uint32(a[1])<<16 | uint32(a[2])<<8 | uint32(a[3])
 	v += uint32(n)
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)})
+}
+
+// PlacesOf iterates over all places with the name of an app, including those of tasks, kept volumes and earlier apps of that name.
+func PlacesOf(v *fsm.View, app string) iter.Seq2[*fsm.Object, Place] {
+	return Places.Each(placesByApp.Objects(v, app))
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -19,6 +20,11 @@ const KeptVersions = 5
 
 // VersionID returns the id under which an earlier release is stored.
 func VersionID(app string, version int) string { return fmt.Sprintf("%s.%d", app, version) }
+
+func appOfVersion(id string) string {
+	app, _, _ := strings.Cut(id, ".")
+	return app
+}
 
 // Release is the newest version of an app that has worked. It has all that differs between versions.
 type Release struct {

@@ -58,17 +58,6 @@ func CommandFault(command []string) string {
 	return ""
 }
 
-func (c *Catalog) readTasks(v *fsm.View) {
-	c.Tasks = map[string][]*AppTask{}
-	for o, t := range Tasks.All(v) {
-		t.Stored = o
-		c.Tasks[t.App] = append(c.Tasks[t.App], &t)
-	}
-	for _, tasks := range c.Tasks {
-		slices.SortStableFunc(tasks, func(a, b *AppTask) int { return a.Asked.Compare(b.Asked) })
-	}
-}
-
 // TasksOf returns the tasks of an app, oldest first, without those of an earlier owner.
 func (c *Catalog) TasksOf(a *App) []*AppTask {
 	return slices.DeleteFunc(slices.Clone(c.Tasks[a.ID]), func(t *AppTask) bool {

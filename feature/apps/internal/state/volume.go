@@ -89,19 +89,6 @@ func (v *Volume) Loads() bool {
 	return v.Job != nil && v.Job.Archive.Digest != "" && (!v.Job.Move || v.Old != "")
 }
 
-func (c *Catalog) readVolumes(view *fsm.View) {
-	c.Volumes, c.Kept, c.LegalHold = map[string]*Volume{}, map[string]*Volume{}, map[string]bool{}
-	c.KeepsVolumes = view.Writes() >= LifecycleFormat
-	for o, v := range Volumes.All(view) {
-		v.Stored = o
-		if v.isKept() {
-			c.Kept[v.Place], c.LegalHold[v.Kept.Account] = &v, UnderLegalHold(view, v.Kept.Account)
-		} else {
-			c.Volumes[o.ID] = &v
-		}
-	}
-}
-
 // VolumeOf returns a copy of the volume of an app. Its Place is "" if it has none yet.
 func (c *Catalog) VolumeOf(a *App) Volume {
 	switch v := c.Volumes[a.ID]; {

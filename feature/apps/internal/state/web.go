@@ -1,6 +1,8 @@
 package state
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,20 +47,6 @@ type Certificate struct {
 	Hosts map[string][]byte `json:"hosts,omitempty"`
 }
 
-func (c *Catalog) readWeb(v *fsm.View) {
-	c.Web, _ = WebSettings.Get(v, WebID)
-	c.Domains, c.DomainsOf, c.Certificates = map[string]*Domain{}, map[string][]*Domain{}, map[string]*Certificate{}
-	for o, d := range Domains.All(v) {
-		d.Name, d.Stored = o.ID, o
-		c.Domains[d.Name] = &d
-		c.DomainsOf[d.App] = append(c.DomainsOf[d.App], &d)
-	}
-	for o, certificate := range Certificates.All(v) {
-		certificate.Name, certificate.Stored = o.ID, o
-		c.Certificates[certificate.Name] = &certificate
-	}
-}
-
 // OwnName returns the name below the fleet's domain that leads to an app, or "".
 func (c *Catalog) OwnName(a *App) string {
 	if c.Web.Domain == "" {
@@ -96,4 +84,16 @@ func (c *Catalog) AccountOf(d *Domain) string {
 		return a.Account
 	}
 	return d.Account
+}
+
+// HostNames returns the fleet's domain and all host names of the catalog's apps, proven or not.
+func (c *Catalog) HostNames() []string {
+	names := slices.Collect(maps.Keys(c.Domains))
+	if c.Web.Domain == "" {
+		return names
+	}
+	for _, a := range c.Apps {
+		names = append(names, c.OwnName(a))
+	}
+	return append(names, c.Web.Domain)
 }
