@@ -41,7 +41,8 @@ type service struct {
 	counter  *metering.Counter
 	linker   *vmlink.Linker
 
-	uploading sync.Map // has the accounts of the customers who send an image to this node now
+	wakeCleaner chan struct{} // the catalog has changed, or an image arrives
+	uploading   sync.Map      // has the accounts of the customers who send an image to this node now
 }
 
 // New returns the feature.
@@ -85,6 +86,8 @@ func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: live.NewTracker(n)}
 	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
+	s.wakeCleaner = s.catalogs.Subscribe()
+	s.images.Created = s.wakeCleaner
 	s.placer = placement.NewPlacer(n, cfg.Network, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)

@@ -233,7 +233,9 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 func (b *bed) plan1(hosts ...*machine) {
 	b.t.Helper()
 	for range 2 { // the first plan gives an app its network, and the second one its places
-		b.placer.Plan(b.t.Context(), b.now())
+		if _, err := b.placer.Plan(b.t.Context(), b.now()); err != nil {
+			b.t.Fatal(err)
+		}
 	}
 	for _, m := range hosts {
 		index := b.View().Index() // with the keys that the hosts before have reported

@@ -18,7 +18,6 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -131,7 +130,7 @@ func newStreet(t *testing.T, records bool) *street {
 // work makes the hosts carry out their assignments.
 func (s *street) work(t *testing.T) AppStatus {
 	t.Helper()
-	loop.Wake(s.issuer.Woke) // the issuer does not notice that the test has changed the clock
+	s.issuer.Wake() // the issuer does not notice that the test has changed the clock
 	if _, revision := splitRevision(s.back.want.Revision); assign.ForHost(s.catalogs.Now(), s.back.id).Revision != revision {
 		s.back.follow()
 	}

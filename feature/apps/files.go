@@ -2,15 +2,17 @@ package apps
 
 import (
 	"context"
+	"errors"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const cleanEvery = time.Minute
@@ -22,27 +24,33 @@ func (s *service) files(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for c := s.catalogs.Now(); s.wait(ctx, c); { // it waits first, because the catalog lags behind the state
-		c = s.catalogs.Now()
-		s.contacts.Forget(c.Hosts)
-		if err := s.logs.Clean(time.Now()); err != nil { // by the clock of this machine, which also sets the files' times
-			s.node.Log.Warn("old output of apps can't be deleted", "error", err)
-		}
-		if err := s.images.Clean(s.usedImages(c), time.Now()); err != nil {
-			s.node.Log.Warn("unused images can't be deleted", "error", err)
-		}
-		for _, a := range c.Apps {
-			if err := s.logs.KeepOnly(a.ID, a.PlacePrefix()); err != nil {
-				s.node.Log.Warn("the output of an earlier owner's app can't be deleted", "app", a.ID, "error", err)
-			}
-		}
+	const pause = time.Second // changes come in groups
+	return reconcile.Loop{Node: &s.node, Wake: s.wakeCleaner, Pause: pause, Retry: cleanEvery, Reconcile: s.clean}.Run(ctx)
+}
+
+func (s *service) clean(context.Context) (time.Duration, error) {
+	v, now := s.node.View(), time.Now() // the clock of this machine, which also sets the files' times
+	c := state.ReadAll(v)               // the cache may lag behind, and lack an app whose files are needed
+	s.contacts.Forget(c.Hosts)
+	failed := []error{s.logs.Clean(now), s.images.Clean(usedImages(c), now)}
+	for _, a := range c.Apps {
+		failed = append(failed, s.logs.KeepOnly(a.ID, a.PlacePrefix()))
 	}
-	return nil
+	if !state.InUse(v) && !hasFiles(filepath.Join(s.node.DataDir, "apps")) {
+		return reconcile.Idle, errors.Join(failed...)
+	}
+	return cleanEvery, errors.Join(failed...)
+}
+
+// hasFiles reports whether there is a file anywhere below dir.
+func hasFiles(dir string) bool {
+	entries, _ := os.ReadDir(dir) // the stores report a folder that can't be read
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() || hasFiles(filepath.Join(dir, e.Name())) })
 }
 
 // usedImages returns the digests of the images that must be kept. The images of releases are among them, because an app can return to its
 // last release after all copies of that release have ended.
-func (s *service) usedImages(c *state.Catalog) map[string]bool {
+func usedImages(c *state.Catalog) map[string]bool {
 	used := map[string]bool{}
 	for _, a := range c.Apps {
 		used[a.Image.Digest] = true
@@ -58,24 +66,15 @@ func (s *service) usedImages(c *state.Catalog) map[string]bool {
 	for _, v := range c.Kept {
 		used[v.Saved.Digest] = true
 	}
-	for _, kind := range []objects.Kind[state.Release]{state.Releases, state.Versions} {
-		for _, r := range kind.All(s.node.View()) {
+	for _, r := range c.Releases {
+		used[r.Image.Digest] = true
+	}
+	for _, earlier := range c.Versions {
+		for _, r := range earlier {
 			used[r.Image.Digest] = true
 		}
 	}
 	return used
-}
-
-// wait returns when the next pass is due: after cleanEvery, or soon after apps have changed. It returns false if ctx has ended.
-func (s *service) wait(ctx context.Context, c *state.Catalog) bool {
-	select {
-	case <-c.Next:
-		return loop.Sleep(ctx, time.Second) // changes come in groups
-	case <-time.After(cleanEvery):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // blobs has the agent keep the used images on several nodes and in backups.
@@ -83,7 +82,7 @@ func (s *service) blobs() filestore.Blobs {
 	return filestore.Blobs{
 		Name: imagestore.Dir,
 		Wanted: func() (names []string) {
-			for digest := range s.usedImages(s.catalogs.Now()) {
+			for digest := range usedImages(s.catalogs.Now()) {
 				if imagestore.Digest.MatchString(digest) {
 					names = append(names, strings.TrimPrefix(digest, "sha256:"))
 				}

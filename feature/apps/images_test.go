@@ -21,7 +21,7 @@ func TestAnAppCanReturnToItsLastRelease(t *testing.T) {
 	b.Apply(state.Apps.Put("shop", state.App{Fronts: 1, Backs: 1, Port: 80, Image: hostapi.Image{Digest: "new"},
 		Limits: hostapi.Limits{CPU: 1, Memory: 1 << 30, Disk: 1 << 30}}, nil))
 	b.Apply(state.Releases.Put("shop", state.Release{Version: 1, Image: old}, nil))
-	if used := b.usedImages(state.ReadAll(b.View())); !used[old.Digest] || !used["new"] {
+	if used := usedImages(state.ReadAll(b.View())); !used[old.Digest] || !used["new"] {
 		t.Errorf("only these images are kept: %v", used)
 	}
 }

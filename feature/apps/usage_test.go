@@ -38,8 +38,8 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	check("before it is written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	b.counter.Write(ctx) // nobody knows whether this is written
-	b.counter.Write(t.Context())
+	_ = b.counter.Write(ctx) // nobody knows whether this is written
+	b.writeUsage()
 	check("written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 
 	b.later(15 * time.Minute)
@@ -47,7 +47,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	pass(15*time.Minute, 0)
 	front.sent = 0 // the front's process was started again
 	pass(0, 700)
-	b.counter.Write(t.Context())
+	b.writeUsage()
 	if own, err := back.Usage(t.Context()); err != nil || len(own.Apps) != 1 || own.Apps[0].App != "shop" {
 		t.Errorf("the owner of the back sees %+v, %v", own, err)
 	} else {
@@ -84,6 +84,13 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 		if all := call[UsageList](b, "GET", "/v1/app-usage", nil, 200).Items; len(all) != 1 || all[0].Owner != "ann" || all[0].HostName != "m" {
 			t.Errorf("%s it is written, the usage is %+v", when, all)
 		}
-		b.counter.Write(t.Context())
+		b.writeUsage()
+	}
+}
+
+func (b *bed) writeUsage() {
+	b.t.Helper()
+	if err := b.counter.Write(b.t.Context()); err != nil {
+		b.t.Fatal(err)
 	}
 }

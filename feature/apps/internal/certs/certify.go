@@ -65,14 +65,15 @@ func (i *Issuer) certify(ctx context.Context, c *state.Catalog, wanted map[strin
 		if err == nil && changed {
 			next := *certificate
 			next.Hosts = hosts
-			err = i.commit(ctx, state.Certificates.Put(name, next, certificate.Stored))
+			_, err = i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Put(name, next, certificate.Stored))
 		}
 		failed = errors.Join(failed, err)
 	}
 	for name, certificate := range c.Certificates {
 		// A certificate that no name needs is kept until it ends: it may be needed again, and authorities issue only a few a week.
 		if wanted[name] == nil && now.After(certificate.Until) {
-			failed = errors.Join(failed, i.commit(ctx, state.Certificates.Delete(name, certificate.Stored.Revision)))
+			_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Delete(name, certificate.Stored.Revision))
+			failed = errors.Join(failed, err)
 		}
 	}
 	return failed
@@ -126,7 +127,8 @@ func (i *Issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 		if certificate.Hosts, _, err = share(c, &certificate, key, hosts); err != nil {
 			return err
 		}
-		return i.commit(ctx, state.Certificates.Put(name, certificate, nil))
+		_, err = i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Put(name, certificate, nil))
+		return err
 	})
 }
 
@@ -184,5 +186,6 @@ func (i *Issuer) ask(ctx context.Context, c *state.Catalog, certificate *state.C
 		return nil
 	}
 	now.Renew = renew
-	return i.commit(ctx, state.Certificates.Put(certificate.Name, now, o))
+	_, err = i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Put(certificate.Name, now, o))
+	return err
 }

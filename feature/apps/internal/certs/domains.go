@@ -37,7 +37,8 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 		case a == nil && d.Free.IsZero() && !d.Proven.IsZero():
 			next.Free = now.Add(state.KeepName)
 		case a == nil && now.After(d.Free):
-			failed = errors.Join(failed, i.commit(ctx, state.Domains.Delete(name, d.Stored.Revision)))
+			_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Domains.Delete(name, d.Stored.Revision))
+			failed = errors.Join(failed, err)
 			continue
 		case a == nil: // still reserved for the account of the stopped app
 			continue
@@ -45,7 +46,8 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 			next.Free, next.Account = time.Time{}, a.Account
 		}
 		if next != *d {
-			failed = errors.Join(failed, i.commit(ctx, state.Domains.Put(name, next, d.Stored)))
+			_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Domains.Put(name, next, d.Stored))
+			failed = errors.Join(failed, err)
 			continue
 		}
 		if !d.Proven.IsZero() || c.Web.Domain == "" {
@@ -60,7 +62,8 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 			}
 			next := *d
 			next.Proven = i.node.Now()
-			return i.commit(ctx, state.Domains.Put(name, next, d.Stored))
+			_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Domains.Put(name, next, d.Stored))
+			return err
 		})
 	}
 	return failed

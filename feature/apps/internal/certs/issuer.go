@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -65,11 +66,10 @@ type Options struct {
 type Issuer struct {
 	node     feature.Node
 	cfg      Options
-	catalogs *state.Cache
 	contacts *live.Tracker
 
 	client  func() (*http.Client, error)
-	Woke    chan struct{}
+	wake    chan struct{} // the catalog has changed, or a job has ended
 	working sync.WaitGroup
 
 	lock    sync.Mutex
@@ -90,7 +90,7 @@ type job struct {
 
 // NewIssuer returns an issuer without jobs.
 func NewIssuer(n feature.Node, cfg Options, catalogs *state.Cache, hosts *live.Tracker) *Issuer {
-	return &Issuer{node: n, cfg: cfg, catalogs: catalogs, contacts: hosts, Woke: make(chan struct{}, 1), jobs: map[string]*job{},
+	return &Issuer{node: n, cfg: cfg, contacts: hosts, wake: catalogs.Subscribe(), jobs: map[string]*job{},
 		client: sync.OnceValues(func() (*http.Client, error) { return domain.NewHTTP(cfg.ACMERoots) })}
 }
 
@@ -134,28 +134,11 @@ func (i *Issuer) Run(ctx context.Context) error {
 	i.lead(true)
 	defer i.lead(false)
 	defer i.working.Wait()
-	for {
-		next := i.catalogs.Now().Next // before the state is read, so that no change is missed
-		c, pause := state.ReadAll(i.node.View()), issueEvery
-		if err := i.step(ctx, c); err != nil && ctx.Err() == nil {
-			i.node.Log.Warn("the host names of apps can't be updated", "error", err)
-		}
-		for name := range i.wanted(c) {
-			if c.Certificates[name] == nil {
-				pause = issueSoon
-			}
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-next:
-		case <-i.Woke:
-		case <-timer.C:
-		case <-ctx.Done():
-			return nil
-		}
-		timer.Stop()
-	}
+	return reconcile.Loop{Node: &i.node, Wake: i.wake, Reconcile: i.round}.Run(ctx)
 }
+
+// Wake starts a round at once, for tests that move the clock.
+func (i *Issuer) Wake() { loop.Wake(i.wake) }
 
 func (i *Issuer) lead(leading bool) {
 	i.lock.Lock()
@@ -163,16 +146,24 @@ func (i *Issuer) lead(leading bool) {
 	i.leading, i.jobs = leading, map[string]*job{}
 }
 
-func (i *Issuer) step(ctx context.Context, c *state.Catalog) error {
-	if i.cfg.Domain == "" && c.Web.Thumbprint == "" {
-		return nil
+func (i *Issuer) round(ctx context.Context) (time.Duration, error) {
+	v := i.node.View()
+	web, _ := state.WebSettings.Get(v, state.WebID)
+	if i.cfg.Domain == "" && web.Thumbprint == "" {
+		return reconcile.Idle, nil
 	}
-	if changed, err := i.agree(ctx, &c.Web); changed || err != nil {
-		return err // the next step reads what was written
+	if changed, err := i.agree(ctx, &web); changed || err != nil {
+		return issueEvery, err // the write starts the next round
 	}
-	wanted := i.wanted(c)
+	c := state.ReadAll(v)
+	wanted, next := i.wanted(c), issueEvery
+	for name := range wanted {
+		if c.Certificates[name] == nil {
+			next = issueSoon
+		}
+	}
 	i.forget(c, wanted)
-	return errors.Join(i.customers(ctx, c), i.certify(ctx, c, wanted))
+	return next, errors.Join(i.customers(ctx, c), i.certify(ctx, c, wanted))
 }
 
 // agree writes what this node's config says about domains into the replicated state, with an account for the certificate authority.
@@ -200,15 +191,8 @@ func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, er
 		return false, nil
 	}
 	old, _ := state.WebSettings.Object(i.node.View(), state.WebID)
-	return true, i.commit(ctx, state.WebSettings.Put(state.WebID, want, old))
-}
-
-func (i *Issuer) commit(ctx context.Context, ops ...fsm.Op) error {
-	_, err := i.node.Commit(ctx, "node:"+i.node.ID, ops...)
-	if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeRevision {
-		return nil // the next step sees what has changed
-	}
-	return err
+	_, err = i.node.Commit(ctx, "node:"+i.node.ID, state.WebSettings.Put(state.WebID, want, old))
+	return true, err
 }
 
 // The beginnings of the ids of jobs, before the host name.
@@ -245,6 +229,9 @@ func (i *Issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 		ctx, cancel := context.WithTimeout(ctx, issueTime)
 		defer cancel()
 		err := do(ctx)
+		if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeRevision {
+			err = nil // the next round sees what has changed
+		}
 		i.lock.Lock()
 		defer i.lock.Unlock()
 		current.busy, current.done, current.reason = false, err == nil, ""
@@ -258,7 +245,7 @@ func (i *Issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 			current.pause = min(max(first, 3*current.pause), longest)
 			current.next = i.node.Now().Add(max(current.pause, min(domain.RetryAfter(err), longestLimit)))
 		}
-		loop.Wake(i.Woke)
+		loop.Wake(i.wake)
 	})
 }
 

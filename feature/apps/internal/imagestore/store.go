@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 const (
@@ -41,6 +42,9 @@ var ErrNoImage = errors.New("no node that answers has it; upload it again")
 
 // Store has the files of images on this node's disk, named by their digests.
 type Store struct {
+	// Created is woken when a file is created, which Clean may have to delete later. It may be nil.
+	Created chan struct{}
+
 	dir     string
 	node    feature.Node
 	largest int64
@@ -73,6 +77,7 @@ func (i *Store) create(size int64) (f *os.File, remove func(), err error) {
 	if f, err = os.CreateTemp(i.dir, temporary); err != nil {
 		return nil, nil, err
 	}
+	loop.Wake(i.Created)
 	return f, func() {
 		_ = f.Close() // closing it twice does no harm
 		_ = os.Remove(f.Name())

@@ -3,6 +3,7 @@ package metering
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -11,8 +12,9 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -66,22 +68,37 @@ type pair struct{ front, back string } // ids of places
 func (c *Counter) Run(ctx context.Context) error {
 	c.Begin()
 	c.written = c.node.Now()
-	pacer := idle.NewPacer(&c.node, c.hasWork)
-	for pacer.Tick(ctx, countEvery) { // sleeps first, because the leader before may still be writing
-		p := &live.Snapshot{Contacts: c.contacts.Reported(ctx), Catalog: state.ReadAll(c.node.View()), Now: c.node.Now()}
-		if ctx.Err() != nil {
-			break
-		}
-		c.Count(p)
-		if p.Now.Sub(c.written) >= writeEvery {
-			c.written = p.Now
-			c.Write(ctx)
-		}
+	defer c.writeLast(ctx)
+	if c.hasWork(c.node.View()) && !loop.Sleep(ctx, countEvery) { // the leader before may still be writing
+		return nil
 	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWrite)
+	return reconcile.Loop{Node: &c.node, Every: countEvery, While: c.hasWork, Retry: countEvery, Reconcile: c.round}.Run(ctx)
+}
+
+func (c *Counter) round(ctx context.Context) (time.Duration, error) {
+	p := &live.Snapshot{Contacts: c.contacts.Reported(ctx), Catalog: state.ReadAll(c.node.View()), Now: c.node.Now()}
+	if ctx.Err() != nil { // this node has stopped leading, so reports may be missing
+		return reconcile.Idle, ctx.Err()
+	}
+	c.Count(p)
+	if p.Now.Sub(c.written) < writeEvery {
+		return reconcile.Idle, nil
+	}
+	err := c.Write(ctx)
+	// Only refusals are retried before the next hour. A write with an unknown outcome may still be applied, and would then be billed twice.
+	if _, refused := errors.AsType[*fsm.Error](err); !refused {
+		c.written = p.Now
+	}
+	return reconcile.Idle, err
+}
+
+// writeLast writes what is pending after ctx has ended.
+func (c *Counter) writeLast(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWrite)
 	defer cancel()
-	c.Write(last)
-	return nil
+	if err := c.Write(ctx); err != nil {
+		c.node.Log.Warn("the last usage of apps was not written", "error", err)
+	}
 }
 
 // hasWork reports whether there is something to count or to write.

@@ -36,17 +36,20 @@ func book(all []state.Entry, e state.Entry) []state.Entry {
 	return all
 }
 
-// Write adds what is pending to the ledgers, one host after the other.
-func (c *Counter) Write(ctx context.Context) {
+// Write adds what is pending to the ledgers, one host after the other. If the outcome of a write is unknown, it stops and returns only
+// that error.
+func (c *Counter) Write(ctx context.Context) error {
+	var failed []error
 	v := c.node.View()
 	for of, usage := range c.pending { // only this goroutine changes it
 		l := state.Ledger{Name: usage.name, Owner: usage.owner, Until: c.until.UTC(), Entries: c.try(v, of, usage)}
 		_, err := c.node.Commit(ctx, "node:"+c.node.ID, ledgerOps(v, of, l)...)
 		if err != nil {
-			c.node.Log.Warn("what apps have used is not written yet", "host", of.host, "error", err)
+			err = fmt.Errorf("write the usage of host %s: %w", of.host, err)
 			if _, refused := errors.AsType[*fsm.Error](err); !refused {
-				return // nothing can be written now
+				return err
 			}
+			failed = append(failed, err)
 			continue
 		}
 		c.lock.Lock()
@@ -55,9 +58,10 @@ func (c *Counter) Write(ctx context.Context) {
 	}
 	if old := oldLedgers(v, c.node.Now()); len(old) > 0 {
 		if _, err := c.node.Commit(ctx, "node:"+c.node.ID, old...); err != nil {
-			c.node.Log.Warn("old ledgers of apps can't be deleted", "error", err)
+			failed = append(failed, fmt.Errorf("delete old ledgers: %w", err))
 		}
 	}
+	return errors.Join(failed...)
 }
 
 // try returns the entries to write now. They include those of an earlier try, unless the ledger shows that they were written after all.

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -38,7 +39,7 @@ type Query struct {
 type Placer struct {
 	node     feature.Node
 	network  netip.Prefix
-	catalogs *state.Cache
+	changes  <-chan struct{}
 	contacts *live.Tracker
 
 	lock    sync.Mutex
@@ -49,7 +50,7 @@ type Placer struct {
 
 // NewPlacer returns a placer that gives each app a /24 of network.
 func NewPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *live.Tracker) *Placer {
-	return &Placer{node: n, network: network, catalogs: catalogs, contacts: hosts}
+	return &Placer{node: n, network: network, changes: catalogs.Subscribe(), contacts: hosts}
 }
 
 // Answer answers AskReasons.
@@ -96,41 +97,23 @@ func (p *Placer) Run(ctx context.Context) error {
 	began := p.node.Now()
 	defer p.set(nil)
 	defer p.last.Store(nil)
-	for {
-		next := p.catalogs.Now().Next // before the state is read, so that no change is missed
-		busy := p.Plan(ctx, began)
-		pause := planEvery
-		if busy {
-			pause = planSoon
-		}
-		if hasNewApp(p.catalogs.Now(), p.node.Now()) {
-			pause = planEagerly
-		}
-		timer := time.NewTimer(pause)
-		if p.last.Load() == nil { // there are no hosts and no apps
-			timer.Stop()
-		}
-		select {
-		case <-next:
-		case <-timer.C:
-		case <-ctx.Done():
-			return nil
-		}
-		timer.Stop()
-	}
+	return reconcile.Loop{
+		Node: &p.node, Wake: p.changes,
+		Reconcile: func(ctx context.Context) (time.Duration, error) { return p.Plan(ctx, began) },
+	}.Run(ctx)
 }
 
-// Plan makes one plan and writes it. It returns whether more is to be done soon.
-func (p *Placer) Plan(ctx context.Context, began time.Time) (busy bool) {
+// Plan makes one plan and writes it. It returns when the next one is due. began is when this node became the leader.
+func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, error) {
 	heard := p.contacts.Reported(ctx)
 	if ctx.Err() != nil {
-		return false // this node has stopped leading, so reports may be missing
+		return reconcile.Idle, ctx.Err() // this node has stopped leading, so reports may be missing
 	}
 	c := state.ReadAll(p.node.View())
 	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
-		return false
+		return reconcile.Idle, nil
 	}
 	next := plan{
 		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: p.network,
@@ -145,15 +128,24 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (busy bool) {
 	next.run()
 	p.set(next.reasons)
 	p.last.Store(next.summary())
+	var failed []error
 	for _, group := range slices.Sorted(maps.Keys(next.ops)) {
-		_, err := p.node.Commit(ctx, "node:"+p.node.ID, next.ops[group]...)
-		if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeRevision {
-			busy = true // somebody else, such as a host, has changed the same objects
-		} else if err != nil && ctx.Err() == nil {
-			p.node.Log.Warn("the places of an app can't be written", "of", group, "error", err)
+		if _, err := p.node.Commit(ctx, "node:"+p.node.ID, next.ops[group]...); err != nil {
+			failed = append(failed, fmt.Errorf("write the plan for %s: %w", group, err))
 		}
 	}
-	return busy || len(next.ops) > 0 || next.waits()
+	return next.interval(), errors.Join(failed...)
+}
+
+// interval returns the time until the next plan is due.
+func (p *plan) interval() time.Duration {
+	switch {
+	case hasNewApp(p.Catalog, p.Now):
+		return planEagerly
+	case len(p.ops) > 0 || p.waits():
+		return planSoon
+	}
+	return planEvery
 }
 
 // hasNewApp reports whether an app that has never worked was stored a moment ago.

@@ -20,7 +20,7 @@ func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	p := &Placer{node: node, contacts: live.NewTracker(node)}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if p.Plan(ended, w.now) || p.last.Load() != nil {
+	if _, err := p.Plan(ended, w.now); err == nil || p.last.Load() != nil {
 		t.Error("a node that does not lead has made a plan")
 	}
 }

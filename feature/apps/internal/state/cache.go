@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects"
 )
 
@@ -17,11 +18,22 @@ type Cache struct {
 	at   Endpoints
 	cur  atomic.Pointer[Catalog]
 	seen atomic.Uint64 // log index at which cur matches the state; cur may match at later ones, too
+
+	subscribers []chan struct{}
+	wasInUse    bool // only Run uses it
 }
 
 // NewCache returns a cache that Run keeps up to date.
 func NewCache(n feature.Node, at Endpoints) *Cache {
 	return &Cache{node: n, at: at}
+}
+
+// Subscribe returns a trigger for a loop. It fires once Now has a new catalog, but never in a fleet that does not use apps. Subscribe must
+// be called before Run.
+func (k *Cache) Subscribe() chan struct{} {
+	wake := make(chan struct{}, 1)
+	k.subscribers = append(k.subscribers, wake)
+	return wake
 }
 
 // Now returns the present catalog.
@@ -46,9 +58,16 @@ func (k *Cache) set(v *fsm.View) {
 	if old != nil {
 		close(old.Next)
 	}
+	inUse := InUse(v)
+	if inUse || k.wasInUse {
+		for _, wake := range k.subscribers {
+			loop.Wake(wake)
+		}
+	}
+	k.wasInUse = inUse
 }
 
-// Run follows the replicated state.
+// Run follows the replicated state. It consumes every event, because Index must advance even if the catalog stays the same.
 func (k *Cache) Run(ctx context.Context) error {
 	v := k.node.View()
 	changes := k.node.Watch(v.Index())
@@ -75,6 +94,11 @@ func (c *Catalog) concerns(e *fsm.Event) bool {
 		return true
 	}
 	return e.Block != nil && e.Block.Target.Account != "" || e.Node != nil || e.Fleet != nil || e.Settings != nil
+}
+
+// InUse reports whether the state has any object that belongs in a catalog.
+func InUse(v *fsm.View) bool {
+	return slices.ContainsFunc(catalogKinds(), func(k *objects.Info) bool { return k.Count(v) > 0 })
 }
 
 func catalogKinds() []*objects.Info {

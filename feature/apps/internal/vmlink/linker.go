@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -34,6 +35,7 @@ const AskLinks fsm.Question[struct{}, map[string]string] = "app_links"
 type Linker struct {
 	node     feature.Node
 	catalogs *state.Cache
+	changes  <-chan struct{}
 	rules    linkRules
 	faults   atomic.Pointer[map[string]string] // see AskLinks
 	ends     map[string]*linkEnd               // only Run uses it
@@ -49,7 +51,7 @@ type linkSpec struct {
 
 // NewLinker returns a linker without open links.
 func NewLinker(n feature.Node, catalogs *state.Cache) *Linker {
-	return &Linker{node: n, catalogs: catalogs, rules: newLinkRules()}
+	return &Linker{node: n, catalogs: catalogs, changes: catalogs.Subscribe(), rules: newLinkRules()}
 }
 
 // Restriction returns the rules that the agent must keep in the kernel. No link opens without them.
@@ -68,20 +70,17 @@ func (k *Linker) Run(ctx context.Context) error {
 	}
 	k.ends = map[string]*linkEnd{}
 	defer k.closeOthers(nil)
-	for ctx.Err() == nil {
-		c := k.catalogs.Now()
-		k.pass(ctx, c)
-		var tick <-chan time.Time
-		if len(c.LinkedVMs) > 0 {
-			tick = time.After(loop.UntilTick(linkEvery))
-		}
-		select {
-		case <-c.Next:
-		case <-tick:
-		case <-ctx.Done():
-		}
+	return reconcile.Loop{Node: &k.node, Wake: k.changes, Reconcile: k.round}.Run(ctx)
+}
+
+// round never fails: the fault of a link is shown in the status of its app.
+func (k *Linker) round(ctx context.Context) (time.Duration, error) {
+	c := k.catalogs.Now()
+	k.pass(ctx, c)
+	if len(c.LinkedVMs) == 0 {
+		return reconcile.Idle, nil
 	}
-	return nil
+	return loop.UntilTick(linkEvery), nil
 }
 
 func (k *Linker) pass(ctx context.Context, c *state.Catalog) {
