@@ -16,7 +16,7 @@ func TestTheOwnerLearnsWhatWasMeasured(t *testing.T) {
 	way := tunnel.Path{Front: netip.MustParseAddr("203.0.113.5"), RoundTrip: 12345 * time.Microsecond, Largest: 1500}
 	narrow := way
 	narrow.Largest = 1300
-	const ready = "Ready. This machine lends 2 cores, 2.0 GiB of memory and 10.0 GiB of disk.\n"
+	const ready = "Ready. This machine lends 2 cores, 2.0 GiB of memory and 10 GiB of disk.\n"
 	for _, c := range []struct {
 		joined Joined
 		want   string

@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // offer fills in what the owner did not say: half of the machine's cores and memory, and half of the free disk.
@@ -63,17 +64,7 @@ func describe(flag string, n float64) string {
 // size is a number of bytes. People write it as 512MiB or 2GiB.
 type size int64
 
-func (s size) String() string {
-	switch {
-	case s < 1<<10:
-		return fmt.Sprintf("%d B", int64(s))
-	case s < 1<<20:
-		return fmt.Sprintf("%d KiB", s>>10)
-	case s < 1<<30:
-		return fmt.Sprintf("%d MiB", s>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(s)/(1<<30))
-}
+func (s size) String() string { return text.Size(s, text.Binary) }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (s *size) UnmarshalText(text []byte) error {
