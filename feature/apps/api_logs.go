@@ -7,9 +7,11 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/fanout"
 )
 
 type logsInput struct {
@@ -43,16 +45,18 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	if own := s.logs.Answer(ctx, q); own != nil {
 		all = *own
 	}
-	const timeout = 2 * time.Second
-	others := feature.AskAll(ctx, &s.node, timeout, logstore.AskLines, q)
-	delete(others, s.node.ID)
-	for _, lines := range others {
-		all = append(all, slices.DeleteFunc(*lines, func(l logstore.Line) bool { return !q.Matches(l) })...) // earlier versions ignore q.Before
+	answers, silent := fanout.Ask(ctx, live.OtherNodes(&s.node), logstore.AskLines, q)
+	for _, answer := range answers {
+		// Earlier versions ignore q.Before.
+		all = append(all, slices.DeleteFunc(*answer.Answer, func(l logstore.Line) bool { return !q.Matches(l) })...)
 	}
 	if !known && len(all) == 0 {
 		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	out := AppLines{Items: []AppLine{}}
+	if f.Customer(ctx) == "" {
+		out.Silent = silent
+	}
 	if all = logstore.Newest(all, q.Limit); len(all) > limit {
 		all = all[1:]
 		out.Next = new(all[0].Cursor())

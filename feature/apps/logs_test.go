@@ -62,3 +62,15 @@ func TestTheLastTenMegabytesAreKept(t *testing.T) {
 		t.Errorf("a wrong cursor is refused with %q", p.Detail)
 	}
 }
+
+func TestOnlyStaffLearnWhichNodesLinesAreMissing(t *testing.T) {
+	b := newBed(t)
+	b.runShop()
+	b.Admit("n2")
+	if silent := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Silent; len(silent) != 1 || silent[0].Node != "n2" {
+		t.Errorf("the silent nodes are %v, want n2", silent)
+	}
+	if answer := b.as("ann", "GET", "/v1/apps/shop/logs", nil, 200); strings.Contains(answer, "n2") {
+		t.Errorf("a customer is told %s", answer)
+	}
+}

@@ -1,6 +1,10 @@
 package apitypes
 
-import "time"
+import (
+	"time"
+
+	"github.com/palisade/palisade/httpapi/wire"
+)
 
 // MaxLines is the largest number of lines in AppLines.
 const MaxLines = 5000
@@ -9,6 +13,8 @@ const MaxLines = 5000
 type AppLines struct {
 	Items []AppLine `json:"items" nullable:"false" doc:"The newest lines, oldest first. They are kept for 7 days"`
 	Next  *string   `json:"next" doc:"For the parameter cursor; null if there are no earlier lines"`
+
+	Silent []wire.SilentNode `json:"silent,omitempty" doc:"Nodes that did not answer: the lines that they have stored are missing. Only for staff"`
 }
 
 // AppLine is a line that an app has written.

@@ -40,6 +40,9 @@ func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
+	for _, s := range lines.Silent {
+		t.Note("Lines may be missing from %s: %s\n", s.Node, s.Why)
+	}
 	if err := printLines(t, lines); err != nil || !c.Follow {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,7 +109,13 @@ func (c *Tracker) Answer(_ context.Context, q Query) *map[string]Contact {
 	return &all
 }
 
-const askTimeout = 2 * time.Second
+// OtherNodes returns the other members of the fleet, any of which a host may have reported to.
+func OtherNodes(n *feature.Node) fanout.Nodes {
+	const timeout = 2 * time.Second
+	nodes := fanout.Members(n.View(), n.Ask, timeout)
+	nodes.IDs = slices.DeleteFunc(nodes.IDs, func(id string) bool { return id == n.ID })
+	return nodes
+}
 
 // Snapshot asks all nodes what the hosts of a catalog have reported about its places. It is for routes.
 func (c *Tracker) Snapshot(ctx context.Context, catalog *state.Catalog) *Snapshot {
@@ -116,7 +123,7 @@ func (c *Tracker) Snapshot(ctx context.Context, catalog *state.Catalog) *Snapsho
 	all := *c.Answer(ctx, q)
 	if len(catalog.Hosts) > 0 {
 		// The hosts of a silent node soon call another one. Until they do, they are shown as silent themselves.
-		answers, _ := fanout.Ask(ctx, fanout.Members(c.node.View(), c.node.Ask, askTimeout), AskContacts, q)
+		answers, _ := fanout.Ask(ctx, OtherNodes(&c.node), AskContacts, q)
 		for _, a := range answers {
 			newer(all, *a.Answer)
 		}

@@ -93,6 +93,7 @@ export interface components {
         AppLines: {
             items: components["schemas"]["AppLine"][];
             next: string | null;
+            silent?: components["schemas"]["SilentNode"][] | null;
         };
         AppLink: {
             address: string;
