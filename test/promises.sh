@@ -28,20 +28,20 @@ without_moves() {
 		gsub(/(httpapi|feature\/move)\./, "", line)
 		gsub(/\[A any\]/, "[A]", line)
 		sub(/ sent(\)| to )/, " Fields&", line); sub(/ Fields sent/, " Fields", line) # Fields was an alias of sent
-		sub(/\]neighbour to /, "]Neighbour to ", line) # programs could not name this type
 		if (!match(line, /: changed from /)) { print; next }
 		split(substr(line, RSTART + RLENGTH), types, " to ")
-		if (types[1] != types[2]) print
+		if (tolower(types[1]) != tolower(types[2])) print # a move exports the types of fields, which programs could not name
 	}'
 }
 
 moved_types() {
 	local now public before names
-	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{homeapi,migrate,state}; do
+	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{homeapi,migrate,state} \
+		feature/apps/internal/{apitypes,state}; do
 		public=${now%/internal/*}
 		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")
 		[ -d "$source/$before" ] || continue
-		names=$(sed -nE "s/^type ([A-Z]\w*).* = ${now##*/}\..*/\1/p" "$public"/*.go | paste -sd'|')
+		names=$(sed -nE "s/^type ([A-Z]\w*)(.* =)? ${now##*/}\..*/\1/p" "$public"/*.go | paste -sd'|')
 		(cd "$source" && "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
 		"$apidiff" -allow-internal -incompatible "$work/moved" "$module/$now" | sed -E "s|$module/||g" |
 			sed -nE "/^- \w+: removed$/d; s#^- (\(?\*?($names)\b)#$public.\1#p"
