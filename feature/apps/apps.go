@@ -1,6 +1,7 @@
 // Package apps runs web apps on machines that other people own. This package is the fleet's side: it knows the machines (hosts), decides
 // which of them run an app, and answers the hosts' requests. Package hostapi has what a host and the fleet tell each other. Package domain
-// gets certificates for the fleet, and both sides use package image. The other packages below this folder are the host's side.
+// gets certificates for the fleet, and both sides use package image. The parts of the fleet's side are below internal; the other
+// packages below this folder are the host's side.
 //
 // See DESIGN.md for what is in the replicated state, and for what a host can't do.
 package apps

@@ -162,7 +162,7 @@ func (p *plan) tooLarge(a *state.App, good []*state.Place) string {
 	return ""
 }
 
-// leftWithout returns a function like plan.left that counts the resources of the app's other versions as free.
+// leftWithout returns a function like Left that counts the resources of the app's other versions as free.
 func (p *plan) leftWithout(a *state.App) func(*state.Host) hostapi.Offer {
 	return func(h *state.Host) hostapi.Offer {
 		return live.OfferLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {

@@ -25,7 +25,7 @@ type App struct {
 	Account string `json:"account,omitempty"` // a block on the account stops the app
 	Fronts  int    `json:"fronts"`
 	Backs   int    `json:"backs"`
-	// Version grows with every change that needs new containers. The leader sets it, see screen.
+	// Version grows with every change that needs new containers. The leader's screen sets it.
 	Version int            `json:"version"`
 	First   int            `json:"first,omitempty"`  // the first version of this app; lower ones are of an earlier app with the same name
 	Newest  int            `json:"newest,omitempty"` // the highest version so far, if the app has returned to an earlier one

@@ -11,7 +11,7 @@ import (
 // KeepVolumeFor is how long a volume stays after its app has stopped using it.
 const KeepVolumeFor = 7 * 24 * time.Hour
 
-// KeptVolume describes a volume that no app uses. Its data does not change, so one archive in volume.Saved serves all who ask.
+// KeptVolume describes a volume that no app uses. Its data does not change, so one archive in Volume.Saved serves all who ask.
 type KeptVolume struct {
 	App     string     `json:"app"`
 	Account string     `json:"account,omitempty"`

@@ -20,7 +20,7 @@ type VMLink struct {
 	VM      string     `json:"vm"`
 	Address netip.Addr `json:"address"` // of the VM
 	Ports   []uint16   `json:"ports"`
-	Slot    int        `json:"slot"` // unique in the app; see alias
+	Slot    int        `json:"slot"` // unique in the app; see App.Alias
 }
 
 // LinkKey is the public key of a link's tunnel on the VM's node.
