@@ -95,7 +95,7 @@ func (m *meter) used(dir *filestore.Dir, _ struct{}) *usedAnswer {
 		id  string
 		key sumKey
 	}
-	heirs := sync.OnceValue(func() map[string]string { return heirsOf(view) }) // reads all quotas of the fleet
+	heirs := sync.OnceValue(func() map[string]string { return heirsOf(view) })
 	out, quotas := &usedAnswer{map[string]nodeSum{}}, map[customer][]present{}
 	for _, r := range all.Rows {
 		of, known := quotas[customer{r.VM, r.Owner, r.FirstOwner}]
