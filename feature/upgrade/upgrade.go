@@ -4,18 +4,17 @@ package upgrade
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -27,7 +26,7 @@ const (
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "upgrade", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
-		f := &finisher{node: n, log: n.Log}
+		f := &finisher{node: n}
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "upgrade", Run: f.run}},
 			Problems: []feature.Problem{{
@@ -43,29 +42,28 @@ func New() feature.Feature {
 // finisher runs on the leader.
 type finisher struct {
 	node       feature.Node
-	log        *slog.Logger
 	unfinished atomic.Value // the text of the problem, a string
 }
 
 func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
-	pacer := idle.NewPacer(&f.node, func(view *fsm.View) bool {
-		u := httpapi.UpgradeOf(view)
-		return u.State == wire.UpgradeWaiting || next(view, u, f.node.Now()) != nil
-	})
-	for pacer.Tick(ctx, lookEvery) {
-		view := f.node.View()
-		u := httpapi.UpgradeOf(view)
-		f.unfinished.Store(problem(u))
-		op := next(view, u, f.node.Now())
-		if op == nil {
-			continue
-		}
-		if err := f.write(ctx, view, op); err != nil {
-			f.log.Warn("the upgrade can't be made final now; trying again", "err", err)
-		}
+	ofNode := func(e *fsm.Event) bool { return e.Node != nil }
+	return reconcile.Loop{Node: &f.node, Delay: lookEvery, Events: ofNode, Every: lookEvery, While: canFinish, Reconcile: f.round}.Run(ctx)
+}
+
+func canFinish(view *fsm.View) bool {
+	u := view.Upgrade()
+	return u.From != u.To && len(u.Behind) == 0
+}
+
+func (f *finisher) round(ctx context.Context) (time.Duration, error) {
+	view := f.node.View()
+	u := httpapi.UpgradeOf(view)
+	f.unfinished.Store(problem(u))
+	if op := next(view, u, f.node.Now()); op != nil {
+		return reconcile.Idle, f.write(ctx, view, op)
 	}
-	return nil
+	return reconcile.Idle, nil
 }
 
 func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {

@@ -92,7 +92,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 				f.Apply(feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
 			n := featuretest.Node(f, feature.Node{})
-			work := &finisher{node: n, log: n.Log}
+			work := &finisher{node: n}
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan error)
 			go func() { ended <- work.run(ctx) }()
