@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -90,13 +91,13 @@ type witness struct{ node feature.Node }
 
 // Run works until ctx ends.
 func (w *witness) Run(ctx context.Context) error {
-	for outages := true; loop.SleepUntilTick(ctx, readEvery); {
+	outages := true
+	round := func(ctx context.Context) (time.Duration, error) {
 		err := w.round(ctx, outages)
-		if outages = outages && err != nil; err != nil && ctx.Err() == nil {
-			w.node.Log.Warn("problems of nodes are missing in the time line; trying again", "err", err)
-		}
+		outages = outages && err != nil
+		return loop.UntilTick(readEvery), err
 	}
-	return nil
+	return reconcile.Loop{Node: &w.node, Delay: loop.UntilTick(readEvery), Reconcile: round}.Run(ctx)
 }
 
 // round reads the nodes' reports, and writes what has changed. With outages, it also looks for a time without a leader.
