@@ -9,14 +9,14 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/text"
 )
 
 const (
 	// lookEvery is the interval at which the leader checks whether people still have to decide about a successor. No decision is needed
 	// once the blocks are lifted or an owner is set.
-	lookEvery  = 5 * time.Second
-	retryPause = time.Second
+	lookEvery = 5 * time.Second
 	// ownerPatience is how long a new VM may have no owner before people are told: panels create the VM first and set its owner later.
 	ownerPatience = 5 * time.Minute
 )
@@ -35,30 +35,21 @@ func (w *worker) belongings(view *fsm.View) *belongings {
 func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	w.memory.read(w.node.View())
-	for look := true; ctx.Err() == nil; {
-		pause := lookEvery
-		if look {
-			repeat, err := w.round(ctx)
-			if repeat {
-				continue
-			}
-			message, asked := problem(w.belongings(w.node.View()), w.node.Now())
-			w.open.Store(message)
-			if look = asked; err != nil && ctx.Err() == nil {
-				w.node.Log.Warn("blocks, owner or settings of a VM could not be transferred to its successor yet; trying again", "err", err)
-				look, pause = true, retryPause
-			}
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		case <-w.memory.wake:
-			look = true
-		}
-		timer.Stop()
+	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Reconcile: w.reconcile}.Run(ctx)
+}
+
+// reconcile runs a round, and updates the problem once nothing is left to change.
+func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
+	changed, err := w.round(ctx)
+	if changed {
+		return reconcile.Again, err
 	}
-	return nil
+	message, undecided := problem(w.belongings(w.node.View()), w.node.Now())
+	w.open.Store(message)
+	if undecided {
+		return lookEvery, err
+	}
+	return reconcile.Idle, err
 }
 
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
