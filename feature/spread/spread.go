@@ -2,6 +2,7 @@
 package spread
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -58,7 +59,7 @@ func New() feature.Feature {
 		s := &steerer{cfg: cfg, log: n.Log, sys: "/sys", meter: newMeter("/proc"), memory: &memory{dir: n.Dir("", filestore.Limits{})}}
 		topic, answer := askCores.By(s.Answer)
 		return feature.Parts{
-			Loops:   []feature.Loop{{Name: "cores", Run: s.Run}},
+			Loops:   []feature.Loop{{Name: "cores", Run: func(ctx context.Context) error { return s.Run(ctx, &n) }}},
 			Answers: map[string]fsm.Answerer{topic: answer},
 			Problems: []feature.Problem{{
 				Code: "spread_failing", Severity: fsm.Warning,

@@ -13,8 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/cores"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -41,19 +42,20 @@ type steerer struct {
 }
 
 // Run spreads packets until ctx ends. Then everything stays as it is.
-func (s *steerer) Run(ctx context.Context) error {
+func (s *steerer) Run(ctx context.Context, n *feature.Node) error {
 	if err := s.memory.Load(); err != nil {
 		s.log.Warn("it is not known which masks the agent has set before; they stay as they are", "err", err)
 	}
-	for {
-		s.steer()
-		for range turn {
-			s.read()
-			if !loop.Sleep(ctx, step) {
-				return nil
-			}
+	steps := 0
+	round := func(context.Context) (time.Duration, error) {
+		if steps%turn == 0 {
+			s.steer()
 		}
+		steps++
+		s.read()
+		return reconcile.Idle, nil
 	}
+	return reconcile.Loop{Node: n, Every: step, Reconcile: round}.Run(ctx)
 }
 
 // steer sets the masks of all cards as the config wants them.
