@@ -21,7 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // desk takes in the reports that come to this node, and keeps them.
@@ -208,19 +208,14 @@ func (d *desk) expire(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	wait := d.node.Waiter(func(e *fsm.Event) bool {
+	concerns := func(e *fsm.Event) bool {
 		return e.Object != nil && (e.Object.Kind == kindSettings.Name() || d.store.urgent.Load() > 0 && incident.IsCaseID(e.Object.ID))
-	})
-	for ctx.Err() == nil {
+	}
+	round := func(context.Context) (time.Duration, error) {
 		view := d.node.View()
 		before := d.node.Now().AddDate(0, 0, -settingsOf(view).KeepDays)
 		err := errors.Join(d.store.endUrgency(view), d.store.expire(before))
-		if err := errors.Join(err, d.originals.expire(before, d.store.neededOriginals())); err != nil {
-			d.node.Log.Warn("old abuse reports can't be deleted", "err", err)
-		}
-		if loop.Sleep(ctx, time.Second) {
-			wait(ctx, time.Minute)
-		}
+		return reconcile.Idle, errors.Join(err, d.originals.expire(before, d.store.neededOriginals()))
 	}
-	return nil
+	return reconcile.Loop{Node: &d.node, Events: concerns, Every: time.Minute, Pause: time.Second, Reconcile: round}.Run(ctx)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -37,23 +37,13 @@ type watcher struct {
 
 // Run watches until ctx ends.
 func (w *watcher) Run(ctx context.Context) error {
-	n := &w.cases.node
 	w.active = map[string]time.Time{}
-	wait := n.Waiter(func(e *fsm.Event) bool { return e.Object != nil && incident.IsCaseID(e.Object.ID) })
-	for ctx.Err() == nil {
-		open, err := w.round(ctx)
-		if err != nil && ctx.Err() == nil {
-			n.Log.Warn("cases of abuse reports are not up to date; trying again", "err", err)
-		}
-		if loop.Sleep(ctx, watchEvery) && !open && err == nil {
-			wait(ctx, 0)
-		}
-	}
-	return nil
+	ofCase := func(e *fsm.Event) bool { return e.Object != nil && incident.IsCaseID(e.Object.ID) }
+	return reconcile.Loop{Node: &w.cases.node, Events: ofCase, Pause: watchEvery, Reconcile: w.round}.Run(ctx)
 }
 
-// round looks at every case once. open reports whether any is open.
-func (w *watcher) round(ctx context.Context) (open bool, err error) {
+// round looks at every case once. It is repeated while any is open.
+func (w *watcher) round(ctx context.Context) (_ time.Duration, err error) {
 	n := &w.cases.node
 	view, now := n.View(), n.Now().UTC()
 	all := w.cases.all(view)
@@ -83,7 +73,10 @@ func (w *watcher) round(ctx context.Context) (open bool, err error) {
 	if len(ops) > 0 { // not atomic: a case that has changed meanwhile waits for the next round
 		_, err = n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
 	}
-	return len(all) > 0, err
+	if len(all) > 0 {
+		return watchEvery, err
+	}
+	return reconcile.Idle, err
 }
 
 // look is what one round knows of a case.
