@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -14,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -29,35 +29,15 @@ type judge struct{ node feature.Node }
 
 // Run works until ctx ends.
 func (j *judge) Run(ctx context.Context) error {
-	wait := j.node.Waiter(func(e *fsm.Event) bool {
-		return e.Object != nil && (e.Object.Kind == fsm.ObjectQuota || e.Object.Kind == feature.ObjectSuccessor)
-	})
-	due := j.node.Reports.Arrivals(string(askUsed))
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	watching.Go(func() {
-		for ctx.Err() == nil {
-			wait(ctx, 0)
-			loop.Wake(due)
-		}
-	})
-	for ctx.Err() == nil {
-		quotas, err := j.round(ctx)
-		if err != nil && ctx.Err() == nil {
-			j.node.Log.Warn("traffic quotas are not carried out; trying again", "err", err)
-		}
-		var next <-chan time.Time
-		if quotas > 0 || err != nil {
-			next = time.After(judgeEvery)
-		}
-		loop.Sleep(ctx, judgePause+time.Duration(quotas)*pauseEach)
-		select {
-		case <-due:
-		case <-next:
-		case <-ctx.Done():
-		}
+	round := func(ctx context.Context) (time.Duration, error) {
+		count, err := j.round(ctx)
+		loop.Sleep(ctx, time.Duration(count)*pauseEach)
+		return reconcile.Idle, err
 	}
-	return nil
+	return reconcile.Loop{
+		Node: &j.node, Kinds: []string{fsm.ObjectQuota, feature.ObjectSuccessor}, Wake: j.node.Reports.Arrivals(string(askUsed)),
+		Every: judgeEvery, While: anyQuota, Pause: judgePause, Reconcile: round,
+	}.Run(ctx)
 }
 
 // round has what the judge knows while it checks each quota once.
@@ -103,11 +83,13 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 	}
 	for target, blocks := range r.blocks { // their quotas are gone
 		if !reinstalled.underWay[target.VM] {
-			failed = errors.Join(failed, j.commit(ctx, lift(blocks)...))
+			_, err := j.node.Commit(ctx, actor, lift(blocks)...)
+			failed = errors.Join(failed, err)
 		}
 	}
 	for _, notes := range r.notes {
-		failed = errors.Join(failed, j.commit(ctx, endNotes(notes, r.now)...))
+		_, err := j.node.Commit(ctx, actor, endNotes(notes, r.now)...)
+		failed = errors.Join(failed, err)
 	}
 	return len(quotas), failed
 }
@@ -183,7 +165,7 @@ func (r *round) carryOut(ctx context.Context, q *quota) error {
 	if q.Reached.NoteDue && !r.noRoom {
 		noted := *q
 		noted.Reached.NoteDue = false
-		err := r.commit(ctx, append(slices.Clone(ops), q.note(r.view, r.now), noted.put())...)
+		_, err := r.node.Commit(ctx, actor, append(slices.Clone(ops), q.note(r.view, r.now), noted.put())...)
 		refused, isRefusal := errors.AsType[*fsm.Error](err)
 		r.noRoom = isRefusal && strings.HasSuffix(refused.Field, "kind")
 		if !r.noRoom { // otherwise the block is made without its note
@@ -193,7 +175,8 @@ func (r *round) carryOut(ctx context.Context, q *quota) error {
 	if len(ops) == 0 && q.Reached == before && !q.inherited {
 		return nil
 	}
-	return r.commit(ctx, append(ops, q.put())...)
+	_, err := r.node.Commit(ctx, actor, append(ops, q.put())...)
+	return err
 }
 
 // blockOps returns the ops that lift and make the blocks of a quota. changed says that its level or consequence is new.
@@ -216,9 +199,4 @@ func (r *round) awaitsSilentNode(q *quota, b *fsm.Block) bool {
 	o, _ := kindQuota.Object(r.view, q.id)
 	carriedOver, edited := b.Actor != actor && b.Note != blockNote, o.Actor != actor && o.ChangedAt.After(b.CreatedAt)
 	return carriedOver && !edited && r.silent
-}
-
-func (j *judge) commit(ctx context.Context, ops ...fsm.Op) error {
-	_, err := j.node.Commit(ctx, actor, ops...)
-	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -284,17 +285,18 @@ func (m *meter) flush(ctx context.Context) {
 
 // Run deletes old pages of nodes that can't do so themselves. When ctx ends it saves the sums, because the node may be restarted next.
 func (m *meter) Run(ctx context.Context) error {
-	for loop.Sleep(ctx, 24*time.Hour) {
-		orphans, err := m.store.Orphans()
-		for _, dir := range orphans {
-			err = errors.Join(err, forget(dir, m.node.Now()))
-		}
-		if err != nil {
-			m.node.Log.Warn("old sums of another node's traffic can't be deleted", "err", err)
-		}
-	}
+	const day = 24 * time.Hour
+	err := reconcile.Loop{Node: &m.node, Delay: day, Every: day, Reconcile: m.expireOrphans}.Run(ctx)
 	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	m.flush(ending)
-	return nil
+	return err
+}
+
+func (m *meter) expireOrphans(context.Context) (time.Duration, error) {
+	orphans, err := m.store.Orphans()
+	for _, dir := range orphans {
+		err = errors.Join(err, forget(dir, m.node.Now()))
+	}
+	return reconcile.Idle, err
 }

@@ -4,16 +4,16 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // A node reports early when its share of a quota has grown by the allowance divided by reportSteps.
 const reportSteps = 100
 
-func anyQuota(view *fsm.View) bool { return idle.HasObjects(fsm.ObjectQuota)(view) }
+func anyQuota(view *fsm.View) bool { return reconcile.HasObjects(fsm.ObjectQuota)(view) }
 
 // usedSection puts each node's shares of the quotas into its report.
 func usedSection() nodereport.Section {
@@ -23,22 +23,22 @@ func usedSection() nodereport.Section {
 // reportGrowth makes this node report early when a quota fills quickly, until ctx ends.
 func (m *meter) reportGrowth(ctx context.Context) error {
 	var reported map[string]nodeSum
-	for {
-		select {
-		case <-m.booked:
-		case <-ctx.Done():
-			return nil
-		}
+	round := func(context.Context) (time.Duration, error) {
 		view := m.node.View()
+		if !anyQuota(view) {
+			return reconcile.Idle, nil
+		}
 		own, err := m.store.Own()
-		if err != nil || !anyQuota(view) {
-			continue
+		if err != nil {
+			return reconcile.Idle, err
 		}
 		if used := m.used(own, struct{}{}); used != nil && hasGrown(view, reported, used.Of) {
 			reported = used.Of
 			m.node.Reports.Changed(string(askUsed))
 		}
+		return reconcile.Idle, nil
 	}
+	return reconcile.Loop{Node: &m.node, Wake: m.booked, Reconcile: round}.Run(ctx)
 }
 
 func hasGrown(view *fsm.View, before, now map[string]nodeSum) bool {
