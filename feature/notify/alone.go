@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -49,11 +49,11 @@ func (a *alone) CanSend(context.Context, struct{}) *bool {
 }
 
 func (a *alone) run(ctx context.Context) error {
-	pacer := idle.NewPacer(&a.node, needed)
-	for pacer.Tick(ctx, aloneEvery) {
+	round := func(ctx context.Context) (time.Duration, error) {
 		a.look(ctx, a.node.Now())
+		return reconcile.Idle, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &a.node, Every: aloneEvery, While: reconcile.HasObjects(kindRule.Name()), Reconcile: round}.Run(ctx)
 }
 
 // look sends messages if the fleet has had no leader for aloneAfter, and this node is the one that has to tell people.

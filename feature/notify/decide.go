@@ -11,10 +11,10 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -78,25 +78,26 @@ func (d *decider) Problem() string {
 func (d *decider) Run(ctx context.Context) error {
 	defer d.older.Store("")
 	d.revision, d.round = 0, 0
-	pacer := idle.NewPacer(&d.node, idle.HasObjects(kindRule.Name(), kindProgress.Name()))
-	for pacer.Tick(ctx, decideEvery) {
-		err := d.step(ctx, d.node.Now())
-		text := ""
-		if err != nil && ctx.Err() == nil {
-			d.revision = 0 // read the progress again: the write may have been committed
-			text = "messages can't be written into the replicated state: " + err.Error()
-		}
-		d.mu.Lock()
-		if text != "" && d.problem == "" {
-			d.node.Log.Warn("messages about new events can't be written yet; trying again", "err", err)
-		}
-		d.problem = text
-		d.mu.Unlock()
+	defer d.setProblem("")
+	inUse := reconcile.HasObjects(kindRule.Name(), kindProgress.Name())
+	return reconcile.Loop{Node: &d.node, Every: decideEvery, While: inUse, OwnProblem: true, Reconcile: d.reconcile}.Run(ctx)
+}
+
+func (d *decider) reconcile(ctx context.Context) (time.Duration, error) {
+	err := d.step(ctx, d.node.Now())
+	text := ""
+	if err != nil && ctx.Err() == nil {
+		d.revision = 0 // read the progress again: the write may have been committed
+		text = "messages can't be written into the replicated state: " + err.Error()
 	}
+	d.setProblem(text)
+	return reconcile.Idle, err
+}
+
+func (d *decider) setProblem(text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.problem = ""
-	return nil
+	d.problem = text
 }
 
 // step reads the new events, and writes the messages that are due.

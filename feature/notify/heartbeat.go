@@ -13,8 +13,8 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -31,21 +31,17 @@ type heartbeat struct {
 	why   atomic.Pointer[string] // why the last call failed, nil if it did not
 }
 
-func (h *heartbeat) run(ctx context.Context) error {
+func (h *heartbeat) round(ctx context.Context) (time.Duration, error) {
 	if h.file == "" {
-		<-ctx.Done() // a loop that returns earlier ends the agent
-		return nil
+		return reconcile.Idle, nil
 	}
-	for {
-		if err := h.beat(ctx); err == nil {
-			h.why.Store(nil)
-		} else if text := err.Error(); ctx.Err() == nil {
-			h.why.Store(&text)
-		}
-		if !loop.Sleep(ctx, heartbeatEvery) {
-			return nil
-		}
+	err := h.beat(ctx)
+	if err == nil {
+		h.why.Store(nil)
+	} else if ctx.Err() == nil {
+		h.why.Store(new(err.Error()))
 	}
+	return heartbeatEvery, err
 }
 
 // watchdogNetwork lets the URL name any address, because whoever writes the file may do anything on this node.

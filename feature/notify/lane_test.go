@@ -168,7 +168,9 @@ func TestGonePausesARecipient(t *testing.T) {
 	s.round(t, now)
 	now = now.Add(time.Hour)
 	s.round(t, now)
-	s.storePauses(t.Context())
+	if err := s.storePauses(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	s = b.sender("n1") // as the next leader, it knows only the replicated state
 	s.node.Now = func() time.Time { return now }
 	s.round(t, now)
@@ -183,7 +185,9 @@ func TestGonePausesARecipient(t *testing.T) {
 	p.status = http.StatusOK
 	b.hook("billing", p.URL+"/new", "incident")
 	s.round(t, now)
-	s.storePauses(t.Context())
+	if err := s.storePauses(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	if _, kept := b.View().Object(kindPause.Name(), "billing"); kept {
 		t.Error("the state keeps a pause that has ended")
 	}

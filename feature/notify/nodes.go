@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -53,19 +54,17 @@ func (w *watch) Latest() (condition, int) {
 // Run reads until ctx ends.
 func (w *watch) Run(ctx context.Context) error {
 	defer w.set(nil)
-	wait := w.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == kindRule.Name() })
-	for ctx.Err() == nil {
+	round := func(ctx context.Context) (time.Duration, error) {
 		if !needed(w.node.View()) {
 			w.set(nil)
-			wait(ctx, 0)
-			continue
+			return reconcile.Idle, nil
 		}
 		if next := w.read(ctx); ctx.Err() == nil {
 			w.set(next)
 		}
-		loop.SleepUntilTick(ctx, readEvery)
+		return loop.UntilTick(readEvery), nil
 	}
-	return nil
+	return reconcile.Loop{Node: &w.node, Kinds: []string{kindRule.Name()}, Reconcile: round}.Run(ctx)
 }
 
 // set replaces the answers; nil forgets them.

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -49,6 +50,7 @@ func New() feature.Feature {
 			Advice: "add it to notify.allow in the config file of every node that can lead",
 		})
 		h := &heartbeat{file: cfg.HeartbeatFile, doubt: n.Doubt, log: n.Log}
+		beats := reconcile.Loop{Node: &n, Retry: heartbeatEvery, OwnProblem: true, Reconcile: h.round}
 		d := &decider{node: n, nodes: w, wake: s.wake}
 		a := &alone{sender: s}
 		answers := map[string]fsm.Answerer{}
@@ -61,7 +63,7 @@ func New() feature.Feature {
 		add(askCanSend.By(a.CanSend))
 		return feature.Parts{
 			Samples:  t.take,
-			Loops:    []feature.Loop{{Name: "heartbeat", Run: h.run}, {Name: "alone", Run: a.run}},
+			Loops:    []feature.Loop{{Name: "heartbeat", Run: beats.Run}, {Name: "alone", Run: a.run}},
 			Leading:  []feature.Loop{{Name: "nodes", Run: w.Run}, {Name: "decide", Run: d.Run}, {Name: "send", Run: s.Run}},
 			Answers:  answers,
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{loadSection()}},

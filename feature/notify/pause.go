@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/palisade/palisade/fsm"
 )
@@ -21,10 +22,10 @@ func (s *sender) loadPauses() {
 }
 
 // storePauses makes the pauses in the replicated state equal those of the lanes. After a failure, the next call tries again.
-func (s *sender) storePauses(ctx context.Context) {
+func (s *sender) storePauses(ctx context.Context) error {
 	ops := s.pauseChanges()
 	if len(ops) == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -32,9 +33,10 @@ func (s *sender) storePauses(ctx context.Context) {
 	if err == nil && res.Err != nil {
 		err = res.Err
 	}
-	if err != nil && ctx.Err() == nil {
-		s.node.Log.Warn("the pause of a recipient can't be written into the state yet", "err", err)
+	if err != nil {
+		return fmt.Errorf("store the pauses of recipients: %w", err)
 	}
+	return nil
 }
 
 func (s *sender) pauseChanges() (ops []fsm.Op) {

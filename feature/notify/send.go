@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/sms"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -71,28 +71,20 @@ func newSender(n feature.Node, network *outbound.Network) *sender {
 // Run sends until ctx ends. Attempts that have begun by then are finished, and their outcome is written.
 func (s *sender) Run(ctx context.Context) error {
 	s.begin(ctx)
-	s.work.Go(func() {
-		// Recipients count, too, because their lanes can outlive the last message.
-		pacer := idle.NewPacer(&s.node, idle.HasObjects(kindMessage.Name(), kindRecipient.Name(), kindPause.Name()))
-		for pacer.Tick(ctx, sendEvery) {
-			loop.Wake(s.wake)
-		}
-	})
-	for {
-		s.start(ctx, s.node.Now())
-		s.storePauses(ctx)
-		s.tidy(ctx, s.node.Now())
-		select {
-		case <-s.wake:
-		case <-ctx.Done():
-			s.work.Wait()
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.leading = false
-			clear(s.lanes)
-			return nil
-		}
-	}
+	// Recipients count, too, because their lanes can outlive the last message.
+	inUse := reconcile.HasObjects(kindMessage.Name(), kindRecipient.Name(), kindPause.Name())
+	err := reconcile.Loop{Node: &s.node, Wake: s.wake, Every: sendEvery, While: inUse, Reconcile: s.reconcile}.Run(ctx)
+	s.work.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leading = false
+	clear(s.lanes)
+	return err
+}
+
+func (s *sender) reconcile(ctx context.Context) (time.Duration, error) {
+	s.start(ctx, s.node.Now())
+	return reconcile.Idle, errors.Join(s.storePauses(ctx), s.tidy(ctx, s.node.Now()))
 }
 
 // version changes with the objects of some kinds: each write raises the newest revision, and a deletion alone lowers the number of objects.
@@ -295,22 +287,23 @@ const (
 )
 
 // tidy deletes old messages once a minute.
-func (s *sender) tidy(ctx context.Context, now time.Time) {
+func (s *sender) tidy(ctx context.Context, now time.Time) error {
 	if now.Sub(s.tidied) < tidyEvery {
-		return
+		return nil
 	}
 	s.tidied = now
 	s.mu.Lock()
 	ops := old(s.messages(s.node.View()), now)
 	s.mu.Unlock()
 	if len(ops) == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if _, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops}}); err != nil && ctx.Err() == nil {
-		s.node.Log.Warn("old messages stay for now", "err", err)
+	if _, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops}}); err != nil {
+		return fmt.Errorf("delete old messages: %w", err)
 	}
+	return nil
 }
 
 // old returns the ops that delete old messages.
