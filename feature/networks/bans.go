@@ -8,23 +8,23 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/bans"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // liftBansOfVMs runs on the leader until ctx ends. It lifts a ban when a VM gets the banned address. Otherwise a token of the scope blocker
 // could cut off future customers, by banning free addresses.
 func liftBansOfVMs(ctx context.Context, n *feature.Node) error {
-	wait := n.Waiter(func(e *fsm.Event) bool { return e.VM != nil || e.Type == fsm.EventBlockAdded && bans.Is(e.Block) })
-	for {
-		if lifts := bansOfVMs(n.View()); len(lifts) == 0 {
-			wait(ctx, 0)
-		} else if _, err := n.Commit(ctx, "node:"+n.ID, lifts...); err != nil {
-			n.Log.Warn("bans of addresses that VMs have now could not be lifted; trying again", "err", err)
+	concerns := func(e *fsm.Event) bool { return e.VM != nil || e.Type == fsm.EventBlockAdded && bans.Is(e.Block) }
+	round := func(ctx context.Context) (time.Duration, error) {
+		lifts := bansOfVMs(n.View())
+		if len(lifts) == 0 {
+			return reconcile.Idle, nil
 		}
-		if !loop.Sleep(ctx, time.Second) { // each round reads all blocks
-			return nil
-		}
+		_, err := n.Commit(ctx, "node:"+n.ID, lifts...)
+		return reconcile.Again, err // one batch may not hold them all
 	}
+	const pause = time.Second // each round reads all blocks
+	return reconcile.Loop{Node: n, Events: concerns, Pause: pause, Reconcile: round}.Run(ctx)
 }
 
 // bansOfVMs returns the ops that lift the bans by tokens of the scope blocker that cover an address of a VM. Addresses that only the guest

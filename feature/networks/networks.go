@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -32,16 +32,6 @@ func report(ctx context.Context, n *feature.Node) error {
 		return nil
 	case <-n.CaughtUp:
 	}
-	for {
-		err := addMissing(ctx, n)
-		if err == nil {
-			break
-		}
-		n.Log.Debug("this node's networks are not in the list yet", "err", err)
-		if !loop.Sleep(ctx, retryPause) {
-			break
-		}
-	}
-	<-ctx.Done()
-	return nil
+	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, addMissing(ctx, n) }
+	return reconcile.Loop{Node: n, Retry: retryPause, Reconcile: round}.Run(ctx)
 }
