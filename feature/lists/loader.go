@@ -15,10 +15,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -98,20 +98,18 @@ func newLoader(n feature.Node, dir string) *loader {
 
 // Run loads feeds until ctx ends.
 func (l *loader) Run(ctx context.Context) error {
-	pacer := idle.NewPacer(&l.node, hasFeeds)
 	l.changes = l.node.Watch(l.node.View().Index())
 	l.takeOver(ctx)
-	for {
+	round := func(ctx context.Context) (time.Duration, error) {
 		l.start(ctx, time.Now())
-		if !pacer.Tick(ctx, checkInterval) {
-			break
-		}
+		return reconcile.Idle, nil // each feed has its own retries and status
 	}
+	err := reconcile.Loop{Node: &l.node, Every: checkInterval, While: hasFeeds, Reconcile: round}.Run(ctx)
 	l.loads.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.resigned = true
-	return nil
+	return err
 }
 
 func hasFeeds(view *fsm.View) bool {

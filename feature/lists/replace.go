@@ -19,7 +19,7 @@ func (l *loader) replace(ctx context.Context, list *fsm.List, old, set fsm.Prefi
 		return 0, refused // without this check, the commit would be refused after every node has stored the upload
 	}
 	if op, small := fsm.PatchFrom(list, old, set); small && list.Origin == list.Source.URL {
-		return l.commit(ctx, op)
+		return l.setContent(ctx, op)
 	}
 	id := rand.Text()
 	revision, err = l.upload(ctx, id, list, set)
@@ -35,7 +35,7 @@ func (l *loader) upload(ctx context.Context, id string, list *fsm.List, set fsm.
 			return 0, err
 		}
 	}
-	return l.commit(ctx, fsm.CommitList{Upload: id, IfRevision: list.Revision})
+	return l.setContent(ctx, fsm.CommitList{Upload: id, IfRevision: list.Revision})
 }
 
 func (l *loader) command(key string, op fsm.Op) fsm.Command {
@@ -57,7 +57,8 @@ func (l *loader) part(ctx context.Context, op fsm.Op) error {
 	}
 }
 
-func (l *loader) commit(ctx context.Context, op fsm.Op) (revision uint64, err error) {
+// setContent proposes the op that changes the list. Unlike Node.Commit it has an idempotency key, and marks the feed as the origin.
+func (l *loader) setContent(ctx context.Context, op fsm.Op) (revision uint64, err error) {
 	res, err := l.node.Propose(ctx, l.command(rand.Text(), op))
 	if err != nil {
 		return 0, err
