@@ -20,11 +20,11 @@ func New() feature.Feature {
 		s := newSampler()
 		topic, answer := askHealth.By(s.Answer)
 		loops := []feature.Loop{{Name: "readings", Run: func(ctx context.Context) error {
-			return s.Run(ctx, newReader(n.DataDir, cfg.Disks))
+			return s.Run(ctx, &n, newReader(n.DataDir, cfg.Disks))
 		}}, {Name: "samples", Run: func(ctx context.Context) error { return s.publish(ctx, n) }}}
 		if services, named := cfg.services(); len(services) > 0 {
 			loops = append(loops, feature.Loop{Name: "services", Run: func(ctx context.Context) error {
-				return s.watchServices(ctx, services, named)
+				return s.watchServices(ctx, &n, services, named)
 			}})
 		}
 		return feature.Parts{

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -37,13 +38,12 @@ func newSampler() *sampler {
 }
 
 // Run measures until ctx ends.
-func (s *sampler) Run(ctx context.Context, r *reader) error {
-	for {
+func (s *sampler) Run(ctx context.Context, n *feature.Node, r *reader) error {
+	round := func(context.Context) (time.Duration, error) {
 		s.add(r.Read())
-		if !loop.SleepUntilTick(ctx, step) {
-			return nil
-		}
+		return loop.UntilTick(step), nil
 	}
+	return reconcile.Loop{Node: n, Reconcile: round}.Run(ctx)
 }
 
 func (s *sampler) add(r *reading) {
@@ -119,12 +119,13 @@ func (s *sampler) steps(length time.Duration) ([]load, time.Time) {
 
 // publish sends the node's measurements to the other features once a minute, until ctx ends.
 func (s *sampler) publish(ctx context.Context, n feature.Node) error {
-	for loop.SleepUntilTick(ctx, time.Minute) {
+	round := func(context.Context) (time.Duration, error) {
 		if f := s.Now(); f != nil {
 			n.Publish(samples(n.ID, time.Now().Round(time.Minute).Add(-time.Minute), f))
 		}
+		return loop.UntilTick(time.Minute), nil
 	}
-	return nil
+	return reconcile.Loop{Node: &n, Delay: loop.UntilTick(time.Minute), Reconcile: round}.Run(ctx)
 }
 
 // samples returns the figures as docs/nodes.md describes them. For several cores, disks or cards, the figure is that of the worst one.

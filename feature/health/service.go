@@ -8,7 +8,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -48,8 +49,8 @@ func (u *unit) judge(named bool) (Service, bool) {
 }
 
 // watchServices asks systemd for services until ctx ends. named says that the config file names them.
-func (s *sampler) watchServices(ctx context.Context, names []string, named bool) error {
-	for {
+func (s *sampler) watchServices(ctx context.Context, n *feature.Node, names []string, named bool) error {
+	round := func(ctx context.Context) (time.Duration, error) {
 		units, err := askSystemd(ctx, names)
 		var unknown []Unknown
 		if err != nil {
@@ -62,10 +63,9 @@ func (s *sampler) watchServices(ctx context.Context, names []string, named bool)
 			}
 		}
 		s.setServices(out, unknown)
-		if !loop.Sleep(ctx, servicesEvery) {
-			return nil
-		}
+		return reconcile.Idle, nil // a node without systemd is no failure: its services are shown as unknown
 	}
+	return reconcile.Loop{Node: n, Every: servicesEvery, Reconcile: round}.Run(ctx)
 }
 
 // askSystemd asks systemd for the state of services. It opens a new connection each time, so that a restart of the bus does no harm.
