@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
@@ -30,16 +30,21 @@ func New() feature.Feature {
 		var reached atomic.Value // the text of the problem, a string
 		var past tenancy.Reader
 		var leads atomic.Bool
+		check := func(context.Context) (time.Duration, error) {
+			view := n.View()
+			if !hasBillingCallers(view) {
+				reached.Store("")
+				return reconcile.Idle, nil
+			}
+			reached.Store(problem(view, &past, time.Now()))
+			return checkEvery, nil
+		}
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
 				leads.Store(true)
 				defer leads.Store(false)
 				defer reached.Store("")
-				pacer := idle.NewPacer(&n, hasBillingCallers)
-				for pacer.Tick(ctx, checkEvery) {
-					reached.Store(problem(n.View(), &past, time.Now()))
-				}
-				return nil
+				return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
 			}}},
 			Problems: []feature.Problem{{
 				Code: "billing_limit", Severity: fsm.Warning,
@@ -60,6 +65,8 @@ func New() feature.Feature {
 		}
 	}}
 }
+
+func changesCaller(e *fsm.Event) bool { return e.Token != nil || e.User != nil }
 
 func hasBillingCallers(v *fsm.View) bool {
 	for t := range v.Tokens("") {
