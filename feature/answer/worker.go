@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -39,21 +40,14 @@ type worker struct {
 func (w *worker) Run(ctx context.Context) error {
 	defer w.waiting.Store(0)
 	defer w.older.Store("")
-	waitForChange := w.node.Waiter(concerns)
-	for ctx.Err() == nil {
-		now := w.node.Now()
-		next, err := w.round(ctx, now)
-		if err != nil && ctx.Err() == nil {
-			w.node.Log.Warn("an incident is not answered yet; trying again", "err", err)
-			next = now.Add(retryPause)
+	round := func(ctx context.Context) (time.Duration, error) {
+		due, err := w.round(ctx, w.node.Now())
+		if err != nil {
+			return retryPause, err // no backoff, because steps of other incidents fall due meanwhile
 		}
-		wait := time.Duration(0)
-		if !next.IsZero() {
-			wait = max(next.Sub(w.node.Now()), time.Millisecond)
-		}
-		waitForChange(ctx, wait)
+		return reconcile.Until(due, w.node.Now()), nil
 	}
-	return nil
+	return reconcile.Loop{Node: &w.node, Events: concerns, Reconcile: round}.Run(ctx)
 }
 
 func concerns(e *fsm.Event) bool {
