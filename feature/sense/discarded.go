@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // discarded counts the packets to a VM that were discarded by blocks, as a total or per second. These packets are missing from the
@@ -96,10 +96,11 @@ func (d *detector) readDiscarded(ctx context.Context) error {
 		return nil
 	}
 	readings := map[discardCounter]discardReading{}
-	for loop.Sleep(ctx, step) {
+	round := func(ctx context.Context) (time.Duration, error) {
 		d.readOnce(ctx, readings)
+		return step, nil
 	}
-	return nil
+	return reconcile.Loop{Node: &d.node, Reconcile: round}.Run(ctx)
 }
 
 // readOnce updates the readings, and sets d.discarded from them.

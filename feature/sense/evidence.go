@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/addrscope"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // Seen is what a look at the packets of an incident has shown.
@@ -73,18 +73,12 @@ func (e *evidence) Run(ctx context.Context) error {
 			}
 		})
 	}
-	all.Go(func() {
-		for {
-			if err := e.store.Expire(time.Now().Add(-keepPackets)); err != nil {
-				e.node.Log.Warn("old packets of incidents can't be deleted", "err", err)
-			}
-			if !loop.Sleep(ctx, expireEvery) {
-				return
-			}
-		}
-	})
-	all.Wait()
-	return nil
+	defer all.Wait()
+	return reconcile.Loop{Node: &e.node, Every: expireEvery, Reconcile: e.expire}.Run(ctx)
+}
+
+func (e *evidence) expire(context.Context) (time.Duration, error) {
+	return reconcile.Idle, e.store.Expire(time.Now().Add(-keepPackets))
 }
 
 func (e *evidence) look(ctx context.Context, l look) *Seen {

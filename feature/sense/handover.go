@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -48,16 +48,7 @@ type moving struct {
 // Run hands over until ctx ends.
 func (m *mover) Run(ctx context.Context) error {
 	waiting := map[string]*moving{}
-	for {
-		if len(waiting) == 0 {
-			select {
-			case <-m.moved:
-			case <-ctx.Done():
-				return nil
-			}
-		} else if !loop.Sleep(ctx, handOverEvery) {
-			return nil
-		}
+	round := func(ctx context.Context) (time.Duration, error) {
 		now := time.Now()
 		for _, p := range m.takeLeft() {
 			waiting[p.VM] = &moving{handover: m.sampler.withTraffic(p), since: now}
@@ -66,7 +57,12 @@ func (m *mover) Run(ctx context.Context) error {
 			known, ok := m.node.View().VM(vm)
 			return !ok || now.Sub(w.since) > handOverFor || m.handOver(ctx, known.Node, &w.handover)
 		})
+		if len(waiting) > 0 {
+			return handOverEvery, nil
+		}
+		return reconcile.Idle, nil
 	}
+	return reconcile.Loop{Node: &m.node, Wake: m.moved, Reconcile: round}.Run(ctx)
 }
 
 func (m *mover) handOver(ctx context.Context, to string, p *handover) bool {

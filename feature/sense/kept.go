@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // saveEvery is the interval at which a kept file is written. An agent that is killed loses at most what it has learned since the last time.
@@ -24,14 +24,11 @@ func keep[T any](ctx context.Context, n feature.Node, file, what string, load fu
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("data from before the start can't be read; beginning anew", "data", what, "err", err)
 	}
-	failing := false
-	for more := true; more; {
-		more = loop.Sleep(ctx, saveEvery)
-		err := dir.PutJSON(file, data())
-		if err != nil && !failing {
-			n.Log.Warn("data can't be saved, and would be lost in a restart", "data", what, "err", err)
+	defer func() {
+		if err := dir.PutJSON(file, data()); err != nil {
+			n.Log.Warn("data can't be saved before the agent stops", "data", what, "err", err)
 		}
-		failing = err != nil
-	}
-	return nil
+	}()
+	save := func(context.Context) (time.Duration, error) { return saveEvery, dir.PutJSON(file, data()) }
+	return reconcile.Loop{Node: &n, Delay: saveEvery, Reconcile: save}.Run(ctx)
 }

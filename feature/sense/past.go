@@ -6,10 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -84,14 +85,17 @@ type memory struct{ fine, coarse series.Ring[volume] }
 func newPast(latest *sampler) *past { return &past{latest: latest, of: map[string]*memory{}} }
 
 // Run stores each fine step until ctx ends.
-func (p *past) Run(ctx context.Context) error {
-	for {
-		end := time.Now().Truncate(fineStep).Add(fineStep)
-		if !loop.Sleep(ctx, time.Until(end.Add(step))) { // the sampler has the last second by then
-			return nil
+func (p *past) Run(ctx context.Context, n *feature.Node) error {
+	var end time.Time
+	round := func(context.Context) (time.Duration, error) {
+		if !end.IsZero() {
+			p.add(end, p.latest.during(end))
 		}
-		p.add(end, p.latest.during(end))
+		now := time.Now()
+		end = now.Truncate(fineStep).Add(fineStep)
+		return reconcile.Until(end.Add(step), now), nil // the sampler has the last second by then
 	}
+	return reconcile.Loop{Node: n, Reconcile: round}.Run(ctx)
 }
 
 // during returns the traffic of each VM in the fine step that ends at a time.

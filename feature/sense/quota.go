@@ -10,11 +10,11 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/idle"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
@@ -51,14 +51,9 @@ func sumsSection() nodereport.Section {
 // Run checks the ceilings every minute until ctx ends. A failed round is repeated also without ceilings, so that the last notes end.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
-	var err error
-	pacer := idle.NewPacer(&q.node, func(view *fsm.View) bool { return err != nil || usage.HasCeilings(view) })
-	for pacer.Tick(ctx, quotaEvery) {
-		if err = q.round(ctx, q.node.Now()); err != nil && ctx.Err() == nil {
-			q.node.Log.Warn("ceilings of traffic in a day or a month are not checked; trying again", "err", err)
-		}
-	}
-	return nil
+	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, q.round(ctx, q.node.Now()) }
+	return reconcile.Loop{Node: &q.node, Delay: quotaEvery, Every: quotaEvery, While: reconcile.HasObjects(kindCeilings.Name()),
+		Reconcile: round}.Run(ctx)
 }
 
 func (q *quotas) round(ctx context.Context, now time.Time) error {

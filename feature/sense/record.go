@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -50,19 +51,8 @@ func (d *detector) wakeIfDue() {
 // Run writes incidents into the replicated state until ctx ends. A write that fails, for example without a quorum, is tried again with the
 // next step.
 func (d *detector) Run(ctx context.Context) error {
-	failing := false
-	for {
-		select {
-		case <-d.wake:
-		case <-ctx.Done():
-			return nil
-		}
-		err := d.write(ctx)
-		if err != nil && !failing && ctx.Err() == nil {
-			d.node.Log.Warn("incidents are not in the record yet; trying again", "err", err)
-		}
-		failing = err != nil
-	}
+	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, d.write(ctx) }
+	return reconcile.Loop{Node: &d.node, Wake: d.wake, Reconcile: round}.Run(ctx)
 }
 
 // version is an incident as it is about to be written.
@@ -178,16 +168,14 @@ const (
 // tidy runs on the leader until ctx ends. It ends incidents of VMs that no longer run, and deletes the oldest incidents and the ceilings of
 // VMs that the registry has forgotten.
 func tidy(ctx context.Context, n feature.Node) error {
-	for loop.Sleep(ctx, tidyEvery) {
-		ops := untidy(n.View(), time.Now())
-		if len(ops) == 0 {
-			continue
+	round := func(ctx context.Context) (_ time.Duration, err error) {
+		if ops := untidy(n.View(), time.Now()); len(ops) > 0 {
+			_, err = n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops}})
 		}
-		if _, err := n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops}}); err != nil && ctx.Err() == nil {
-			n.Log.Warn("old incidents stay for now", "err", err)
-		}
+		return reconcile.Idle, err
 	}
-	return nil
+	inUse := reconcile.HasObjects(kindRecord.Name())
+	return reconcile.Loop{Node: &n, Delay: tidyEvery, Every: tidyEvery, While: inUse, Reconcile: round}.Run(ctx)
 }
 
 func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {

@@ -3,7 +3,6 @@ package sense
 import (
 	"context"
 	"iter"
-	"log/slog"
 	"maps"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -29,7 +29,6 @@ const (
 
 // sampler reads the counters of all VMs on this node, and keeps the traffic of each step of the last two minutes.
 type sampler struct {
-	log    *slog.Logger
 	guests func() iter.Seq2[string, []fsm.NIC]
 	// judge is called after each tick with the traffic of the last second, without mu held. stepped says that a step has ended. Then now has
 	// all VMs. Otherwise it has only those with at least as many packets as the last call returned.
@@ -78,18 +77,17 @@ type round struct {
 	of *readings
 }
 
-func newSampler(log *slog.Logger, guests func() iter.Seq2[string, []fsm.NIC], u *uplinks) *sampler {
+func newSampler(guests func() iter.Seq2[string, []fsm.NIC], u *uplinks) *sampler {
 	return &sampler{
-		log: log, guests: guests, uplinks: u, before: &readings{}, known: map[string]*history{}, left: map[string]*history{},
+		guests: guests, uplinks: u, before: &readings{}, known: map[string]*history{}, left: map[string]*history{},
 		judge: func(time.Time, bool, map[string]detect.Moment) uint64 { return 0 }, minute: minute{publish: func(*feature.Samples) {}},
 	}
 }
 
 // Run reads the counters at the end of each tick until ctx ends.
-func (s *sampler) Run(ctx context.Context, m counterReader) error {
+func (s *sampler) Run(ctx context.Context, n *feature.Node, m counterReader) error {
 	defer m.Close()
-	failed := false
-	for {
+	round := func(context.Context) (time.Duration, error) {
 		at := time.Now()
 		read := m.ReadWithin
 		stepped := !stepOf(at).Equal(s.end)
@@ -106,20 +104,16 @@ func (s *sampler) Run(ctx context.Context, m counterReader) error {
 				s.uplinks.take(stepOf(at), cards)
 			}
 		}
-		if err != nil && !failed {
-			s.log.Warn("the traffic of VMs is not known", "err", err)
-		}
-		if failed = err != nil; now != nil && !failed {
+		if err == nil && now != nil {
 			s.note(at, stepped, now)
 		}
 		period := tick
 		if len(s.layout.spots) == 0 { // nothing is counted, and new VMs are found only at the end of a step
 			period = step
 		}
-		if !loop.SleepUntilTick(ctx, period) {
-			return nil
-		}
+		return loop.UntilTick(period), err
 	}
+	return reconcile.Loop{Node: n, Reconcile: round}.Run(ctx)
 }
 
 // stepOf returns the end of the last step.

@@ -33,7 +33,7 @@ type node struct {
 
 func newNode() *node {
 	n := &node{guests: map[string][]string{}, counts: map[string]reading{}, end: time.Unix(1_700_000_000, 0)}
-	n.sampler = newSampler(slog.New(slog.DiscardHandler), func() iter.Seq2[string, []fsm.NIC] {
+	n.sampler = newSampler(func() iter.Seq2[string, []fsm.NIC] {
 		return func(yield func(string, []fsm.NIC) bool) {
 			for id, taps := range n.guests {
 				var nics []fsm.NIC

@@ -59,7 +59,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 	cfg := &Config{Counters: byEBPF, EvidenceMaxBytes: 64 << 20}
 	return feature.Feature{Name: "sense", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		u := newUplinks(cfg.UplinkMbit)
-		s := newSampler(n.Log, n.Guests, u)
+		s := newSampler(n.Guests, u)
 		e := newEvidence(n, cfg.EvidenceMaxBytes)
 		d := newDetector(n, e.looks)
 		total, limits := newSums(n), &quotas{node: n}
@@ -99,8 +99,9 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		add(askShares.By(d.Shares))
 		return feature.Parts{
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
-				return s.Run(ctx, open(&n, cfg.Counters))
-			}}, {Name: "past", Run: p.Run}, {Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
+				return s.Run(ctx, &n, open(&n, cfg.Counters))
+			}}, {Name: "past", Run: func(ctx context.Context) error { return p.Run(ctx, &n) }},
+				{Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
 				{Name: "activity", Run: func(ctx context.Context) error { return p.log.keep(ctx, n) }},
 				{Name: "sums", Run: total.Run}, {Name: "spread in an upgrade", Run: (&spread{node: n}).standIn}},

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -38,32 +39,39 @@ type spread struct {
 func (s *spread) Run(ctx context.Context) error {
 	s.attacked, s.witnesses = nil, nil
 	risen := s.node.Reports.Arrivals(string(askShares))
-	for ctx.Err() == nil {
-		s.check(ctx)
+	var due time.Time // of the next round, unless a node reports a rise
+	round := func(ctx context.Context) (time.Duration, error) {
+		if wait := time.Until(due); wait > 0 {
+			if len(s.witnesses) == 0 { // otherwise a new attack must last for the whole interval
+				wait = gatherTime
+			}
+			if !loop.Sleep(ctx, wait) {
+				return reconcile.Idle, ctx.Err()
+			}
+		}
+		err := s.round(ctx, s.node.Now())
+		next := loop.UntilTick(spreadEvery)
 		if len(s.witnesses) > 0 {
-			loop.Sleep(ctx, spreadEvery)
-			continue
+			next = spreadEvery
 		}
-		select {
-		case <-risen:
-			loop.Sleep(ctx, gatherTime)
-		case <-time.After(time.Until(time.Now().Truncate(spreadEvery).Add(spreadEvery))):
-		case <-ctx.Done():
-		}
+		due = time.Now().Add(next)
+		return next, err
 	}
-	return nil
+	return reconcile.Loop{Node: &s.node, Wake: risen, Retry: spreadEvery, Reconcile: round}.Run(ctx)
 }
 
 // standIn looks for attacks while the leader has an earlier release, in which each node looks only if it has a share itself.
 func (s *spread) standIn(ctx context.Context) error {
-	s.node.Reports.StandIn(ctx, spreadEvery, s.check)
-	return nil
-}
-
-func (s *spread) check(ctx context.Context) {
-	if err := s.round(ctx, s.node.Now()); err != nil && ctx.Err() == nil {
-		s.node.Log.Warn("an attack on a network is not written; trying again", "err", err)
+	round := func(ctx context.Context) (time.Duration, error) {
+		switch {
+		case s.node.Reports.AllReport():
+			return reconcile.Idle, nil
+		case s.node.Reports.StandsIn():
+			return spreadEvery, s.round(ctx, s.node.Now())
+		}
+		return spreadEvery, nil
 	}
+	return reconcile.Loop{Node: &s.node, Delay: spreadEvery, Retry: spreadEvery, Reconcile: round}.Run(ctx)
 }
 
 func (s *spread) round(ctx context.Context, now time.Time) error {

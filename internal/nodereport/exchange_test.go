@@ -230,7 +230,13 @@ func TestAFleetWithANodeOfAnEarlierRelease(t *testing.T) {
 		b.add("n1")
 		b.add("n2")
 		b.stopLeading = func() {}
-		go b.nodes["n1"].StandIn(t.Context(), time.Second, func(ctx context.Context) { b.nodes["n1"].Latest(ctx, colours()) })
+		go func() {
+			for x := b.nodes["n1"]; !x.AllReport() && loop.Sleep(t.Context(), time.Second); {
+				if x.StandsIn() {
+					x.Latest(t.Context(), colours())
+				}
+			}
+		}()
 		if calls := b.pass(3 * time.Second); calls["n1"] != 3 {
 			t.Errorf("under the earlier leader, the calls are %v", calls)
 		}
