@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/usage"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -20,23 +21,34 @@ const (
 // rowSet is a set of rows with their sums, so a row that has grown is no longer in it.
 type rowSet map[usage.Row]bool
 
-// copyLedger writes all rows of this node's ledger, and then those that change. It returns after a day, so that the next call also repairs
-// a database that was restored from a dump between two writes.
-func (r *recorder) copyLedger(ctx context.Context, db *sql.DB) error {
+// copyLedger writes all rows of this node's ledger, and then those that change, until ctx ends. After a failure and once a day it writes
+// all rows again, which repairs a database that was restored from a dump.
+func (r *recorder) copyLedger(ctx context.Context) error {
+	defer r.state.forget(ledgerLoop)
 	var written rowSet
-	for began, pause := time.Now(), time.Duration(0); loop.Sleep(ctx, pause) && time.Since(began) < day; {
+	began := time.Now()
+	round := func(ctx context.Context) (time.Duration, error) {
+		if time.Since(began) >= day {
+			written, began = nil, time.Now()
+		}
 		rows, err := r.readLedger(ctx)
-		r.state.set(ledgerLoop, err)
-		if err != nil { // not returned: connecting again would clear the error before it is reported as a problem
-			pause = retryPause
-			continue
+		if len(rows) > 0 {
+			err = r.connect(ctx, func(db *sql.DB) (err error) {
+				written, err = r.writeChanged(ctx, db, rows, written)
+				return err
+			})
 		}
-		if written, err = r.writeChanged(ctx, db, rows, written); err != nil {
-			return err
+		if ctx.Err() == nil {
+			r.state.set(ledgerLoop, err)
 		}
-		pause = ledgerEvery
+		if err != nil {
+			written = nil
+			return retryPause, err
+		}
+		return ledgerEvery, nil
 	}
-	return nil
+	formed := func(e *fsm.Event) bool { return e.Fleet != nil } // connect does nothing before
+	return reconcile.Loop{Node: &r.node, Events: formed, Retry: retryPause, OwnProblem: true, Reconcile: round}.Run(ctx)
 }
 
 // readLedger returns the rows of all days, because traffic that passed while the agent was stopped is added to the day when it stopped.

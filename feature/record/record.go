@@ -33,8 +33,8 @@ func New() feature.Feature {
 			return parts
 		}
 		parts.Samples = r.take
-		parts.Loops = []feature.Loop{{Name: "spool", Run: r.keep}, r.loop("samples", r.send), r.loop(ledgerLoop, r.copyLedger)}
-		parts.Leading = []feature.Loop{r.loop("state", r.follow), r.loop("old samples", r.thin)}
+		parts.Loops = []feature.Loop{{Name: "spool", Run: r.keep}, r.loop("samples", r.send), {Name: ledgerLoop, Run: r.copyLedger}}
+		parts.Leading = []feature.Loop{r.loop("state", r.follow), {Name: "old samples", Run: r.thin}}
 		parts.Problems = r.problems()
 		return parts
 	}}
@@ -89,12 +89,15 @@ func (r *recorder) register(reg prometheus.Registerer) {
 // retryPause is the time until the next attempt after an error.
 const retryPause = 2 * time.Second
 
-// loop returns a loop that prepares the database and runs write. After an error, it begins again.
+// loop returns a loop that prepares the database and runs write, which consumes a stream. After an error, it begins again.
 func (r *recorder) loop(name string, write func(context.Context, *sql.DB) error) feature.Loop {
 	return feature.Loop{Name: name, Run: func(ctx context.Context) error {
 		defer r.state.forget(name)
 		for {
-			err := r.connect(ctx, name, write)
+			err := r.connect(ctx, func(db *sql.DB) error {
+				r.state.set(name, nil)
+				return write(ctx, db)
+			})
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -107,7 +110,7 @@ func (r *recorder) loop(name string, write func(context.Context, *sql.DB) error)
 }
 
 // connect prepares the database and runs write.
-func (r *recorder) connect(ctx context.Context, name string, write func(context.Context, *sql.DB) error) error {
+func (r *recorder) connect(ctx context.Context, write func(*sql.DB) error) error {
 	fleet, formed := r.node.View().Fleet()
 	if !formed {
 		return nil // this node waits to join: there is nothing to record
@@ -123,6 +126,5 @@ func (r *recorder) connect(ctx context.Context, name string, write func(context.
 	if err := claim(ctx, db, fleet.ID); err != nil {
 		return err
 	}
-	r.state.set(name, nil)
-	return write(ctx, db)
+	return write(db)
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 const (
@@ -18,13 +18,11 @@ const (
 )
 
 // thin joins or deletes old samples while this node leads.
-func (r *recorder) thin(ctx context.Context, db *sql.DB) error {
-	for wait := thinFirst; loop.Sleep(ctx, wait); wait = thinEvery {
-		if err := thinAll(ctx, db, r.cfg.Keep, time.Now()); err != nil {
-			return err
-		}
+func (r *recorder) thin(ctx context.Context) error {
+	round := func(ctx context.Context) (time.Duration, error) {
+		return thinEvery, r.connect(ctx, func(db *sql.DB) error { return thinAll(ctx, db, r.cfg.Keep, time.Now()) })
 	}
-	return nil
+	return reconcile.Loop{Node: &r.node, Delay: thinFirst, Retry: thinFirst, Reconcile: round}.Run(ctx)
 }
 
 // thinAll goes through the samples one VM and one node after the other, so that each transaction is small and uses the primary key.
