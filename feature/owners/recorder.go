@@ -153,15 +153,15 @@ func (rec *recorder) write(ctx context.Context, view *fsm.View, found []tenancy.
 		if first+maxPuts >= len(parts) {
 			progress.Index = view.Index()
 		}
-		if err := rec.commit(ctx, progress, ops); err != nil {
+		if err := rec.checkpoint(ctx, progress, ops); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// commit writes the progress and other objects, or nothing if another node has written the progress.
-func (rec *recorder) commit(ctx context.Context, progress tenancy.Progress, ops []fsm.Op) error {
+// checkpoint writes the progress and other objects, or nothing if another node has written the progress.
+func (rec *recorder) checkpoint(ctx context.Context, progress tenancy.Progress, ops []fsm.Op) error {
 	res, err := rec.node.Commit(ctx, rec.actor(), append([]fsm.Op{putProgress(progress, rec.stored)}, ops...)...)
 	if err != nil {
 		return err

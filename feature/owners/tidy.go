@@ -79,7 +79,7 @@ func (rec *recorder) tidy(ctx context.Context, now time.Time) error {
 		if forgotten.After(progress.Since) {
 			progress.Since = forgotten.UTC()
 		}
-		if err := rec.commit(ctx, progress, ops); err != nil || joined < manySmall {
+		if err := rec.checkpoint(ctx, progress, ops); err != nil || joined < manySmall {
 			return err
 		}
 	}
