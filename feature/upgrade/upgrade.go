@@ -18,7 +18,10 @@ import (
 )
 
 const (
-	lookEvery = 5 * time.Second
+	// startDelay lets the nodes announce their versions to a new leader, because finishing can't be undone.
+	startDelay = 5 * time.Second
+	// longestWait bounds the effect of a clock that is corrected while the leader waits to finish.
+	longestWait = time.Minute
 	// reportAfter is how long an upgrade may be unfinished until this is reported as a problem.
 	reportAfter = 7 * 24 * time.Hour
 )
@@ -47,13 +50,10 @@ type finisher struct {
 
 func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
-	ofNode := func(e *fsm.Event) bool { return e.Node != nil }
-	return reconcile.Loop{Node: &f.node, Delay: lookEvery, Events: ofNode, Every: lookEvery, While: canFinish, Reconcile: f.round}.Run(ctx)
-}
-
-func canFinish(view *fsm.View) bool {
-	u := view.Upgrade()
-	return u.From != u.To && len(u.Behind) == 0
+	return reconcile.Loop{
+		Node: &f.node, Delay: startDelay, Reconcile: f.round,
+		Kinds: []string{httpapi.ObjectUpgrade}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
+	}.Run(ctx)
 }
 
 func (f *finisher) round(ctx context.Context) (time.Duration, error) {
@@ -61,9 +61,9 @@ func (f *finisher) round(ctx context.Context) (time.Duration, error) {
 	u := httpapi.UpgradeOf(view)
 	f.unfinished.Store(problem(u))
 	if op := next(view, u, f.node.Now()); op != nil {
-		return reconcile.Idle, f.write(ctx, view, op)
+		return reconcile.Idle, f.write(ctx, view, op) // the write triggers the next round
 	}
-	return reconcile.Idle, nil
+	return min(reconcile.Until(u.FinalAt, f.node.Now()), longestWait), nil
 }
 
 func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {
