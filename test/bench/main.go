@@ -27,7 +27,7 @@ import (
 func main() {
 	o := options{}
 	flag.StringVar(&o.binary, "palisade", "bin/palisade", "the palisade binary")
-	flag.StringVar(&o.earlier, "earlier", "", "the binary of an earlier release, for the part pairs; empty leaves the part out")
+	flag.StringVar(&o.earlier, "earlier", "", "the binary of an earlier release, for the parts pairs and idle-pairs; empty leaves them out")
 	flag.StringVar(&o.etcdload, "etcdload", "", "the etcdload binary; empty leaves etcd out")
 	flag.StringVar(&o.webProgram, "web", ".cache/web", "the program of test/bench/web, for the part apps")
 	flag.StringVar(&o.dir, "dir", "", "where the fleet and etcd keep their data (default: a new directory in /var/tmp)")
@@ -136,7 +136,7 @@ func (b *bench) parts() []part {
 		{"followers", false, b.followers}, {"node", false, b.node}, {"packets", false, b.packets}, {"cores", false, b.cores},
 		{"record", false, b.record}, {"sense", false, b.sense}, {"move", false, b.move}, {"apps", false, b.apps}, {"pairs", false, b.pairs},
 		{"cost", false, b.cost}, {"products", false, b.costOfProducts}, {"million", false, b.costOfAMillion},
-		{"taps", false, b.taps}, {"flush", false, b.flush},
+		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs},
 		{"idle", true, b.idle}, {"latency", true, b.latency}, {"steps", true, b.steps}, {"throughput", true, b.throughput},
 		{"churn", true, b.churn}, {"scale", true, b.scale}, {"bulk", true, b.inBulk}, {"schedule", true, b.schedule}, {"lists", true, b.lists},
 		{"browser", true, b.browser}, {"answer", true, b.answer},
