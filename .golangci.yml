@@ -43,6 +43,8 @@ linters:
           deny:
             - pkg: github.com/pkg/errors
               desc: use errors and fmt.Errorf with %w
+            - pkg: golang.org/x/net/websocket
+              desc: use github.com/coder/websocket
             - pkg: log$
               desc: use log/slog with a logger passed in
     errcheck:
