@@ -225,12 +225,12 @@ func libraries(ctx context.Context, program string) ([]string, error) {
 
 func (f *Fleet) initrd() string { return filepath.Join(f.dir, guestsDir, "initrd.gz") }
 
-// unalignedMemory gives a guest 8 KiB more than its 224 MiB; libvirt itself would round that to a whole MiB. Without hardware
+// unalignedMemory gives a guest 8 KiB more than its 320 MiB; libvirt itself would round that to a whole MiB. Without hardware
 // acceleration, QEMU before 9.0 misses writes during a live migration if the size of the memory is a multiple of 256 KiB. A migration that
 // takes several rounds, as on a busy machine, then often crashes the guest.
 const unalignedMemory = `<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'>
-    <arg value='-object'/><arg value='memory-backend-ram,id=unaligned,size=229384k'/>
-    <arg value='-machine'/><arg value='memory-backend=unaligned'/><arg value='-m'/><arg value='229384k'/></commandline>`
+    <arg value='-object'/><arg value='memory-backend-ram,id=unaligned,size=327688k'/>
+    <arg value='-machine'/><arg value='memory-backend=unaligned'/><arg value='-m'/><arg value='327688k'/></commandline>`
 
 func (f *Fleet) addQEMU(ctx context.Context, g Guest) error {
 	n, err := f.Node(g.Node)
@@ -240,7 +240,7 @@ func (f *Fleet) addQEMU(ctx context.Context, g Guest) error {
 	gateway := f.snapshot().Subnet.segment(g.Segment).gateway()
 	xml := fmt.Sprintf(`<domain type='qemu'>
   <name>%s</name><uuid>%s</uuid>
-  <memory unit='MiB'>224</memory><vcpu>1</vcpu>
+  <memory unit='MiB'>320</memory><vcpu>1</vcpu>
   <os><type arch='x86_64' machine='pc'>hvm</type><kernel>%s</kernel><initrd>%s</initrd>
     <cmdline>console=ttyS0 quiet vmname=%s vmip4=%s/16 vmip6=%s/64 vmgw4=%s vmgw6=%s</cmdline></os>
   <cpu mode='custom'><model>qemu64</model></cpu><features><acpi/></features>
