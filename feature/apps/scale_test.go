@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
 // withApps returns a fleet with n running apps. Each has its own account, quota, release, domain and usage, and 25 share a back. The app
@@ -83,9 +84,11 @@ func BenchmarkOneApp(b *testing.B) {
 				b.Run(name, func(b *testing.B) {
 					b.ReportAllocs()
 					requestsAboutOne[name](fleet, 0) // builds the indexes
+					began := cputime.Used()
 					for i := 1; b.Loop(); i++ {
 						requestsAboutOne[name](fleet, i)
 					}
+					b.ReportMetric(float64(cputime.Used()-began)/float64(b.N), "cpu-ns/op") // comparable on a busy machine, too
 				})
 			}
 		})
