@@ -3,6 +3,7 @@ package objects
 import (
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/google/btree"
@@ -31,6 +32,16 @@ type indexVersion struct {
 
 // pair is a key and an id in indexVersion.byKey, and the reverse in byID.
 type pair struct{ first, second string }
+
+// Within returns a new index of only the objects whose ids have a prefix. It never decodes the others.
+func (x *Index) Within(prefix string) *Index {
+	return &Index{kind: x.kind, keys: func(o *fsm.Object) []string {
+		if !strings.HasPrefix(o.ID, prefix) {
+			return nil
+		}
+		return x.keys(o)
+	}}
+}
 
 // Objects iterates over the objects with a key, by id. Kind.Each adds their values.
 func (x *Index) Objects(view *fsm.View, key string) iter.Seq[*fsm.Object] {

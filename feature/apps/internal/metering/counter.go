@@ -111,8 +111,9 @@ func (c *Counter) hasWork(view *fsm.View) bool {
 // lastWritten returns the time from which a new leader counts.
 func (c *Counter) lastWritten(now time.Time) time.Time {
 	last := now.Add(-longestGap)
-	for _, l := range state.Ledgers.All(c.node.View()) {
-		if l.Until.After(last) {
+	view := c.node.View()
+	for o := range state.Ledgers.Objects(view) {
+		if l := state.ReadLedger(view, o); l.Until.After(last) {
 			last = l.Until
 		}
 	}

@@ -91,8 +91,7 @@ func committed(v *fsm.View, q Query) (all []apitypes.UsedThere) {
 		month, rest, _ := strings.Cut(o.ID, ".")
 		host, _, _ := strings.Cut(rest, ".")
 		if q.hasLedger(ledgerOf{month, host}) {
-			l, _ := state.Ledgers.Decode(o)
-			all = q.appendEntries(all, host, l)
+			all = q.appendEntries(all, host, state.ReadLedger(v, o))
 		}
 	}
 	return all

@@ -58,8 +58,8 @@ var (
 	hostsByRole   = Hosts.Index(func(_ string, h *Host) []string { return []string{h.Role} })
 	appsByPort    = Apps.Index(func(_ string, a *App) []string { return []string{strconv.Itoa(int(a.Listen))} })
 
-	ledgersByApp     = Ledgers.Index(ledgerKeys(func(e Entry) string { return e.App }))
-	ledgersByAccount = Ledgers.Index(ledgerKeys(func(e Entry) string { return e.Account }))
+	ledgersByApp     = &ledgerIndex{all: Ledgers.Index(ledgerKeys(func(e Entry) string { return e.App }))}
+	ledgersByAccount = &ledgerIndex{all: Ledgers.Index(ledgerKeys(func(e Entry) string { return e.Account }))}
 )
 
 // The ids of the objects that exist only once.

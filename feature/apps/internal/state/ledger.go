@@ -4,10 +4,12 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
 )
 
 // MaxLedgers is enough for 1,000 hosts in the months that are kept. If there are more ledgers, those of the oldest month are deleted
@@ -42,12 +44,45 @@ func ledgerKeys(field func(Entry) string) func(id string, l *Ledger) []string {
 	}
 }
 
-// LedgersOfApp iterates over the ledgers of a month that have an entry for an app.
-func LedgersOfApp(v *fsm.View, month, app string) iter.Seq[*fsm.Object] {
-	return ledgersByApp.Objects(v, month+"."+app)
+// ledgerIndex indexes only the current month. The other twelve are seldom read, and would take most of the memory.
+type ledgerIndex struct {
+	all *objects.Index // never built; the index of each month is derived from it
+
+	mu      sync.Mutex
+	month   string
+	current *objects.Index
 }
 
-// LedgersOfAccount iterates over the ledgers of a month that have an entry for an account.
+func currentMonth(v *fsm.View) string { return v.Time().UTC().Format("2006-01") }
+
+func (x *ledgerIndex) candidates(v *fsm.View, month, name string) iter.Seq[*fsm.Object] {
+	if month != currentMonth(v) {
+		return Ledgers.Objects(v)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.month != month {
+		x.month, x.current = month, x.all.Within(month+".")
+	}
+	return x.current.Objects(v, month+"."+name)
+}
+
+// LedgersOfApp iterates over at least the ledgers of a month that have an entry for an app. The caller filters them.
+func LedgersOfApp(v *fsm.View, month, app string) iter.Seq[*fsm.Object] {
+	return ledgersByApp.candidates(v, month, app)
+}
+
+// LedgersOfAccount is LedgersOfApp for an account.
 func LedgersOfAccount(v *fsm.View, month, account string) iter.Seq[*fsm.Object] {
-	return ledgersByAccount.Objects(v, month+"."+account)
+	return ledgersByAccount.candidates(v, month, account)
+}
+
+// ReadLedger decodes a ledger, and caches it only if it is of the current month. An unreadable ledger is empty.
+func ReadLedger(v *fsm.View, o *fsm.Object) (l Ledger) {
+	if strings.HasPrefix(o.ID, currentMonth(v)) {
+		l, _ = Ledgers.Decode(o)
+	} else {
+		l, _ = Ledgers.Parse(o.Data)
+	}
+	return l
 }
