@@ -54,11 +54,15 @@ func onAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
 	if len(blocks) == 0 {
 		return nil
 	}
+	exceptions := map[*fsm.VM][]fsm.Exception{}
+	for _, vm := range vms {
+		exceptions[vm] = shared.ExceptionsOf(view, vm)
+	}
 	guarded := view.GuardedVMs()
 	for _, b := range blocks {
 		bound := slices.DeleteFunc(slices.Clone(vms), func(vm *fsm.VM) bool {
 			_, protected := guarded[vm.ID]
-			return protected || slices.ContainsFunc(shared.ExceptionsOf(view, vm), func(e fsm.Exception) bool { return e.Block == b.ID })
+			return protected || slices.ContainsFunc(exceptions[vm], func(e fsm.Exception) bool { return e.Block == b.ID })
 		})
 		if len(bound) > 0 {
 			all = append(all, Cause{b, bound})
