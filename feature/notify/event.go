@@ -254,7 +254,7 @@ func (f *finder) setBlocked(view *fsm.View, b *fsm.Block, e *Occurrence) {
 // incidentOccurrences returns the events for the incident that is stored in o: that it began and, once it is over, that it ended.
 func (f *finder) incidentOccurrences(view *fsm.View, o *fsm.Object) []*Occurrence {
 	found, ok := shared.Incidents.Decode(o)
-	if !ok || o.Kind != incident.Object {
+	if !ok {
 		return nil
 	}
 	begin := &Occurrence{Type: incidentBegun, At: found.Began, Kind: found.Kind, VM: found.VM, Incident: o.ID, Peak: found.Peak,

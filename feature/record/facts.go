@@ -209,7 +209,7 @@ func (f *facts) addBlock(b *fsm.Block) {
 
 func (f *facts) addIncident(view *fsm.View, o *fsm.Object, past *tenancy.Reader) {
 	found, ok := shared.Incidents.Decode(o)
-	if o.Kind != incident.Object || !ok {
+	if !ok {
 		return
 	}
 	found.Complete(view, past)

@@ -17,7 +17,7 @@ import (
 
 // setOwner makes the moment one about the VM that a changed object belongs to or, without a VM, about its account.
 func (m *Moment) setOwner(kind *objects.Info, id string, c *change) {
-	owner := kind.Owner(&fsm.Object{ID: id, Data: cmp.Or(c.After, c.Before, &state{}).Data})
+	owner := kind.Owner(&fsm.Object{Kind: kind.Name(), ID: id, Data: cmp.Or(c.After, c.Before, &state{}).Data})
 	m.VM = owner.VM
 	if owner.VM == "" && owner.Account != "" {
 		m.Target = &wire.Target{Account: owner.Account}

@@ -48,7 +48,7 @@ func (k *Info) checkFormat(view *fsm.View, data string) *fsm.Error {
 		if f.Lost != "" {
 			continue
 		}
-		if refused := view.ReadableFormat(fsm.PutObject{}, f.Since); refused != nil && f.Uses(&fsm.Object{Data: data}) {
+		if refused := view.ReadableFormat(fsm.PutObject{}, f.Since); refused != nil && f.Uses(&fsm.Object{Kind: k.name, Data: data}) {
 			return refused
 		}
 	}

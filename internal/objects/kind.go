@@ -14,9 +14,9 @@ type Kind[T any] struct {
 	cache *cache
 }
 
-// Decode returns the value of an object of the state; ok is false if o is nil, or if this build can't read it.
+// Decode returns the value of an object of the state; ok is false if o is nil or of another kind, or if this build can't read it.
 func (k Kind[T]) Decode(o *fsm.Object) (v T, ok bool) {
-	ok = o != nil && k.cache.read(o, &v)
+	ok = o != nil && o.Kind == k.name && k.cache.read(o, &v)
 	return v, ok
 }
 
@@ -51,12 +51,18 @@ func (k Kind[T]) Each(objects iter.Seq[*fsm.Object]) iter.Seq2[*fsm.Object, T] {
 // Put returns the op that stores v. If v is a changed copy of an object, pass that as old: the op is then refused if the object has changed
 // meanwhile, and it keeps the fields that T does not have. If old is nil, the op creates the object or replaces it as a whole.
 func (k Kind[T]) Put(id string, v T, old *fsm.Object) fsm.PutObject {
+	op := k.Replace(id, v, old)
+	if known, ok := k.Decode(old); ok {
+		op.Data = keepUnknown(old.Data, encode(&known), op.Data)
+	}
+	return op
+}
+
+// Replace is Put for a new value that takes the place of old, and so inherits none of its fields.
+func (k Kind[T]) Replace(id string, v T, old *fsm.Object) fsm.PutObject {
 	op := fsm.PutObject{Kind: k.name, ID: id, Data: encode(&v)}
 	if old != nil {
 		op.IfRevision = old.Revision
-	}
-	if known, ok := k.Decode(old); ok {
-		op.Data = keepUnknown(old.Data, encode(&known), op.Data)
 	}
 	return op
 }

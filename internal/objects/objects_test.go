@@ -38,6 +38,9 @@ func TestReadersCannotChangeTheSharedValue(t *testing.T) {
 	if again, ok := kind.Decode(o); !ok || encode(again) != data || again.Address != netip.IPv6Loopback() {
 		t.Errorf("the next reader gets %s", encode(again))
 	}
+	if _, ok := kind.Decode(&fsm.Object{Kind: "other", Data: data}); ok {
+		t.Error("an object of another kind is decoded")
+	}
 	if v, ok := kind.Decode(&fsm.Object{Data: `{"n":1,"tags":7}`}); ok || v.N != 0 {
 		t.Errorf("an unreadable object gives %+v, %v", v, ok)
 	}

@@ -74,7 +74,7 @@ func postMove(ctx context.Context, f httpapi.Fleet, in *moveInput, now time.Time
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
 	}
 	move.By = f.Caller(ctx)
-	if _, err := f.Propose(ctx, in.WriteInput, Moves.Put(vm.ID, move, old), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, Moves.Replace(vm.ID, move, old), httpapi.Fields{}); err != nil {
 		return nil, err
 	}
 	return &moveOutput{Body: move}, nil

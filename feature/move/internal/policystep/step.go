@@ -91,7 +91,7 @@ func (g *moveStep) take(ctx context.Context, incident, id, to string) error {
 		return err
 	}
 	move.By, move.Incident = "policy", incident
-	_, err = g.node.Commit(ctx, "node:"+g.node.ID, migrate.Moves.Put(id, move, old))
+	_, err = g.node.Commit(ctx, "node:"+g.node.ID, migrate.Moves.Replace(id, move, old))
 	return err
 }
 
