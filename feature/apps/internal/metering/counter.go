@@ -3,7 +3,6 @@ package metering
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -84,12 +83,9 @@ func (c *Counter) round(ctx context.Context) (time.Duration, error) {
 	if p.Now.Sub(c.written) < writeEvery {
 		return reconcile.Idle, nil
 	}
-	err := c.Write(ctx)
-	// Only refusals are retried before the next hour. A write with an unknown outcome may still be applied, and would then be billed twice.
-	if _, refused := errors.AsType[*fsm.Error](err); !refused {
-		c.written = p.Now
-	}
-	return reconcile.Idle, err
+	// What fails is written with the next hour. A write with an unknown outcome may still be applied, and a quick retry would bill it twice.
+	c.written = p.Now
+	return reconcile.Idle, c.Write(ctx)
 }
 
 // writeLast writes what is pending after ctx has ended.
