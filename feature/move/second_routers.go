@@ -21,50 +21,74 @@ const repeatTime = 3 * time.Second
 // clients while it does not know the MAC address of its gateway, even if the packets never go there. Only repeated requests are answered,
 // so the real router comes first while it can be reached.
 func (m *mover) standInForRouters(ctx context.Context) error {
-	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, m.standIn(ctx) }
-	return reconcile.Loop{Node: &m.node, Reconcile: round, Kinds: []string{state.LinkKind.Name()}}.Run(ctx)
+	r := &arpResponder{mover: m}
+	defer r.close()
+	return reconcile.Loop{Node: &m.node, Reconcile: r.round, Kinds: []string{state.LinkKind.Name()}}.Run(ctx)
 }
 
-// standIn answers while this node has second addresses.
-func (m *mover) standIn(ctx context.Context) error {
-	withSecond := func() []state.StoredLink {
-		return state.FilterLinks(state.Links(m.node.View()), func(l *state.StoredLink) bool {
-			return l.Away.Node == m.node.ID && l.Second != nil
-		})
+// arpResponder has an open socket while this node has second addresses.
+type arpResponder struct {
+	mover  *mover
+	socket *ether.Listener
+	asked  map[routerRequest]time.Time
+}
+
+type routerRequest struct {
+	link   uint32
+	router ether.Neighbour
+}
+
+func (r *arpResponder) close() {
+	if r.socket != nil {
+		_ = r.socket.Close()
+		r.socket = nil
 	}
-	if len(m.cfg.Pool) == 0 || len(withSecond()) == 0 {
-		return nil
+}
+
+// round answers requests for one checkInterval.
+func (r *arpResponder) round(context.Context) (time.Duration, error) {
+	m := r.mover
+	links := state.FilterLinks(state.Links(m.node.View()), func(l *state.StoredLink) bool {
+		return l.Away.Node == m.node.ID && l.Second != nil
+	})
+	if len(m.cfg.Pool) == 0 || len(links) == 0 {
+		r.close()
+		return reconcile.Idle, nil
 	}
-	socket, err := ether.Listen(unix.ETH_P_ARP, false)
+	if r.socket == nil {
+		socket, err := ether.Listen(unix.ETH_P_ARP, false)
+		if err != nil {
+			return reconcile.Idle, err
+		}
+		r.socket, r.asked = socket, map[routerRequest]time.Time{}
+	}
+	existing := topology.New(m.node.Links.All())
+	err := r.socket.Read(time.Now().Add(checkInterval), func(at ether.Ingress, frame []byte) bool {
+		r.answer(links, existing.Indexed[at.Index].Name, frame)
+		return false
+	})
 	if err != nil {
-		return err
+		r.close()
+		return reconcile.Idle, err
 	}
-	defer func() { _ = socket.Close() }()
-	type question struct {
-		link   uint32
-		router ether.Neighbour
+	return reconcile.Again, nil
+}
+
+func (r *arpResponder) answer(links []state.StoredLink, bridge string, frame []byte) {
+	request, ok := ether.ParseARP(frame)
+	i := slices.IndexFunc(links, func(l state.StoredLink) bool { return l.Number == state.NumberOf(bridge) })
+	if !ok || request.Operation != ether.ARPRequest || i < 0 || !slices.Contains(links[i].MACs, request.Sender.MAC) {
+		return
 	}
-	asked := map[question]time.Time{}
-	for links := withSecond(); len(links) > 0 && ctx.Err() == nil && err == nil; links = withSecond() {
-		existing := topology.New(m.node.Links.All())
-		err = socket.Read(time.Now().Add(checkInterval), func(at ether.Ingress, frame []byte) bool {
-			request, ok := ether.ParseARP(frame)
-			bridge := existing.Indexed[at.Index].Name
-			i := slices.IndexFunc(links, func(l state.StoredLink) bool { return l.Number == state.NumberOf(bridge) })
-			if !ok || request.Operation != ether.ARPRequest || i < 0 || !slices.Contains(links[i].MACs, request.Sender.MAC) {
-				return false
-			}
-			for _, router := range links[i].Routers {
-				if q := (question{links[i].Number, router}); router.Address == request.Target.Address {
-					if time.Since(asked[q]) < repeatTime {
-						reply := ether.ARP{Operation: ether.ARPReply, Sender: router, Target: request.Sender}.Frame()
-						_ = ether.Send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again
-					}
-					asked[q] = time.Now()
-				}
-			}
-			return false
-		})
+	for _, router := range links[i].Routers {
+		if router.Address != request.Target.Address {
+			continue
+		}
+		q := routerRequest{links[i].Number, router}
+		if time.Since(r.asked[q]) < repeatTime {
+			reply := ether.ARP{Operation: ether.ARPReply, Sender: router, Target: request.Sender}.Frame()
+			_ = ether.Send(bridge, func(net.HardwareAddr) []byte { return reply }) // the VM asks again
+		}
+		r.asked[q] = time.Now()
 	}
-	return err
 }

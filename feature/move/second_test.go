@@ -111,7 +111,7 @@ func TestASecondAddressLeadsToTheVM(t *testing.T) {
 
 	ctx, stop := context.WithCancel(t.Context())
 	stopped := make(chan error, 1)
-	go func() { stopped <- b.away.Do(func() error { return m.standIn(ctx) }) }()
+	go func() { stopped <- b.away.Do(func() error { return m.standInForRouters(ctx) }) }()
 	b.home.IP("link set pv7 down")
 	b.vm.IP("neigh del 10.8.0.1 dev eth0")
 	connect("while the home is cut off")
