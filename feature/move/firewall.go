@@ -121,7 +121,7 @@ func (m *mover) watchFirewall(ctx context.Context) error {
 		m.mu.Unlock()
 		return next, nil
 	}
-	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: firewallInterval, While: hasLinks}.Run(ctx)
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Delay: firewallInterval, Every: firewallInterval, While: hasLinks}.Run(ctx)
 }
 
 func (m *mover) firewallProblem() string {

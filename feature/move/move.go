@@ -85,6 +85,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 			{Name: "old links", Run: reconcile.Loop{Node: &m.node, Reconcile: m.tidy, Every: checkInterval, While: hasHomes}.Run},
 			{Name: "old offers", Run: reconcile.Loop{
 				Node: &m.node, Reconcile: m.tidyOffers, Every: migrate.TidyInterval, While: reconcile.HasObjects(state.OfferKind.Name()),
+				Delay: migrate.TidyInterval,
 			}.Run},
 			{Name: "old moves", Run: moves.Tidy},
 		},

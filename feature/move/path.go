@@ -71,7 +71,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 		}
 		return reconcile.Idle, nil
 	}
-	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: pathInterval, While: hasLinks}.Run(ctx)
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Delay: pathInterval, Every: pathInterval, While: hasLinks}.Run(ctx)
 }
 
 // testPath returns in which direction frames are lost in a link. It returns "" if none are, or if the home node's agent can't be asked:

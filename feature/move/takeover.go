@@ -79,7 +79,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 		}
 		return reconcile.Idle, nil
 	}
-	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: homeInterval, While: hasLinks}.Run(ctx)
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Delay: homeInterval, Every: homeInterval, While: hasLinks}.Run(ctx)
 }
 
 // remedy is what must be done for a link.

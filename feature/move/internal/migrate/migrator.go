@@ -178,7 +178,10 @@ const TidyInterval = time.Hour
 
 // Tidy deletes old moves, and marks a move as failed if its node has not reported the outcome. It runs on the leader.
 func (g *Migrator) Tidy(ctx context.Context) error {
-	return reconcile.Loop{Node: &g.node, Reconcile: g.tidy, Every: TidyInterval, While: reconcile.HasObjects(Moves.Name())}.Run(ctx)
+	return reconcile.Loop{
+		Node: &g.node, Reconcile: g.tidy, Every: TidyInterval, While: reconcile.HasObjects(Moves.Name()),
+		Delay: TidyInterval, // after an outage, nodes must first report how their moves have ended
+	}.Run(ctx)
 }
 
 func (g *Migrator) tidy(ctx context.Context) (next time.Duration, failed error) {
