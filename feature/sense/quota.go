@@ -51,7 +51,14 @@ func sumsSection() nodereport.Section {
 // Run checks the ceilings every minute until ctx ends. A failed round is repeated also without ceilings, so that the last notes end.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
-	round := func(ctx context.Context) (time.Duration, error) { return reconcile.Idle, q.round(ctx, q.node.Now()) }
+	round := func(ctx context.Context) (time.Duration, error) {
+		before := q.node.View().LastObjectChange(kindRecord.Name())
+		err := q.round(ctx, q.node.Now())
+		if q.node.View().LastObjectChange(kindRecord.Name()) != before {
+			return quotaEvery, err // one batch may not have ended all notes
+		}
+		return reconcile.Idle, err
+	}
 	return reconcile.Loop{Node: &q.node, Delay: quotaEvery, Every: quotaEvery, While: reconcile.HasObjects(kindCeilings.Name()),
 		Reconcile: round}.Run(ctx)
 }
