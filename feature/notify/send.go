@@ -301,6 +301,7 @@ func (s *sender) tidy(ctx context.Context, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if _, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops}}); err != nil {
+		s.tidied = time.Time{} // so that the retry writes again
 		return fmt.Errorf("delete old messages: %w", err)
 	}
 	return nil
