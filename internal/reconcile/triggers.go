@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // subscribe discards the pending triggers, which the coming round covers. It returns a watcher of all later changes, or nil if the loop
@@ -52,6 +53,9 @@ func (l Loop) wait(ctx context.Context, changes *fsm.Watcher, limit time.Duratio
 		view, events, err := changes.Next(ctx)
 		if err != nil || slices.ContainsFunc(events, l.triggeredBy) || suspended && l.While(view) {
 			return // also if events were lost, because any of them may have been a trigger
+		}
+		if l.Pause > 0 && !l.followsEvents() {
+			loop.Sleep(ctx, l.Pause) // While need not see each of many writes
 		}
 	}
 }
