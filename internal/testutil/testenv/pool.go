@@ -31,7 +31,8 @@ const (
 	WholePool Slots = math.MaxInt
 
 	// Agents and probes use the CPU for as long as their test lasts. So with more tests at a time, all of them together take longer.
-	slotsPerCore = 3
+	slotsPerCore = 2
+	sparePerCore = 4 // see pool.spare
 )
 
 // pool is a semaphore for all processes of a machine. Each slot is a lock on a file, so a process that is killed loses its slots.
@@ -46,7 +47,7 @@ type pool struct {
 }
 
 //nolint:gochecknoglobals // one for the process
-var machinePool = &pool{dir: "/run/palisade-tests", size: slotsPerCore * runtime.NumCPU(), spare: slotsPerCore * runtime.NumCPU()}
+var machinePool = &pool{dir: "/run/palisade-tests", size: slotsPerCore * runtime.NumCPU(), spare: sparePerCore * runtime.NumCPU()}
 
 // Take waits for free slots in the machine's pool, and holds them until the test ends. It calls NeedRoot. Call it after t.Parallel.
 //
