@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/filestore"
 )
@@ -57,7 +56,7 @@ func (c *BackupMakeCmd) Run(ctx context.Context, g *Globals) error {
 		if err := fetch(g.Stdout); err != nil {
 			return err
 		}
-		reportBackup(g, g.Stderr, found, "standard output")
+		reportBackup(g.Stderr, found, "standard output")
 		return nil
 	}
 	if err := files.Replace(c.Out, fetch); err != nil {
@@ -69,7 +68,7 @@ func (c *BackupMakeCmd) Run(ctx context.Context, g *Globals) error {
 			Files *filestore.Contents `json:"files,omitempty"`
 		}{found.Header, found.Files})
 	}
-	reportBackup(g, g.Stdout, found, c.Out)
+	reportBackup(g.Stdout, found, c.Out)
 	return nil
 }
 
@@ -112,7 +111,7 @@ func (g *Globals) readSecret(path string) ([]byte, error) {
 	return text, nil
 }
 
-func reportBackup(t feature.Terminal, w io.Writer, c *backup.Content, file string) {
+func reportBackup(w io.Writer, c *backup.Content, file string) {
 	verdict := "whole"
 	if c.Files != nil && len(c.Files.Missing) > 0 {
 		verdict = "intact, but some files are missing"

@@ -10,7 +10,7 @@ import (
 
 func TestABackupThatLacksFilesIsNotCalledWhole(t *testing.T) {
 	var out strings.Builder
-	reportBackup(new(Globals), &out, &backup.Content{Files: &filestore.Contents{Missing: []string{"node-2 does not answer"}}}, "fleet.backup")
+	reportBackup(&out, &backup.Content{Files: &filestore.Contents{Missing: []string{"node-2 does not answer"}}}, "fleet.backup")
 	if strings.Contains(out.String(), "whole") || !strings.Contains(out.String(), "some files are missing") {
 		t.Error(out.String())
 	}

@@ -22,7 +22,9 @@ func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
 		monitor := reconcile.NewMonitor(metrics)
 		node := featuretest.Node(fleet, feature.Node{
 			DataDir: t.TempDir(), SettingKinds: func() []string { return nil },
-			Leaderless: func(uint64, time.Duration) iter.Seq2[time.Time, time.Time] { return maps.All(map[time.Time]time.Time{}) },
+			Leaderless: func(uint64, time.Duration) iter.Seq2[time.Time, time.Time] {
+				return maps.All(map[time.Time]time.Time{})
+			},
 		})
 		for _, f := range features() {
 			for _, l := range f.New(node).Leading {

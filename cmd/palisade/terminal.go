@@ -71,7 +71,8 @@ func printDone(t feature.Terminal, format string, args ...any) error {
 }
 
 // doEach calls do for each name. Then it prints the names for which it succeeded, in the place of %s in done.
-func doEach(ctx context.Context, t feature.Terminal, names []string, do func(context.Context, string, client.Write) error, done string) error {
+func doEach(ctx context.Context, t feature.Terminal, names []string, do func(context.Context, string, client.Write) error,
+	done string) error {
 	changed, err := tryEach(names, func(name string) error { return do(ctx, name, client.Write{}) })
 	if len(changed) > 0 {
 		_ = printDone(t, done, cell(strings.Join(changed, ", ")))

@@ -30,7 +30,7 @@ func New() feature.Feature {
 		var reached atomic.Value // the text of the problem, a string
 		var past tenancy.Reader
 		var leads atomic.Bool
-		check := func(context.Context) (time.Duration, error) {
+		check := func(context.Context) (time.Duration, error) { //nolint:unparam // the signature of Loop.Reconcile
 			view := n.View()
 			if !hasBillingCallers(view) {
 				reached.Store("")

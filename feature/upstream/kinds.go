@@ -2,8 +2,8 @@ package upstream
 
 import "github.com/palisade/palisade/internal/objects"
 
-// kindMark has an object with the id of each block that upstream routers must enforce, too. A mark outlives its block for as long as an undo
-// can put that back.
+// kindMark has an object with the id of each block that upstream routers must enforce, too. A mark outlives its block for as long as an
+// undo can put that back.
 var kindMark = objects.Declare(objects.Spec[struct{}]{
 	Name:    "upstream",
 	Formats: []objects.Format[struct{}]{{Since: 6, Lost: "routes for blocks"}},
