@@ -39,7 +39,7 @@ func (c *change) event() string {
 func (m *Moment) ofException(id string, c *change) {
 	if e, ok := read(shared.Exceptions, cmp.Or(c.After, c.Before)); ok {
 		m.Type, m.Event, m.Block, m.Address, m.Note = "exception", c.event(), e.Block, e.Remote, e.Note
-		m.setOwner(shared.Exceptions.Info, id, c)
+		m.setOwner(&shared.Exceptions.Info, id, c)
 	}
 }
 
@@ -55,14 +55,14 @@ func (m *Moment) ofQuota(id string, c *change) {
 	case !slices.EqualFunc(before.Resets, after.Resets, time.Time.Equal):
 		m.Type = "quota_reset"
 	}
-	m.setOwner(shared.Quotas.Info, id, c)
+	m.setOwner(&shared.Quotas.Info, id, c)
 }
 
 // ofFixed describes that a customer has pressed "I have fixed it".
 func (m *Moment) ofFixed(id string, c *change) {
 	if f, ok := read(customers.KindFixed, c.After); ok {
 		m.Type, m.Incident, m.Block, m.Kind = "fixed", f.Incident, f.Block, f.Kind
-		m.setOwner(customers.KindFixed.Info, id, c)
+		m.setOwner(&customers.KindFixed.Info, id, c)
 	}
 }
 

@@ -37,7 +37,7 @@ func readerOf(kind string) func(m *Moment, id string, c *change) {
 }
 
 // read decodes an object as the audit has it. s may be nil.
-func read[T any](kind objects.Kind[T], s *state) (object T, ok bool) {
+func read[T any](kind *objects.Kind[T], s *state) (object T, ok bool) {
 	return kind.Parse(cmp.Or(s, &state{}).Data)
 }
 

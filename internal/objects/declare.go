@@ -13,17 +13,18 @@ import (
 var declared []*Info //nolint:gochecknoglobals // written only while packages are initialized, like the drivers of database/sql
 
 // Declare makes a kind known to the program. Call it only to initialize a package-level variable.
-func Declare[T any](spec Spec[T]) Kind[T] {
+func Declare[T any](spec Spec[T]) *Kind[T] {
 	k := newKind(spec)
-	declared = append(declared, k.Info)
+	declared = append(declared, &k.Info)
 	return k
 }
 
 // Extend returns a kind with a type that has more fields than the declared one. The feature that writes a shared kind uses it for the
 // fields that no other package reads. Call it only to initialize a package-level variable.
-func Extend[T, Base any](base Kind[Base]) Kind[T] {
-	base.Types = append(base.Types, reflect.TypeFor[T]())
-	return Kind[T]{Info: base.Info, cache: &cache{}}
+func Extend[T, Base any](base *Kind[Base]) *Kind[T] {
+	info, _ := Lookup(base.name)
+	info.Types = append(info.Types, reflect.TypeFor[T]())
+	return &Kind[T]{Info: *info}
 }
 
 // Kinds iterates over the declared kinds.
@@ -39,8 +40,8 @@ func Lookup(name string) (*Info, bool) {
 	return nil, false
 }
 
-func newKind[T any](spec Spec[T]) Kind[T] {
-	k := Kind[T]{cache: &cache{}, Info: &Info{
+func newKind[T any](spec Spec[T]) *Kind[T] {
+	k := &Kind[T]{Info: Info{
 		name: spec.Name, Limit: cmp.Or(spec.Limit, fsm.MaxObjectsOfKind), Access: spec.Access, Lifecycle: spec.Lifecycle,
 		Types: []reflect.Type{reflect.TypeFor[T]()},
 	}}

@@ -37,16 +37,16 @@ func ReadApps(v *fsm.View, names ...string) *Catalog {
 		}
 		return slices.Values(found)
 	})
-	c.addHosts(withIDs(v, Hosts.Info, slices.Collect(maps.Keys(c.OnHost))))
+	c.addHosts(withIDs(v, &Hosts.Info, slices.Collect(maps.Keys(c.OnHost))))
 	c.addHosts(hostsByRole.Objects(v, Front))
-	c.addCertificates(withIDs(v, Certificates.Info, c.HostNames()))
+	c.addCertificates(withIDs(v, &Certificates.Info, c.HostNames()))
 	return c
 }
 
 // ReadAccount is ReadApps for the apps, stopped apps and kept volumes of an account.
 func ReadAccount(v *fsm.View, account string) *Catalog {
 	var names []string
-	for _, kind := range []objects.Kind[App]{Apps, EndedApps} {
+	for _, kind := range []*objects.Kind[App]{Apps, EndedApps} {
 		for o := range kind.OfAccount(v, account) {
 			names = append(names, o.ID)
 		}
@@ -97,34 +97,34 @@ func newCatalog(v *fsm.View) *Catalog {
 type selector func(kind *objects.Info, byApp *objects.Index) iter.Seq[*fsm.Object]
 
 func (c *Catalog) readApps(v *fsm.View, selected selector) {
-	for o, a := range Apps.Each(selected(Apps.Info, nil)) {
+	for o, a := range Apps.Each(selected(&Apps.Info, nil)) {
 		a.ID, a.Stored = o.ID, o
 		c.Apps[a.ID], c.OfAccount[a.Account] = &a, append(c.OfAccount[a.Account], &a)
 		c.readBlocks(v, a.Account)
 	}
-	for o, a := range EndedApps.Each(selected(EndedApps.Info, nil)) {
+	for o, a := range EndedApps.Each(selected(&EndedApps.Info, nil)) {
 		a.ID, a.Stored = o.ID, o
 		c.Ended[a.ID] = &a
 		c.readBlocks(v, a.Account)
 	}
-	for o, d := range Domains.Each(selected(Domains.Info, domainsByApp)) {
+	for o, d := range Domains.Each(selected(&Domains.Info, domainsByApp)) {
 		d.Name, d.Stored = o.ID, o
 		c.Domains[d.Name], c.DomainsOf[d.App] = &d, append(c.DomainsOf[d.App], &d)
 	}
 	c.readReleases(selected)
 	c.readTasks(selected)
 	c.readVolumes(v, selected)
-	for o, p := range Places.Each(selected(Places.Info, placesByApp)) {
+	for o, p := range Places.Each(selected(&Places.Info, placesByApp)) {
 		p.ID, p.Stored, p.Kept = o.ID, o, c.Kept[o.ID] != nil
 		c.Add(&p)
 	}
 }
 
 func (c *Catalog) readReleases(selected selector) {
-	for o, r := range Releases.Each(selected(Releases.Info, nil)) {
+	for o, r := range Releases.Each(selected(&Releases.Info, nil)) {
 		c.Releases[o.ID] = &r
 	}
-	for o, r := range Versions.Each(selected(Versions.Info, versionsByApp)) {
+	for o, r := range Versions.Each(selected(&Versions.Info, versionsByApp)) {
 		app := appOfVersion(o.ID)
 		c.Versions[app] = append(c.Versions[app], &r)
 	}
@@ -134,7 +134,7 @@ func (c *Catalog) readReleases(selected selector) {
 }
 
 func (c *Catalog) readTasks(selected selector) {
-	for o, t := range Tasks.Each(selected(Tasks.Info, tasksByApp)) {
+	for o, t := range Tasks.Each(selected(&Tasks.Info, tasksByApp)) {
 		t.Stored = o
 		c.Tasks[t.App] = append(c.Tasks[t.App], &t)
 	}
@@ -144,7 +144,7 @@ func (c *Catalog) readTasks(selected selector) {
 }
 
 func (c *Catalog) readVolumes(view *fsm.View, selected selector) {
-	for o, v := range Volumes.Each(selected(Volumes.Info, volumesByApp)) {
+	for o, v := range Volumes.Each(selected(&Volumes.Info, volumesByApp)) {
 		v.Stored = o
 		if v.isKept() {
 			c.Kept[v.Place], c.LegalHold[v.Kept.Account] = &v, UnderLegalHold(view, v.Kept.Account)

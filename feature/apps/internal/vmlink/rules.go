@@ -42,7 +42,7 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 	for _, vm := range s.VMs {
 		here[vm.ID] = true
 	}
-	for _, kind := range []objects.Kind[state.App]{state.Apps, state.EndedApps} {
+	for _, kind := range []*objects.Kind[state.App]{state.Apps, state.EndedApps} {
 		for _, a := range kind.All(s.View) {
 			for _, l := range a.Links {
 				if here[l.VM] && state.LinkedVM(s.View, &a, l) != nil && a.Network.IsValid() {
