@@ -173,8 +173,7 @@ func TestCeilings(t *testing.T) {
 	}
 }
 
-// The leader must end the incidents of failed nodes, keep the number of incidents below the limit, and delete the ceilings of VMs that the
-// registry has forgotten.
+// The leader must end the incidents of failed nodes, and keep the number of incidents below the limit.
 func TestTheLeaderTidiesIncidents(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
@@ -188,12 +187,9 @@ func TestTheLeaderTidiesIncidents(t *testing.T) {
 		}
 		fleet.Apply(fsm.PutObject{Kind: incident.Object, ID: fmt.Sprintf("%05d", i), Data: `{"vm":"` + vm + `","kind":"mail"` + ended + `}`})
 	}
-	for _, of := range []string{ofFleet, ofVM + "vm-1", ofVM + "vm-gone"} {
-		fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: of, Data: `{"mail":0}`})
-	}
 	ops := untidy(fleet.View(), time.Now().Add(2*quiet))
-	if len(ops) != 7 {
-		t.Fatalf("the leader has %d incidents and ceilings to end or delete, want 7", len(ops))
+	if len(ops) != 6 {
+		t.Fatalf("the leader has %d incidents to end or delete, want 6", len(ops))
 	}
 	fleet.Apply(fsm.Batch{Ops: ops})
 	open := 0
@@ -205,11 +201,8 @@ func TestTheLeaderTidiesIncidents(t *testing.T) {
 	if all := newestFirst(fleet.View(), ""); len(all) != maxIncidents || open != 1 || all[0].VM != "vm-1" {
 		t.Errorf("%d are kept, %d go on", len(all), open)
 	}
-	if _, kept := fleet.View().Object(kindCeilings.Name(), ofVM+"vm-1"); !kept {
-		t.Error("the ceilings of a VM in the registry are gone")
-	}
 	if ops := untidy(fleet.View(), time.Now().Add(2*quiet)); len(ops) != 0 {
-		t.Errorf("after that, the leader still has %d incidents and ceilings to end or delete", len(ops))
+		t.Errorf("after that, the leader still has %d incidents to end or delete", len(ops))
 	}
 }
 

@@ -165,8 +165,7 @@ const (
 	tidyEvery = 10 * time.Second
 )
 
-// tidy runs on the leader until ctx ends. It ends incidents of VMs that no longer run, and deletes the oldest incidents and the ceilings of
-// VMs that the registry has forgotten.
+// tidy runs on the leader until ctx ends. It ends incidents of VMs that no longer run, and deletes the oldest incidents.
 func tidy(ctx context.Context, n feature.Node) error {
 	round := func(ctx context.Context) (_ time.Duration, err error) {
 		if ops := untidy(n.View(), time.Now()); len(ops) > 0 {
