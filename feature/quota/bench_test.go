@@ -1,64 +1,47 @@
 package quota
 
 import (
-	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"strings"
+	"slices"
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// BenchmarkOneQuota reads and changes a quota through the API. Among 5,000 quotas, that should take at most twice as long as among 50.
-// The leader's round that follows a change is not included.
-func BenchmarkOneQuota(b *testing.B) {
-	for _, method := range []string{http.MethodGet, http.MethodPut} {
-		for _, count := range []int{50, 5000} {
-			b.Run(fmt.Sprintf("%s/among=%d", method, count), func(b *testing.B) {
-				api := serveQuotas(b, count)
-				for i := 0; b.Loop(); i++ {
-					body := strings.NewReader(fmt.Sprintf(`{"bytes":%d}`, i+2))
-					r, w := httptest.NewRequest(method, fmt.Sprintf("%s/vm:vm%d", path, i%count), body), httptest.NewRecorder()
-					r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
-					r.Header.Set("Content-Type", "application/json")
-					if api.ServeHTTP(w, r); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"incomplete":[]`) {
-						b.Fatalf("%d %s", w.Code, w.Body)
+// BenchmarkInvoice measures one node's share of a month's invoice. Each VM has its own line, and 10 Mbit/s in both directions.
+func BenchmarkInvoice(b *testing.B) {
+	for _, vms := range []int{100, 1000} {
+		b.Run(fmt.Sprint(vms, "VMs"), func(b *testing.B) {
+			m := newMeter(featuretest.Node(apitest.New(b), feature.Node{DataDir: b.TempDir()}))
+			if err := m.load(); err != nil {
+				b.Fatal(err)
+			}
+			now := time.Date(2026, time.November, 1, 0, 0, 0, 0, time.UTC)
+			for ; now.Month() == time.November; now = now.Add(day) {
+				m.save(now)
+				for vm := range vms {
+					m.ledger.add(rowKey{VM: strconv.Itoa(vm), From: now.UnixMilli()}, traffic{In: 108e9, Out: 108e9}, now, now.Add(day))
+				}
+			}
+			chosen := selection{Month: "2026-11", Now: now}
+			for b.Loop() {
+				m.cachedRates = newPageCache[pageRates](keepRates)
+				var keys []lineKey
+				for _, line := range m.lines(m.ledger.dir, chosen).Lines {
+					keys = append(keys, line.lineKey)
+				}
+				for some := range slices.Chunk(keys, ratedAtOnce) {
+					if m.lineRates(m.ledger.dir, ratesQuestion{chosen, some}) == nil {
+						b.Fatal("the rates can't be read")
 					}
 				}
-			})
-		}
+			}
+			pages, _ := pageFiles(m.ledger.dir)
+			b.ReportMetric(float64(pages[0].Size)/float64(vms), "disk-B/VM/day")
+		})
 	}
-}
-
-// oneNode is a fleet whose only node answers from its ledger.
-type oneNode struct {
-	*apitest.Fleet
-	answers map[string]fsm.Answerer
-}
-
-func (f *oneNode) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {
-	return featuretest.Answer(ctx, f.answers, q), nil
-}
-
-func serveQuotas(b *testing.B, count int) http.Handler {
-	f := &oneNode{Fleet: apitest.New(b)}
-	f.Form()
-	for i := range count {
-		vm := fmt.Sprint("vm", i)
-		f.RunVM(vm, vm, "n1")
-		f.Apply(kindQuota.Put(feature.OfVM+vm, quota{quotaTerms: quotaTerms{Bytes: 1}, VMs: []string{vm}}, nil))
-	}
-	parts := New().New(featuretest.Node(f, feature.Node{DataDir: b.TempDir()}))
-	f.answers = parts.Answers
-	api, err := httpapi.New(httpapi.Options{Backend: f, Routes: parts.Routes})
-	if err != nil {
-		b.Fatal(err)
-	}
-	return api.Handler()
 }
