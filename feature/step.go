@@ -49,12 +49,8 @@ type TakenStep struct{ Incident, VM, Parameter string }
 
 // TakenSteps is StepsInForce with the incidents.
 func TakenSteps(view *fsm.View, kind string) iter.Seq[TakenStep] {
-	type answer struct {
-		VM      string        `json:"vm"`
-		InForce []StepInForce `json:"in_force"`
-	}
 	return func(yield func(TakenStep) bool) {
-		for o, a := range Objects[answer](view, ObjectAnswer) {
+		for o, a := range shared.Answers.All(view) {
 			for _, s := range a.InForce {
 				if s.Kind == kind && !yield(TakenStep{o.ID, a.VM, s.Parameter}) {
 					return

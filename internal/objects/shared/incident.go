@@ -84,6 +84,11 @@ type Answer struct {
 	Deadline  time.Time `json:"deadline,omitzero"` // of the first step, while it has not been taken
 	OnTrial   bool      `json:"on_trial,omitempty"`
 	TrialFrom time.Time `json:"trial_from,omitzero"` // from when a trial is possible; zero: never
+	// InForce are the taken steps of the kinds that features add.
+	InForce []struct {
+		Kind      string `json:"kind"`
+		Parameter string `json:"parameter,omitempty"`
+	} `json:"in_force,omitempty"`
 }
 
 // AnswerName is the name of Answers, for the constant that package feature exports.
