@@ -45,7 +45,7 @@ func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
 			}
 			return rounds
 		}
-		before := roundsAfter(5 * time.Minute)
+		before := roundsAfter(90 * time.Minute) // each loop has one first round, some after an hour
 		fleet.Apply(feature.PutObject("unrelated", "a", struct{}{}, 0))
 		woken := roundsAfter(2 * time.Hour)
 		maps.DeleteFunc(woken, func(name string, rounds float64) bool { return rounds == before[name] })
