@@ -1,0 +1,79 @@
+package quota
+
+import (
+	"strconv"
+	"time"
+)
+
+// percentileColumns names the cells of percentiles in CSV.
+const percentileColumns = "p95_total p95_service_in p95_service_out p95_service_total"
+
+// percentiles are the 95th percentiles that contracts use besides those of each direction over the whole period.
+type percentiles struct {
+	Total95        *uint64 `json:"p95_total,omitempty" doc:"95th percentile of in + out, added sample by sample, in bit/s"`
+	ServiceIn95    *uint64 `json:"p95_service_in,omitempty" doc:"Like p95_in, but only over the time in which the customer had a VM of this line"`
+	ServiceOut95   *uint64 `json:"p95_service_out,omitempty"`
+	ServiceTotal95 *uint64 `json:"p95_service_total,omitempty"`
+}
+
+// sample is the traffic of one slot.
+type sample struct {
+	start     time.Time
+	in, out   uint64
+	inService bool
+}
+
+// samplesOf returns a sample for each slot of a period up to now. sum begins with the period's first slot. service has the times in which
+// the customer had a VM, which may overlap; nil means the whole period. A slot with traffic is always in service.
+func samplesOf(sum series, p period, service []period, now time.Time) []sample {
+	first := slotOf(p.start)
+	samples := make([]sample, max(min(slotOf(now), lastSlot(p))-first+1, 0))
+	for i := range samples {
+		s := &samples[i]
+		s.start = time.UnixMilli(int64(first+i) * slotTime.Milliseconds()).UTC()
+		if i < len(sum.in) {
+			s.in = sum.in[i]
+		}
+		if i < len(sum.out) {
+			s.out = sum.out[i]
+		}
+		s.inService = service == nil || s.in+s.out > 0
+	}
+	for _, span := range service {
+		for i, last := max(slotOf(span.start)-first, 0), min(lastSlot(span)-first, len(samples)-1); i <= last; i++ {
+			samples[i].inService = true
+		}
+	}
+	return samples
+}
+
+func lastSlot(p period) int { return slotOf(p.end.Add(-time.Millisecond)) }
+
+// percentilesOf returns the percentiles of the samples that samplesOf returns for the same arguments.
+func percentilesOf(sum series, p period, service []period, now time.Time) percentiles {
+	var in, out, total []uint64
+	samples := samplesOf(sum, p, service, now)
+	for _, s := range samples {
+		if s.inService {
+			in, out, total = append(in, s.in), append(out, s.out), append(total, s.in+s.out)
+		}
+	}
+	return percentiles{
+		Total95:        new(percentile95(total, len(samples))), // the other samples are zero
+		ServiceIn95:    new(percentile95(in, len(in))),
+		ServiceOut95:   new(percentile95(out, len(out))),
+		ServiceTotal95: new(percentile95(total, len(total))),
+	}
+}
+
+// cells returns the values of percentileColumns.
+func (p percentiles) cells() (cells []string) {
+	for _, rate := range []*uint64{p.Total95, p.ServiceIn95, p.ServiceOut95, p.ServiceTotal95} {
+		cell := ""
+		if rate != nil {
+			cell = strconv.FormatUint(*rate, 10)
+		}
+		cells = append(cells, cell)
+	}
+	return cells
+}
