@@ -78,7 +78,7 @@ func joinRows(rows []row) (joined []row) {
 			joined = append(joined, row{rowKey: r.rowKey})
 		}
 		sum := &joined[places[r.rowKey]]
-		sum.traffic, sum.Gap = sum.plus(r.traffic), cmp.Or(r.Gap, sum.Gap)
+		sum.traffic, sum.Waived, sum.Gap = sum.plus(r.traffic), sum.Waived.plus(r.Waived), cmp.Or(r.Gap, sum.Gap)
 	}
 	return joined
 }

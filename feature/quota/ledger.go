@@ -26,7 +26,8 @@ func (k rowKey) from() time.Time { return time.UnixMilli(k.From) }
 type row struct {
 	rowKey
 	traffic
-	Gap string `json:"gap,omitempty"` // why some of it is missing
+	Waived traffic `json:"waived,omitzero"` // of attacks; it is not part of traffic
+	Gap    string  `json:"gap,omitempty"`   // why some of it is missing; sums.Gaps has the times
 	// FirstOwner is only in answers, for a row without an owner: see firstOwner.
 	FirstOwner string `json:"first_owner,omitempty"`
 }
@@ -63,6 +64,7 @@ type page struct {
 // sums are the part of a page that most questions need.
 type sums struct {
 	Rows         []row           `json:"rows"`
+	Gaps         []gap           `json:"gaps"`
 	QuarterHours map[int]traffic `json:"quarter_hours"` // of all VMs together; see quarterOf
 	Opened       time.Time       `json:"opened"`        // zero in pages of releases before format 8
 	// BookedUntil says by VM when the page's traffic ends. If later pages were lost, their traffic is booked here from the kernel's
@@ -145,6 +147,12 @@ func (l *ledger) add(key rowKey, t traffic, from, until time.Time) {
 		l.open.QuarterHours[quarterOf(slot)] = l.open.QuarterHours[quarterOf(slot)].plus(part)
 	})
 	rated.rates = s.packed()
+}
+
+// waive books traffic that is shown, but counts for no quota, bill or percentile.
+func (l *ledger) waive(key rowKey, t traffic) {
+	r := l.row(key)
+	r.Waived = r.Waived.plus(t)
 }
 
 // save writes the open page. On a new day it then opens another one, and deletes what is too old.

@@ -82,6 +82,7 @@ func (m *meter) openPage(dir *filestore.Dir) (*ledger, error) {
 	}
 	p := &m.ledger.open
 	s := sums{Rows: slices.Clone(p.Rows), QuarterHours: maps.Clone(p.QuarterHours), Opened: p.Opened, BookedUntil: maps.Clone(p.BookedUntil)}
+	s.Gaps = slices.Clone(p.Gaps)
 	return &ledger{name: m.ledger.name, open: page{sums: s, Rates: slices.Clone(p.Rates)}}, nil
 }
 
