@@ -67,7 +67,7 @@ func mayImport() map[string][]string {
 		"internal/restrict": {"fsm", "enforce", "enforce/boot", "enforce/table", "internal/links", "internal/loop", "internal/text",
 			"internal/addrscope"},
 		"internal/nodereport":     {"fsm", "internal/loop", "internal/fanout"},
-		"internal/filestore":      {"fsm", "internal/files", "internal/loop", "internal/fanout"},
+		"internal/filestore":      {"fsm", "internal/files", "internal/loop", "internal/fanout", "internal/text"},
 		"feature/internal/stored": {"fsm", "feature", "httpapi", "httpapi/wire", "internal/filestore", "internal/nodereport"},
 		"feature/internal/usage":  {"fsm", "feature", "feature/incident"},
 		"feature/internal/kinds":  {"fsm", "feature", "feature/incident"},

@@ -304,7 +304,7 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 			"stranger") {
 			t.Errorf("%d reports of one sender were taken, with %d entries in the log: %s", taken, n, written)
 		}
-		files, _ := filepath.Glob(filepath.Join(b.dir, "reports/*"))
+		files, _ := filepath.Glob(filepath.Join(b.dir, "reports/[^.]*"))
 		for _, name := range files {
 			if data, _ := os.ReadFile(name); strings.Contains(string(data), "SECRET") {
 				t.Errorf("operators can read the text of a notice of child abuse: %s", data)

@@ -2,6 +2,8 @@ package filestore
 
 import (
 	"archive/tar"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -22,23 +24,29 @@ type Contents struct {
 // Inspect reads an archive up to its end, and no further.
 func Inspect(archive io.Reader) (*Contents, error) {
 	c := &Contents{Files: map[string]int{}}
-	return c, walk(archive, func(h *tar.Header, data io.Reader) error {
+	var damaged []string
+	err := walk(archive, func(h *tar.Header, data io.Reader) error {
 		if h.Name == omissionsEntry {
 			text, err := io.ReadAll(io.LimitReader(data, 1<<20))
 			c.Missing = strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
 			return err
 		}
-		if !strings.HasSuffix(h.Name, tombstoneSuffix) {
+		if !strings.HasSuffix(h.Name, tombstoneSuffix) && filepath.Base(filepath.Dir(h.Name)) != recordsDir {
 			store, _, _ := strings.Cut(strings.TrimPrefix(filepath.Dir(h.Name), copiesDir+"/"), "/"+originPrefix)
 			c.Files[store]++
 			c.Bytes += h.Size
 		}
+		if name, found := strings.CutSuffix(h.Name, File{Version: versionOfDamaged}.versioned()); found {
+			damaged = append(damaged, name+" is damaged on all nodes that answered")
+		}
 		return nil
 	})
+	c.Missing = append(c.Missing, damaged...)
+	return c, err
 }
 
-// Import adds the files of an archive to the data directory of an agent that does not run. It replaces nothing: when the agent starts, the
-// newest version of each file wins. So it can be repeated.
+// Import adds the files of an archive to the data directory of an agent that does not run. It replaces only damaged files: when the agent
+// starts, the newest version of each file wins. So it can be repeated.
 func Import(dataDir string, archive io.Reader) error {
 	root, err := os.OpenRoot(dataDir) // the directory's owner must not be able to lead root elsewhere by a link
 	if err != nil {
@@ -46,7 +54,7 @@ func Import(dataDir string, archive io.Reader) error {
 	}
 	defer func() { _ = root.Close() }()
 	err = walk(archive, func(h *tar.Header, data io.Reader) error {
-		if _, err := root.Lstat(h.Name); err == nil || h.Name == omissionsEntry {
+		if h.Name == omissionsEntry {
 			return nil
 		}
 		return create(root, h.Name, data)
@@ -70,11 +78,20 @@ func create(root *os.Root, path string, data io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	hash := sha256.New()
+	_, err = io.Copy(io.MultiWriter(f, hash), data)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil || !mayCreate(root, path, hex.EncodeToString(hash.Sum(nil))) {
 		return errors.Join(err, root.Remove(temporary))
 	}
 	return root.Rename(temporary, path)
+}
+
+// mayCreate reports whether a path is free, or is known to be meant for the content with this checksum.
+func mayCreate(root *os.Root, path, sum string) bool {
+	dir, name := filepath.Split(path)
+	_, fileErr := root.Lstat(path)
+	_, recordErr := root.Lstat(filepath.Join(dir, recordsDir, recordName(name, sum, 0)))
+	return fileErr != nil || recordErr == nil || name == sum
 }
 
 func walk(archive io.Reader, take func(*tar.Header, io.Reader) error) error {

@@ -17,18 +17,19 @@ import (
 	"github.com/palisade/palisade/internal/files"
 )
 
-// ErrDamaged is the error for a file of a Store that is not valid JSON. Replication repairs the file if a copy is intact.
+// ErrDamaged is the error for a file of a Store that is missing or does not match its checksum, and has no intact replica within reach.
 var ErrDamaged = errors.New("the file is damaged")
 
 // Dir is a directory of files. It lists them once, so nothing else may change it. Its methods are safe for concurrent use.
 type Dir struct {
 	path   string
 	limits Limits
-	// wake tells the Replicator of a change. It is nil unless the Dir belongs to a Store.
-	wake func()
+	store  *Store // nil unless the Dir is durable
+	origin string
 	// isCopy says that the files are another node's. Their versions are then part of their names on the disk.
 	isCopy   bool
 	received atomic.Uint64
+	strict   atomic.Bool // this process has written strictMarker
 
 	writing sync.Mutex // held during each change of the disk
 	mu      sync.Mutex // guards index; it is not held during a write
@@ -38,9 +39,11 @@ type Dir struct {
 // NewDir returns a directory whose files only this node has. It is created with its first file.
 func NewDir(path string, limits Limits) *Dir { return &Dir{path: path, limits: limits} }
 
-func (d *Dir) durable() bool { return d.wake != nil }
+func (d *Dir) durable() bool { return d.store != nil }
 
-// List returns the files, sorted by name.
+func (d *Dir) shard() shard { return shard{Store: d.store.spec.Name, Key: d.origin} }
+
+// List returns the files, sorted by name. It includes damaged files of a Store, even if they are gone from the disk.
 func (d *Dir) List() ([]File, error) {
 	all, err := d.entries()
 	return slices.DeleteFunc(all, func(f File) bool { return f.Deleted }), err
@@ -49,10 +52,18 @@ func (d *Dir) List() ([]File, error) {
 // Received returns a number that grows whenever replication has changed a file.
 func (d *Dir) Received() uint64 { return d.received.Load() }
 
-// Read returns the content of a file. The error wraps fs.ErrNotExist if there is no such file.
+// Read returns the content of a file. The error wraps fs.ErrNotExist if there is no such file. In a Store, Read first repairs a
+// damaged file from a replica, for which it may wait a few seconds.
 func (d *Dir) Read(name string) ([]byte, error) {
-	_, data, err := d.read(name)
-	return data, err
+	f, data, err := d.read(name)
+	if errors.Is(err, ErrDamaged) {
+		d.store.repair(d, f)
+		_, data, err = d.read(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
 }
 
 // ReadJSON decodes a file into v.
@@ -75,19 +86,11 @@ func (d *Dir) read(name string) (File, []byte, error) {
 	if !f.exists() {
 		return f, nil, fmt.Errorf("%s: %w", filepath.Join(d.path, name), fs.ErrNotExist)
 	}
+	if d.durable() {
+		return d.verify(f)
+	}
 	data, err := os.ReadFile(d.pathOf(f))
-	if lost := errors.Is(err, fs.ErrNotExist); !d.durable() || err != nil && !lost || json.Valid(data) {
-		return f, data, err
-	}
-	if f.Version != versionOfDamaged {
-		f.Version = versionOfDamaged
-		err = d.write(f, bytesTo(data))
-	}
-	return f, data, errors.Join(fmt.Errorf("%s: %w", d.pathOf(f), ErrDamaged), err)
-}
-
-func bytesTo(data []byte) func(path string) error {
-	return func(path string) error { return files.ReplaceBytes(path, data) }
+	return f, data, err
 }
 
 // Put creates or replaces a file, which is on the disk when Put returns. The error is ErrFull if the limits leave no room for a new file.
@@ -98,14 +101,22 @@ func (d *Dir) Put(name string, data []byte) error {
 				return err
 			}
 		}
-		return d.write(next, bytesTo(data))
+		return d.save(next, data)
 	})
 }
 
 // PutJSON replaces a file by a struct, and keeps the fields that only a newer build knows. It ignores the limits.
 func (d *Dir) PutJSON(name string, v any) error {
-	return d.change(name, func(_, next File) error {
-		return d.write(next, func(path string) error { return files.ReplaceJSON(path, v) })
+	return d.change(name, func(old, next File) error {
+		previous, err := os.ReadFile(d.pathOf(old))
+		if err != nil || !old.matches(previous) {
+			previous = nil // or damaged fields would get a valid checksum
+		}
+		data, err := files.MergeJSON(previous, v)
+		if err != nil {
+			return err
+		}
+		return d.save(next, data)
 	})
 }
 
@@ -150,18 +161,19 @@ func (d *Dir) change(name string, do func(old, next File) error) error {
 	return do(old, File{Name: name, Version: d.nextVersion()})
 }
 
+// nextVersion returns the next sequence number of a Store. It skips ahead to the clock, so that a node that has lost its disk continues
+// above the numbers of its replicas.
 func (d *Dir) nextVersion() int64 {
 	now := time.Now().UnixNano()
 	if !d.durable() {
 		return now
 	}
-	return max(now, d.summary().newest+1) // the clock may have been set back
+	return max(now, d.summary().newest+1)
 }
 
-// write stores a version of a file through the callback, and deletes the old version. Like remove and erase, it needs the write lock.
+// write stores a file that is not durable through the callback. Like remove and erase, it needs the write lock.
 func (d *Dir) write(f File, create func(path string) error) error {
-	old, err := d.entry(f.Name)
-	if err != nil {
+	if _, err := d.entry(f.Name); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
@@ -177,14 +189,7 @@ func (d *Dir) write(f File, create func(path string) error) error {
 	}
 	f.Size = info.Size()
 	d.update(func(i *index) { i.put(f) })
-	if !d.durable() {
-		return nil
-	}
-	d.wake()
-	if old.Version != 0 && d.pathOf(old) != path {
-		err = removeFile(d.pathOf(old))
-	}
-	return errors.Join(err, os.Chtimes(path, time.Time{}, f.Time()))
+	return nil
 }
 
 func (d *Dir) remove(f File) error {
@@ -194,16 +199,21 @@ func (d *Dir) remove(f File) error {
 	case !d.durable():
 		return d.erase(f)
 	}
-	tombstone := File{Name: f.Name, Version: d.nextVersion(), Deleted: true}
-	return d.write(tombstone, func(path string) error { return os.WriteFile(path, nil, 0o600) })
+	return d.commit(File{Name: f.Name, Version: d.nextVersion(), Deleted: true}, nil)
 }
 
 // erase deletes a file or a tombstone, only on this node.
 func (d *Dir) erase(f File) error {
+	if err := d.removeRecord(f); err != nil {
+		return err
+	}
 	if err := removeFile(d.pathOf(f)); err != nil {
 		return err
 	}
 	d.update(func(i *index) { i.delete(f.Name) })
+	if d.durable() {
+		d.noteDamage(f, nil)
+	}
 	return nil
 }
 

@@ -25,11 +25,15 @@ const omissionsEntry = "missing"
 func (r *Replicator) shards(ctx context.Context, _ struct{}) *[]offer {
 	r.flush(ctx)
 	var all []offer
-	for name := range r.stores {
+	for name, store := range r.stores {
 		digests, err := r.digests(name)
 		if err != nil {
 			r.opts.Log.Warn("files can't be listed for a backup", "err", err)
 			return nil
+		}
+		if unsaved := summarize(store.unsaved.lines()); unsaved != "" {
+			all = append(all, offer{shard: shard{Store: name, Key: r.opts.Node}, From: r.opts.Node, Unsaved: unsaved})
+			delete(digests, r.opts.Node)
 		}
 		for origin, digest := range digests {
 			all = append(all, offer{shard: shard{Store: name, Key: origin}, From: r.opts.Node, Digest: digest})
@@ -102,6 +106,9 @@ func (e *exporter) writeShard(ctx context.Context, offers []offer) error {
 	s, sources := offers[0].shard, map[string][]source{}
 	lacking := fmt.Sprintf("some of %s of %s: ", s.Store, s.Key)
 	for _, o := range offers {
+		if o.Unsaved != "" {
+			e.missing = append(e.missing, lacking+"it could not save "+o.Unsaved)
+		}
 		all, err := ask(ctx, e.Replicator, o.From, askList, s)
 		if err != nil {
 			e.missing = append(e.missing, "perhaps "+lacking+err.Error())
@@ -113,34 +120,70 @@ func (e *exporter) writeShard(ctx context.Context, offers []offer) error {
 	}
 	silent := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
-		c := e.fetchNewest(ctx, sources[name], silent)
-		if c == nil {
+		c, newest := e.fetchNewest(ctx, sources[name], silent)
+		switch {
+		case c == nil:
 			e.missing = append(e.missing, lacking+"no node could send it")
 			continue
+		case c.Version == versionOfDamaged: // Inspect names it, as it does in archives of earlier releases
+		case !c.intact():
+			e.missing = append(e.missing, lacking+name+" was damaged in transit")
+			continue
+		case c.Version < newest:
+			e.missing = append(e.missing, lacking+"the last changes of "+name)
+		case disputed(c.File, sources[name]):
+			e.missing = append(e.missing, "perhaps "+lacking+"the replicas of "+name+" differ")
 		}
-		if err := e.write(filepath.Join(copyPath(s.Store, s.Key), c.versioned()), int64(len(c.Data)), bytes.NewReader(c.Data)); err != nil {
+		if err := e.writeFile(copyPath(s.Store, s.Key), c, newest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fetchNewest returns the newest intact version that a node can send, otherwise a damaged one or nil. It skips the silent nodes, and adds
-// to them.
-func (e *exporter) fetchNewest(ctx context.Context, sources []source, silent map[string]bool) (best *content) {
-	slices.SortFunc(sources, func(a, b source) int { return byVersion(b.File, a.File) })
-	for _, s := range sources {
-		if silent[s.From] {
-			continue
+// writeFile adds a file. If it is older than newest, its record goes with it, so that the loss is still known after a restore. Other files
+// need no record, because the encryption of a backup detects damage.
+func (e *exporter) writeFile(dir string, c *content, newest int64) error {
+	err := e.write(filepath.Join(dir, c.versioned()), int64(len(c.Data)), bytes.NewReader(c.Data))
+	if err != nil || c.Sum == "" || c.Version >= newest {
+		return err
+	}
+	return e.write(filepath.Join(dir, recordsDir, recordName(c.versioned(), c.Sum, newest)), 0, bytes.NewReader(nil))
+}
+
+// fetchNewest returns the newest intact version that a node can send, otherwise a damaged one or nil, and the newest version that is known
+// to have existed. It skips the silent nodes, and adds to them.
+func (e *exporter) fetchNewest(ctx context.Context, sources []source, silent map[string]bool) (best *content, newest int64) {
+	preferred := slices.SortedFunc(slices.Values(sources), func(a, b source) int {
+		return cmp.Or(byVersion(b.File, a.File), cmp.Compare(votes(b.File, sources), votes(a.File, sources)))
+	})
+	for _, s := range preferred {
+		if !silent[s.From] && (best == nil || !best.intact()) {
+			c, err := e.fetch(ctx, s.offer, s.File)
+			silent[s.From] = errors.Is(err, errSilent)
+			if c != nil {
+				best, s.File = c, c.File
+			}
 		}
-		c, err := e.fetch(ctx, s.offer, s.File)
-		silent[s.From] = errors.Is(err, errSilent)
-		best = cmp.Or(c, best)
-		if best != nil && best.Version != versionOfDamaged {
-			break
+		newest = max(newest, s.Version, s.Lost)
+	}
+	return best, newest
+}
+
+// votes returns by how many the replicas with a version's content outnumber those that conflict with it.
+func votes(f File, sources []source) (lead int) {
+	for _, s := range sources {
+		if s.conflicts(f) {
+			lead--
+		} else if s.Version == f.Version && s.Sum == f.Sum {
+			lead++
 		}
 	}
-	return best
+	return lead
+}
+
+func disputed(f File, sources []source) bool {
+	return votes(f, sources) <= 0 && slices.ContainsFunc(sources, func(s source) bool { return s.conflicts(f) })
 }
 
 func (e *exporter) writeBlob(ctx context.Context, b Blobs, name string) error {
@@ -149,17 +192,13 @@ func (e *exporter) writeBlob(ctx context.Context, b Blobs, name string) error {
 	if _, err := os.Stat(here); errors.Is(err, fs.ErrNotExist) && !e.isHolder(name) {
 		defer func() { _ = os.Remove(here) }() // or backups would gather all blobs on this node's disk
 	}
-	f, err := b.Open(ctx, name)
+	f, size, err := e.openBlob(ctx, b, name)
 	if err != nil {
 		e.missing = append(e.missing, fmt.Sprintf("%s: %v", path, err))
 		return nil
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	return e.write(path, info.Size(), f)
+	return e.write(path, size, f)
 }
 
 func (e *exporter) write(path string, size int64, data io.Reader) error {

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,9 +15,14 @@ import (
 // File is one version of a file.
 type File struct {
 	Name    string `json:"name"`
-	Version int64  `json:"version"`           // when it was written, in Unix nanoseconds; the highest one wins
+	Version int64  `json:"version"`           // a sequence number, see nextVersion; the highest one wins
 	Deleted bool   `json:"deleted,omitempty"` // a tombstone, which keeps copies from bringing the file back
 	Size    int64  `json:"-"`
+	Sum     string `json:"sum,omitempty"` // SHA-256 of the content, in a Store; a file of an earlier release gets it when it is first read
+	// Lost is a later version that was damaged before another node had it, or 0. The content lacks the changes up to that version.
+	Lost int64 `json:"lost,omitempty"`
+
+	damaged bool // the disk does not have this content
 }
 
 const (
@@ -28,7 +30,7 @@ const (
 	tombstoneSuffix  = ".deleted"
 )
 
-// Time returns when the file was written.
+// Time returns when the file was written. In a Store it is later than that if the clock was set back.
 func (f File) Time() time.Time { return time.Unix(0, f.Version) }
 
 func (f File) exists() bool { return f.Version != 0 && !f.Deleted }
@@ -42,8 +44,24 @@ func (f File) versioned() string {
 	return name
 }
 
+// advertised returns the entry that other nodes see.
+func (f File) advertised() File {
+	if !f.damaged {
+		return f
+	}
+	if f.Sum != "" { // otherwise the version may be the time of the damage
+		f.Lost = max(f.Lost, f.Version)
+	}
+	return File{Name: f.Name, Version: versionOfDamaged, Lost: f.Lost}
+}
+
+// hash leaves out the checksum, so that digests equal those of earlier releases.
 func (f File) hash() uint64 {
-	sum := sha256.Sum256([]byte(f.versioned()))
+	id := f.advertised().versioned()
+	if f.Lost != 0 && !f.damaged {
+		id += "@" + strconv.FormatInt(f.Lost, 10)
+	}
+	sum := sha256.Sum256([]byte(id))
 	return binary.BigEndian.Uint64(sum[:])
 }
 
@@ -91,7 +109,7 @@ func (i *index) put(f File) {
 	i.files = slices.Insert(i.files, at, f)
 	i.digest ^= f.hash()
 	i.bytes += roundUp(f.Size, i.unit)
-	i.newest = max(i.newest, f.Version)
+	i.newest = max(i.newest, f.Version, f.Lost)
 	if !f.Deleted {
 		i.newestFile = max(i.newestFile, f.Version)
 	}
@@ -144,54 +162,4 @@ func (d *Dir) entry(name string) (f File, err error) {
 	}
 	err = d.withIndex(func(i *index) { f = i.get(name) })
 	return f, err
-}
-
-// scan reads the directory, and deletes what a crash has left: unfinished files, and versions that were replaced.
-func (d *Dir) scan() (*index, error) {
-	entries, err := os.ReadDir(d.path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	i := &index{unit: d.limits.Unit}
-	for _, e := range entries {
-		info, err := e.Info()
-		switch {
-		case errors.Is(err, fs.ErrNotExist), e.IsDir():
-			continue
-		case err != nil:
-			return nil, err
-		case unfinished(info):
-			_ = os.Remove(filepath.Join(d.path, e.Name())) // it only takes room
-			continue
-		}
-		f := fileOf(info)
-		if !validName(f.Name) || filepath.Base(d.pathOf(f)) != e.Name() {
-			continue
-		}
-		replaced := f
-		if other := i.get(f.Name); other.Version < f.Version {
-			i.put(f)
-			replaced = other
-		}
-		if replaced.Version != 0 {
-			_ = os.Remove(d.pathOf(replaced)) // it only takes room
-		}
-	}
-	return i, nil
-}
-
-// unfinished reports whether a file is a temporary one of files.Replace that nobody writes any more.
-func unfinished(info fs.FileInfo) bool {
-	_, err := strconv.ParseUint(strings.TrimPrefix(filepath.Ext(info.Name()), "."), 10, 32)
-	return err == nil && info.Name()[0] == '.' && time.Since(info.ModTime()) > time.Hour
-}
-
-func fileOf(info fs.FileInfo) File {
-	name, version, versioned := strings.Cut(info.Name(), "@")
-	f := File{Name: name, Size: info.Size(), Version: max(info.ModTime().UnixNano(), versionOfDamaged)}
-	if versioned {
-		version, f.Deleted = strings.CutSuffix(version, tombstoneSuffix)
-		f.Version, _ = strconv.ParseInt(version, 10, 64) // scan ignores a name that this package has not made
-	}
-	return f
 }

@@ -32,14 +32,18 @@ type Options struct {
 	Peers         func() []Peer // including this node
 	Ask           func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
 	Log           *slog.Logger
+	// MayDowngrade reports whether this node may still go back to a release without checksums. nil means that it may not.
+	MayDowngrade func() bool
 }
 
 // Replicator copies this node's durable files to other nodes, until three nodes have each file.
 type Replicator struct {
-	opts       Options
-	stores     map[string]*Store
-	blobs      map[string]Blobs
-	placements placementCache
+	opts         Options
+	stores       map[string]*Store
+	blobs        map[string]Blobs
+	placements   placementCache
+	damagedBlobs findings
+	skipped      findings // nodes and files; see repairPause
 
 	mu        sync.Mutex
 	confirmed map[shard]map[string]confirmation // by holder
@@ -69,7 +73,11 @@ func NewReplicator(o Options) *Replicator {
 // Add adds the durable files of a feature. It must be called before they and the other methods are used.
 func (r *Replicator) Add(stores []*Store, blobs []Blobs) {
 	for _, s := range stores {
-		r.stores[s.spec.Name], s.peers = s, r.opts.Peers
+		r.stores[s.spec.Name], s.peers, s.log = s, r.opts.Peers, r.opts.Log
+		s.repair = func(d *Dir, f File) { r.repair(context.Background(), d, f) } // repairTimeout ends it
+		if r.opts.MayDowngrade != nil {
+			s.mayDowngrade = r.opts.MayDowngrade
+		}
 	}
 	for _, b := range blobs {
 		r.blobs[b.Name] = b
@@ -86,6 +94,9 @@ func (r *Replicator) Run(ctx context.Context) error {
 	for _, name := range r.names() {
 		loops.Go(func() { r.replicate(ctx, name) })
 	}
+	for pause := firstScrubAfter; loop.Sleep(ctx, pause); pause = scrubEvery {
+		r.scrub(ctx)
+	}
 	loops.Wait()
 	return nil
 }
@@ -100,6 +111,7 @@ func (r *Replicator) replicate(ctx context.Context, name string) {
 	for loop.Sleep(ctx, roundPause) {
 		if store == nil {
 			r.fetchFromOldNodes(ctx, r.blobs[name])
+			r.forgetReplacedBlobs(r.blobs[name])
 		} else if time.Since(tidied) > time.Hour {
 			tidied = time.Now()
 			store.eraseOldTombstones()
@@ -146,6 +158,12 @@ func (r *Replicator) digests(name string) (map[string]uint64, error) {
 
 // round offers each shard of a store to its holders. It returns an error if one has too few.
 func (r *Replicator) round(ctx context.Context, name string, peers func() []Peer) error {
+	if store := r.stores[name]; store != nil {
+		dirs, _ := store.all() // digests returns the same error
+		for _, d := range dirs {
+			d.markStrict()
+		}
+	}
 	digests, err := r.digests(name)
 	failed := map[string]error{} // by node, so that one that hangs costs only one timeout
 	for key, digest := range digests {

@@ -21,9 +21,10 @@ import (
 
 // fleet has nodes with real disks. Their rounds run one after the other.
 type fleet struct {
-	t     *testing.T
-	nodes []*node
-	calls int
+	t         *testing.T
+	nodes     []*node
+	calls     int
+	upgrading bool
 }
 
 type node struct {
@@ -58,7 +59,10 @@ func (f *fleet) join(id string) *node {
 
 func (f *fleet) start(n *node) {
 	n.Alive, n.store = true, NewStore(n.dataDir, n.ID, Spec{Name: "bills"})
-	n.Replicator = NewReplicator(Options{Node: n.ID, DataDir: n.dataDir, Peers: f.peers, Ask: f.ask, Log: slog.New(slog.DiscardHandler)})
+	n.Replicator = NewReplicator(Options{
+		Node: n.ID, DataDir: n.dataDir, Peers: f.peers, Ask: f.ask, Log: slog.New(slog.DiscardHandler),
+		MayDowngrade: func() bool { return f.upgrading },
+	})
 	n.Add([]*Store{n.store}, nil)
 }
 
@@ -105,13 +109,13 @@ func (f *fleet) dirOf(n *node, origin string) *Dir {
 	return d
 }
 
-// contents returns what the running nodes have of a file.
+// contents returns what the running nodes have of a file. It repairs nothing.
 func (f *fleet) contents(origin, name string) (all []string) {
 	for _, n := range f.nodes {
 		if !n.Alive {
 			continue
 		}
-		if data, err := f.dirOf(n, origin).Read(name); err == nil {
+		if _, data, err := f.dirOf(n, origin).read(name); err == nil {
 			all = append(all, string(data))
 		}
 	}
@@ -178,6 +182,7 @@ func TestADamagedFileComesBack(t *testing.T) {
 	f.must(errors.Join(os.WriteFile(damaged, []byte("{"), 0o600), os.Chtimes(damaged, time.Time{}, time.Now().Add(time.Hour))))
 	f.must(os.Remove(filepath.Join(n.dataDir, "bills", "missing")))
 	f.start(n)
+	_, _, _ = f.dirOf(n, "n0").read("damaged") // it finds the damage, and leaves the repair to replication
 	f.rounds()
 	f.want("after the damage", "n0", "damaged", "1")
 	f.want("after the damage", "n0", "missing", "1")
@@ -253,11 +258,16 @@ func TestCopiesGoToOtherZonesFirst(t *testing.T) {
 	}
 }
 
+var usedBlob = checksum([]byte("image"))
+
 // addBlobs lets a node fetch blobs straight from the disk of another one.
 func (f *fleet) addBlobs(n *node) {
 	n.Add(nil, []Blobs{{
-		Name: "images", Wanted: func() []string { return []string{"used"} },
+		Name: "images", Wanted: func() []string { return []string{usedBlob} },
 		Open: func(_ context.Context, name string) (*os.File, error) {
+			if here, err := os.Open(filepath.Join(n.dataDir, "images", name)); err == nil {
+				return here, nil
+			}
 			for _, other := range f.nodes {
 				if data, err := os.ReadFile(filepath.Join(other.dataDir, "images", name)); err == nil {
 					f.must(NewDir(filepath.Join(n.dataDir, "images"), Limits{}).Put(name, data))
@@ -274,19 +284,19 @@ func TestUsedBlobsAreHandedOverAndBackedUp(t *testing.T) {
 		f.addBlobs(n)
 	}
 	uploaded := NewDir(filepath.Join(f.nodes[0].dataDir, "images"), Limits{})
-	f.must(errors.Join(uploaded.Put("used", []byte("image")), uploaded.Put("unused", nil), f.nodes[1].HandOver(t.Context(), "n0")))
+	f.must(errors.Join(uploaded.Put(usedBlob, []byte("image")), uploaded.Put("unused", nil), f.nodes[1].HandOver(t.Context(), "n0")))
 	f.remove(f.nodes[0])
 	var kept []string
 	for _, n := range f.nodes {
 		var archive bytes.Buffer
 		restored := t.TempDir()
 		f.must(errors.Join(n.Export(t.Context(), &archive), Import(restored, &archive)))
-		if data, err := os.ReadFile(filepath.Join(restored, "images", "used")); string(data) != "image" {
+		if data, err := os.ReadFile(filepath.Join(restored, "images", usedBlob)); string(data) != "image" {
 			t.Errorf("the backup of %s has %q, %v", n.ID, data, err)
 		}
 		kept = append(kept, names(NewDir(filepath.Join(n.dataDir, "images"), Limits{}))...)
 	}
-	if !slices.Equal(kept, []string{"used", "used", "used"}) {
+	if !slices.Equal(kept, []string{usedBlob, usedBlob, usedBlob}) {
 		t.Errorf("the nodes keep %q", kept)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,10 +37,16 @@ type Spec struct {
 // Store has durable files: those of this node, and copies of those of a few others. The node whose files they are is their origin. Each
 // file is JSON of at most 20 MiB. Its methods are safe for concurrent use.
 type Store struct {
-	spec          Spec
-	dataDir, node string
-	changed       chan struct{}
-	peers         func() []Peer // set by Replicator.Add
+	spec             Spec
+	dataDir, node    string
+	changed          chan struct{}
+	unsaved, damaged findings
+
+	// Replicator.Add sets these.
+	peers        func() []Peer
+	repair       func(*Dir, File)
+	mayDowngrade func() bool
+	log          *slog.Logger
 
 	mu   sync.Mutex
 	dirs map[string]*Dir // by origin; nil until the disk was read
@@ -47,7 +54,10 @@ type Store struct {
 
 // NewStore returns a node's store. It does not touch the disk.
 func NewStore(dataDir, node string, spec Spec) *Store {
-	return &Store{spec: spec, dataDir: dataDir, node: node, changed: make(chan struct{}, 1), peers: func() []Peer { return nil }}
+	return &Store{
+		spec: spec, dataDir: dataDir, node: node, changed: make(chan struct{}, 1), log: slog.New(slog.DiscardHandler),
+		peers: func() []Peer { return nil }, repair: func(*Dir, File) {}, mayDowngrade: func() bool { return false },
+	}
 }
 
 // Own returns the files of this node.
@@ -100,7 +110,7 @@ func (s *Store) empty() bool {
 }
 
 func (s *Store) dir(origin string) (*Dir, error) {
-	if origin == "" || strings.ContainsAny(origin, "/\x00") {
+	if !validOrigin(origin) {
 		return nil, fmt.Errorf("%q is not a valid id of a node", origin)
 	}
 	s.mu.Lock()
@@ -119,7 +129,7 @@ func copyPath(store, origin string) string {
 }
 
 func (s *Store) newCopy(origin string) *Dir {
-	return &Dir{path: filepath.Join(s.dataDir, copyPath(s.spec.Name, origin)), wake: s.wake, isCopy: true}
+	return &Dir{path: filepath.Join(s.dataDir, copyPath(s.spec.Name, origin)), store: s, origin: origin, isCopy: true}
 }
 
 func (s *Store) wake() { loop.Wake(s.changed) }
@@ -129,7 +139,7 @@ func (s *Store) load() error {
 	if s.dirs != nil {
 		return nil
 	}
-	own := &Dir{path: filepath.Join(s.dataDir, s.spec.Name), limits: s.spec.Limits, wake: s.wake}
+	own := &Dir{path: filepath.Join(s.dataDir, s.spec.Name), limits: s.spec.Limits, store: s, origin: s.node}
 	copies := filepath.Join(s.dataDir, copiesDir, s.spec.Name)
 	if err := s.claim(own, filepath.Join(copies, ownerFile)); err != nil {
 		return err
@@ -154,20 +164,27 @@ func (s *Store) load() error {
 // they do not count for both ids.
 func (s *Store) claim(own *Dir, path string) error {
 	owner, err := os.ReadFile(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		if os.MkdirAll(filepath.Dir(path), 0o700) == nil {
-			_ = files.ReplaceBytes(path, []byte(s.node)) // a full disk must not keep the files from being read
+	if err != nil && !isDataLoss(err) {
+		return err
+	}
+	// An empty file has the id again, in its name. Otherwise one flipped bit would give the files to another node.
+	witness := func(node string) string { return path + "=" + node }
+	_, err = os.Stat(witness(s.node))
+	if previous := string(owner); err != nil && validOrigin(previous) && previous != s.node {
+		if err := own.moveTo(s.newCopy(previous)); err != nil {
+			return err
 		}
-		return nil
-	case err != nil || string(owner) == s.node:
-		return err
+		if err := errors.Join(removeFile(witness(previous)), files.ReplaceBytes(path, []byte(s.node))); err != nil {
+			return err
+		}
+	} else if previous != s.node && os.MkdirAll(filepath.Dir(path), 0o700) == nil {
+		_ = files.ReplaceBytes(path, []byte(s.node)) // a full disk must not keep the files from being read
 	}
-	if err := own.moveTo(s.newCopy(string(owner))); err != nil {
-		return err
-	}
-	return files.ReplaceBytes(path, []byte(s.node))
+	_ = os.WriteFile(witness(s.node), nil, 0o600) // the next start tries again
+	return nil
 }
+
+func validOrigin(id string) bool { return id != "" && !strings.ContainsAny(id, "/\x00") }
 
 func (d *Dir) moveTo(other *Dir) error {
 	all, err := d.entries()
@@ -175,9 +192,9 @@ func (d *Dir) moveTo(other *Dir) error {
 		return err
 	}
 	for _, f := range all {
-		data, err := os.ReadFile(d.pathOf(f))
+		c, err := d.content(f.Name)
 		if err == nil {
-			err = other.receive(f, data)
+			err = other.receive(c.File, c.Data)
 		}
 		if err != nil {
 			return err
@@ -186,11 +203,11 @@ func (d *Dir) moveTo(other *Dir) error {
 	return d.clear(d.summary().digest)
 }
 
-// lacks returns those of another node's files that are newer than the ones here, the oldest first.
+// lacks returns those of another node's files that are better than the ones here, the oldest first.
 func (d *Dir) lacks(theirs []File) (newer []File, err error) {
 	err = d.withIndex(func(i *index) {
 		for _, f := range theirs {
-			if here := i.get(f.Name); here.Version < f.Version && (here.exists() || !f.expired()) {
+			if here := i.get(f.Name); f.replaces(here) && (here.exists() || !f.expired()) {
 				newer = append(newer, f)
 			}
 		}
@@ -200,17 +217,6 @@ func (d *Dir) lacks(theirs []File) (newer []File, err error) {
 }
 
 func (f File) expired() bool { return f.Deleted && time.Since(f.Time()) > keepTombstones }
-
-// receive stores a version of a file, unless the one here is as new.
-func (d *Dir) receive(f File, data []byte) error {
-	return d.change(f.Name, func(old, _ File) error {
-		if old.Version >= f.Version {
-			return nil
-		}
-		defer d.received.Add(1)
-		return d.write(f, bytesTo(data))
-	})
-}
 
 // clear erases all files, unless their digest differs from the given one.
 func (d *Dir) clear(digest uint64) error {
@@ -246,7 +252,8 @@ func (s *Store) eraseOldTombstones() {
 }
 
 // Blobs are durable files that never change, and that the replicated state refers to, such as images. Their feature stores, fetches and
-// deletes them. The Replicator chooses the nodes that keep them, and puts them into backups.
+// deletes them. The Replicator chooses the nodes that keep them, scrubs them, and puts them into backups. The name of a blob
+// is the SHA-256 of its content, in hex.
 type Blobs struct {
 	Name   string          // of their directory, relative to the data directory
 	Wanted func() []string // returns the names of the files that the state refers to

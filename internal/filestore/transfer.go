@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type offer struct {
 	shard
 	From   string `json:"from"`
 	Digest uint64 `json:"digest"`
+	// Unsaved, in answers to askShards, says what the origin has failed to write.
+	Unsaved string `json:"unsaved,omitempty"`
 }
 
 // outcome is zero if the work is done.
@@ -60,6 +63,8 @@ type content struct {
 	File
 	Data []byte `json:"data"`
 }
+
+func (c *content) intact() bool { return c.Deleted || c.matches(c.Data) }
 
 // Answers returns the functions that answer other nodes, by topic.
 func (r *Replicator) Answers() map[string]fsm.Answerer {
@@ -189,6 +194,9 @@ func (r *Replicator) list(_ context.Context, s shard) *[]File {
 	if err != nil {
 		return nil
 	}
+	for i, f := range all {
+		all[i] = f.advertised()
+	}
 	return &all
 }
 
@@ -197,12 +205,11 @@ func (r *Replicator) read(_ context.Context, q fileName) *content {
 	if err != nil {
 		return nil
 	}
-	f, data, err := d.read(q.Name)
-	if err != nil && !f.Deleted && !errors.Is(err, ErrDamaged) {
+	c, err := d.content(q.Name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.opts.Log.Warn("a file can't be copied to another node", "err", err)
-		return nil
 	}
-	return &content{f, data}
+	return c
 }
 
 func (r *Replicator) flush(ctx context.Context) {
@@ -236,6 +243,9 @@ func (r *Replicator) leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTime)
 	defer cancel()
 	r.flush(ctx)
+	if unsaved := r.Unsaved(time.Now()); unsaved != "" {
+		return errors.New("can't save " + unsaved)
+	}
 	others := slices.DeleteFunc(r.opts.Peers(), func(p Peer) bool { return p.ID == r.opts.Node })
 	for _, name := range r.names() {
 		if digests, _ := r.digests(name); len(digests) > 0 && len(candidates(name, others)) == 0 {
