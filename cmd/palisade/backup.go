@@ -113,7 +113,9 @@ func (g *Globals) readSecret(path string) ([]byte, error) {
 
 func reportBackup(w io.Writer, c *backup.Content, file string) {
 	verdict := "whole"
-	if c.Files != nil && len(c.Files.Missing) > 0 {
+	if c.Files == nil {
+		verdict = "intact, but without files"
+	} else if len(c.Files.Missing) > 0 {
 		verdict = "intact, but some files are missing"
 	}
 	fmt.Fprintf(w, "%s: %s; fleet %s, epoch %d, log index %d, made by %s\n",
