@@ -12,17 +12,27 @@ import (
 // filesFormat is the first format whose releases keep copies of other nodes' files, and read backups with files.
 const filesFormat = 8
 
+// checksumsFormat is the first format whose releases keep checksums of durable files.
+const checksumsFormat = 10
+
 // newReplicator creates the part that copies the durable files of features to other nodes.
 func (w *wiring) newReplicator(parts *featureParts) *filestore.Replicator {
 	m := w.member
 	r := filestore.NewReplicator(filestore.Options{
 		Node: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Peers: m.peers, Ask: m.cluster.Ask, Log: w.log.With("room", "files"),
+		MayDowngrade: func() bool { return m.store.View().Format() < checksumsFormat },
 	})
 	w.plan.add(stageFleet, "files", m.afterLoad(r.Run))
 	maps.Copy(parts.answers, r.Answers())
 	parts.checks = append(parts.checks, feature.Problem{
 		Code: "files_not_copied", Severity: fsm.Warning, After: 2 * time.Minute, Look: r.Problem,
 		Advice: "Check the disk and the network of the node that is named. Do not retire this node before the problem is gone.",
+	}, feature.Problem{
+		Code: "files_not_saved", Severity: fsm.Critical, Look: r.Unsaved,
+		Advice: "Free or repair this node's disk. Do not reboot the node before the problem is gone, or the unsaved traffic is lost.",
+	}, feature.Problem{
+		Code: "files_damaged", Severity: fsm.Warning, After: 30 * time.Second, Look: r.Damaged,
+		Advice: "Check this node's disk, and start the nodes that are down: they may have an intact replica. Otherwise see docs/recovery.md.",
 	})
 	return r
 }

@@ -66,6 +66,8 @@ func russianProblems() map[string]string {
 		"syn_proxy_impossible":  "узел не может отвечать на запросы соединений за ВМ",
 		"token_ending":          "токен, которым пользуются, скоро истечёт",
 		"upgrade_unfinished":    "обновление не завершено",
+		"files_not_saved":       "файлы не сохраняются",
+		"files_damaged":         "файлы повреждены",
 		"files_not_copied":      "у файлов слишком мало копий",
 		"records_full":          "достигнут предел числа записей",
 		"loop_failing":          "фоновая задача постоянно завершается ошибкой",
