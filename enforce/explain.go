@@ -130,8 +130,9 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 		}
 		here, known := e.links(vm)
 		// The VM's customer may have invented an address (see fsm.NIC.Hinted). Packets with such an address are dropped only on the VM's own
-		// interfaces.
-		own := !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.Hinted() && slices.Contains(n.Addresses, addr) }) ||
+		// interfaces. So are those with an assigned address.
+		_, assigned := vm.Assigned(single)
+		own := !assigned && !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.Hinted() && slices.Contains(n.Addresses, addr) }) ||
 			slices.ContainsFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Contains(addr) })
 		e.muted = slices.ContainsFunc(e.local.NICs.Get(vm.ID), func(n fsm.NIC) bool { return n.Network == fsm.NetworkUserspace })
 		for b := range e.onVM(vm) {

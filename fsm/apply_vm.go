@@ -105,6 +105,7 @@ func (op ObserveVM) apply(a *applier) Result {
 	vm.Name = cmp.Or(cleanName(op.Name), vm.Name)
 	vm.Kind = cmp.Or(op.Kind, vm.Kind)
 	vm.Fingerprint = cmp.Or(op.Fingerprint, vm.Fingerprint)
+	vm.Label, vm.OwnerLabel = cmp.Or(cleanName(op.Label), vm.Label), cmp.Or(cleanName(op.OwnerLabel), vm.OwnerLabel)
 	vm.Epoch = op.Epoch
 	place(&vm, op, op.Epoch > old.Epoch)
 	if n, ok := a.nodes.get([]byte(vm.Node)); ok && !n.Member() && vm.State != VMMigrating {
@@ -225,7 +226,7 @@ func place(vm *VM, op ObserveVM, claim bool) {
 		case op.Phase != PhaseStopped && op.Node != vm.Node: // the VM was not known to be on that node
 		case op.Phase == PhaseRemoved:
 			vm.NICs, vm.Node, vm.Destination, vm.State = nil, op.Node, "", VMGone
-			vm.Devices = nil
+			vm.Devices, vm.Assignments = nil, nil
 		default:
 			if len(nics) > 0 {
 				vm.NICs = nics
@@ -318,7 +319,8 @@ func equalVMs(a, b *VM) bool {
 	return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Fingerprint == b.Fingerprint &&
 		a.Node == b.Node && a.Destination == b.Destination && a.State == b.State && a.GoneAt.Equal(b.GoneAt) &&
 		a.Epoch == b.Epoch && a.Revision == b.Revision && a.DoNotBlockUntil.Equal(b.DoNotBlockUntil) && a.SourceGuard == b.SourceGuard &&
-		sameMigration(a.Migration, b.Migration) &&
+		sameMigration(a.Migration, b.Migration) && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel &&
+		slices.Equal(a.Assignments, b.Assignments) && slices.Equal(a.Overruled, b.Overruled) &&
 		slices.Equal(a.Declared, b.Declared) && SameNICs(a.NICs, b.NICs) && slices.Equal(a.Devices, b.Devices)
 }
 

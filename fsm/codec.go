@@ -25,7 +25,7 @@ func ops() map[schema.Number]any {
 		44: CreateSession{}, 45: TouchSession{}, 46: EndSessions{}, 47: RefusedLogins{},
 		48: PutCodes{}, 49: TouchToken{},
 		52: ReportIncident{}, 54: PutObject{}, 55: DeleteObject{},
-		56: Unblock{}, 57: UndoUnblock{}, 58: ResumeBlock{},
+		56: Unblock{}, 57: UndoUnblock{}, 58: ResumeBlock{}, 59: AssignAddresses{}, 60: OverruleAddresses{},
 	}
 }
 
@@ -51,6 +51,7 @@ var codec = sync.OnceValue(func() *schema.Schema { //nolint:gochecknoglobals // 
 	schema.Words(s, "phase", phases())
 	schema.Words(s, "migration phase", migrationPhases())
 	schema.Words(s, "source guard", sourceGuards())
+	schema.Words(s, "use of an address", addressUses())
 	schema.Words(s, "state of a node", nodeStates())
 	schema.Words(s, "state of an authority", caStates())
 	schema.Words(s, "state of a gossip key", gossipKeyStates())

@@ -159,6 +159,9 @@ type ObserveVM struct {
 	Devices   []Device       `pb:"20,since=9"`
 	// Fingerprint replaces VM.Fingerprint unless it is empty.
 	Fingerprint string `pb:"15,since=9"`
+	// Label and OwnerLabel replace those of the VM unless they are empty. They are cleaned like Name.
+	Label      string `pb:"21,binary,since=10"`
+	OwnerLabel string `pb:"22,binary,since=10"`
 }
 
 // PutNode replaces what a node reports about itself. Of its Membership, only addresses and generation are used, if they are set; the rest

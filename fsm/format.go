@@ -31,6 +31,8 @@ func newOp(op Op) uint32 {
 		return 4
 	case Unblock, UndoUnblock, ResumeBlock:
 		return 9
+	case AssignAddresses, OverruleAddresses:
+		return 10
 	case AddBlock:
 		if op.PublicOnly && (op.Kind == Ports || op.Target.AllVMs) {
 			return max(publicPortsFormat, codec().Since(op))

@@ -18,6 +18,8 @@ const ObjectNetwork = "network"
 type Network struct {
 	Prefix netip.Prefix `json:"prefix"`
 	Shared bool         `json:"shared"`
+	// Ours is true if the prefix belongs to the hoster, including the addresses that no VM is known to have.
+	Ours bool `json:"ours,omitempty"`
 }
 
 // Put returns the op that stores the network.

@@ -15,9 +15,15 @@ type VM struct {
 	Owner string `pb:"4,intern" audit:"owner"` // account, "" if undeclared
 	// Fingerprint is a hash of something that the hypervisor keeps when the VM's id changes, and replaces in a clone. It may be empty.
 	Fingerprint string `pb:"30,since=9" audit:"fingerprint"`
+	// Label and OwnerLabel are the names of the VM and of its project on a platform. Customers choose them, so they never select a target.
+	Label      string `pb:"41,since=10" audit:"label"`
+	OwnerLabel string `pb:"42,intern,since=10" audit:"owner_label"`
 
 	// Declared lists the addresses and prefixes that the API declared as routed to the VM.
 	Declared []netip.Prefix `pb:"5" audit:"declared"`
+	// Assignments are the addresses that platforms have given to the VM. A VM that is gone has none.
+	Assignments []Assignment `pb:"43,since=10" audit:"assignments"`
+	Overruled   []Overruled  `pb:"44,since=10" audit:"overruled"`
 	// DoNotBlockUntil refuses blocks of ReasonUnpaid that would start before it; zero refuses none.
 	DoNotBlockUntil time.Time `pb:"12" audit:"do_not_block_until"`
 	// SourceGuard says whether the VM may only use its registered addresses. With SourceInherit, the settings decide.
@@ -65,19 +71,26 @@ type Account struct {
 }
 
 // DeclaredInUse returns the declared prefixes of the VM, or none once it is gone, because another VM may use them by then. If it comes
-// back, it has them again. The result is shared.
+// back, it has them again. Overruled addresses are left out. The result is shared.
 func (v *VM) DeclaredInUse() []netip.Prefix {
 	if v.State == VMGone {
 		return nil
 	}
-	return v.Declared
+	if len(v.Overruled) == 0 {
+		return v.Declared
+	}
+	var inUse []netip.Prefix
+	for _, p := range v.Declared {
+		inUse = appendNotOverruled(inUse, p, v.Overruled)
+	}
+	return inUse
 }
 
-// AllAddresses returns the declared prefixes of the VM and the addresses of its NICs, as prefixes, sorted by family, address and length,
-// each once. A VM that is gone has none. The caller owns the result.
-func (v *VM) AllAddresses() []netip.Prefix { return v.addresses(true) }
+// AllAddresses returns the declared and assigned prefixes of the VM and the addresses of its NICs, as prefixes, sorted by family, address
+// and length, each once. A VM that is gone has none. The caller owns the result.
+func (v *VM) AllAddresses() []netip.Prefix { return v.withAssigned(v.addresses(true)) }
 
-// OwnAddresses is AllAddresses without those of hinted NICs (see NIC.Hinted). View.Exclusive says which of them a block of
+// OwnAddresses is AllAddresses without assignments and hints (see Assignment and NIC.Hinted). View.Exclusive says which of them a block of
 // the VM drops on every node.
 func (v *VM) OwnAddresses() []netip.Prefix { return v.addresses(false) }
 

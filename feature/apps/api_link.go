@@ -97,7 +97,7 @@ func ownVM(v *fsm.View, account, name string) (*fsm.VM, error) {
 
 // addressIn returns the chosen address if the VM has it, or its only one if none is chosen.
 func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
-	all := slices.DeleteFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return !p.Addr().Is4() })
+	all := slices.DeleteFunc(vm.UnassignedAddresses(), func(p netip.Prefix) bool { return !p.Addr().Is4() })
 	switch {
 	case slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(chosen) }):
 		return chosen, nil

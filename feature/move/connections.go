@@ -35,7 +35,7 @@ func (m *mover) tracked(ctx context.Context, id string) *protocol.Tracked {
 		return &protocol.Tracked{}
 	}
 	// Entries with a private address can be another customer's, and would replace his own on the other node.
-	addresses := slices.DeleteFunc(vm.AllAddresses(), view.Private)
+	addresses := slices.DeleteFunc(vm.UnassignedAddresses(), view.Private)
 	if len(addresses) == 0 {
 		return &protocol.Tracked{}
 	}
