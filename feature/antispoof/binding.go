@@ -14,6 +14,9 @@ import (
 // terms has the addresses that the registry has for a VM. Those that its hypervisor reports are allowed, too.
 type terms struct {
 	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
+	// Extra addresses are allowed too, but do not restrict a VM of which no other address is known. Otherwise an upgrade that reads more
+	// from the hypervisor would begin to drop packets.
+	Extra []netip.Prefix `json:"extra,omitempty"`
 }
 
 type (
@@ -25,11 +28,30 @@ type (
 func decide(s *restrict.State) (measures []measure) {
 	for _, vm := range s.VMs {
 		if s.View.SourceGuarded(vm) { // the inventory of this node may not know the addresses of a container that is about to start
-			registered := slices.Concat(vm.DeclaredInUse(), addressesOf(vm.NICs))
-			measures = append(measures, measure{VM: vm.ID, What: "anti-spoofing", Terms: terms{registered}})
+			measures = append(measures, measure{VM: vm.ID, What: "anti-spoofing", Terms: termsOf(vm)})
 		}
 	}
 	return measures
+}
+
+func termsOf(vm *fsm.VM) terms {
+	t := terms{Prefixes: slices.Concat(vm.DeclaredInUse(), addressesOf(vm.NICs))}
+	for _, a := range vm.Assignments {
+		switch {
+		case a.Use == fsm.UseTranslated: // the VM never sends from it
+		case a.Source == fsm.SourceHypervisor:
+			t.Extra = append(t.Extra, a.Prefix)
+		default:
+			t.Prefixes = append(t.Prefixes, a.Prefix)
+		}
+	}
+	for _, o := range vm.Overruled {
+		// A hypervisor does not know whether this VM is the router of the one that has the address.
+		if !o.Taken || o.Source == fsm.SourceHypervisor {
+			t.Prefixes = append(t.Prefixes, o.Prefix)
+		}
+	}
+	return t
 }
 
 // binding says how one VM is restricted. Its addresses are allowed on all its cards, because it may move one from card to card.
@@ -59,6 +81,7 @@ func bind(p *plan, m *measure) binding {
 	guest := p.Guests[m.VM]
 	b := binding{why: guest.Unseen, prefixes: slices.Concat(m.Terms.Prefixes, addressesOf(guest.NICs))}
 	b.addresses = slices.ContainsFunc(b.prefixes, func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() })
+	b.prefixes = append(b.prefixes, m.Terms.Extra...)
 	for _, c := range guest.Cards {
 		if c.Key == keyOf(p) {
 			b.cards = append(b.cards, c)
