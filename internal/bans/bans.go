@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const notePrefix = "ban: "
@@ -35,6 +36,9 @@ func Inside(v *fsm.View, p netip.Prefix) string {
 	}
 	if p.Addr().IsPrivate() || slices.ContainsFunc(v.Networks(), func(n fsm.Network) bool { return n.Prefix.Overlaps(p) }) {
 		return "overlaps a private network, or one of the fleet's networks"
+	}
+	if slices.ContainsFunc(shared.OwnPrefixes(v), p.Overlaps) {
+		return "overlaps one of the hoster's own networks"
 	}
 	return ""
 }
