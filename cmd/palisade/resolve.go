@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -159,6 +160,11 @@ func trustedAddresses(vm *client.VM) []string {
 	trusted := slices.DeleteFunc(slices.Clone(vm.Declared), func(a string) bool { return !slices.Contains(vm.Addresses, a) })
 	for _, nic := range vm.NICs {
 		trusted = append(trusted, nic.Addresses...)
+	}
+	for _, a := range vm.Assignments {
+		if a.Use != string(fsm.UseAllowed) {
+			trusted = append(trusted, a.Address)
+		}
 	}
 	return trusted
 }

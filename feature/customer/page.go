@@ -99,7 +99,7 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 func (v *visit) addThings(ctx context.Context) {
 	for _, vm := range v.vms {
 		var addresses []string
-		for _, p := range vm.OwnAddresses() {
+		for _, p := range vm.HeldAddresses() {
 			if !p.Addr().IsLinkLocalUnicast() && len(addresses) < 4 {
 				addresses = append(addresses, fsm.Target{Prefix: p}.String())
 			}

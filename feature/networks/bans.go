@@ -44,7 +44,7 @@ func bansOfVMs(v *fsm.View) (lifts []fsm.Op) {
 			continue
 		}
 		for vm := range v.VMsWithin(b.Target.Prefix) {
-			if slices.ContainsFunc(vm.OwnAddresses(), b.Target.Prefix.Overlaps) {
+			if slices.ContainsFunc(vm.HeldAddresses(), b.Target.Prefix.Overlaps) {
 				lifts = append(lifts, fsm.LiftBlock{ID: b.ID})
 				break
 			}

@@ -106,7 +106,7 @@ func (b *belongings) givenAway(p netip.Prefix, heir, owner string) bool {
 		return false
 	}
 	for vm := range b.view.VMsWithin(p) {
-		if vm.ID != heir && (owner == "" || vm.Owner != owner) && slices.ContainsFunc(vm.OwnAddresses(), p.Overlaps) {
+		if vm.ID != heir && (owner == "" || vm.Owner != owner) && slices.ContainsFunc(vm.HeldAddresses(), p.Overlaps) {
 			return true
 		}
 	}

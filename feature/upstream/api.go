@@ -117,7 +117,7 @@ func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
 // would make it unreachable for everybody behind the router.
 func isOurs(view *fsm.View, address netip.Prefix) bool {
 	for vm := range view.Targeted(fsm.Target{Prefix: address}) {
-		if slices.ContainsFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Contains(address.Addr()) }) {
+		if slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool { return p.Contains(address.Addr()) }) {
 			return true
 		}
 	}

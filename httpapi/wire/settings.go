@@ -5,6 +5,7 @@ import "time"
 // Account is a customer, the owner of VMs.
 type Account struct {
 	ID              string    `json:"id"`
+	Label           string    `json:"label,omitempty" doc:"The name of its project on the platform. It is never accepted as a target"`
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid on it or its VMs that start before this time are refused"`
 	Note            string    `json:"note" hide:"viewer,billing"`
 	Actor           string    `json:"actor" doc:"Who set it last"`

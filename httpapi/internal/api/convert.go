@@ -110,13 +110,19 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipt
 			Name: d.Name, Type: d.Type, Listen: d.Listen, Enforceable: d.Unenforceable == "", Why: d.Unenforceable,
 		})
 	}
-	all := slices.Clone(vm.DeclaredInUse())
+	out.Label, out.OwnerLabel = vm.Label, vm.OwnerLabel
+	for _, a := range vm.Assignments {
+		out.Assignments = append(out.Assignments, wire.AssignedAddress{Address: PrefixText(a.Prefix), Source: a.Source, Use: string(a.Use)})
+	}
+	for _, o := range vm.Overruled {
+		out.Overruled = append(out.Overruled, PrefixText(o.Prefix))
+	}
+	all := vm.AllAddresses()
 	for _, n := range vm.NICs {
 		nic := wire.NIC{MAC: n.MAC.String(), Tap: n.Tap, Network: n.Network, Enforceable: n.Enforceable(),
 			Addresses: make([]string, 0, len(n.Addresses))}
 		for _, a := range n.Addresses {
 			nic.Addresses = append(nic.Addresses, a.String())
-			all = append(all, netip.PrefixFrom(a, a.BitLen()))
 		}
 		if !n.Hinted() {
 			out.NICs = append(out.NICs, nic)

@@ -54,7 +54,8 @@ func (n *syncNames) meanings(line string) (all []fsm.Target) {
 	prefix, held := n.prefix(line), false
 	if n.addresses && prefix.IsSingleIP() {
 		for vm := range n.view.VMsWithin(prefix) {
-			if vm.State != fsm.VMGone {
+			// A platform can reassign an address, so a file that is synced again would cut off whichever VM has it then.
+			if vm.State != fsm.VMGone && slices.ContainsFunc(vm.UnassignedAddresses(), prefix.Overlaps) {
 				held = true
 				add(fsm.Target{VM: vm.ID})
 			}

@@ -58,7 +58,7 @@ func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wi
 func addressesIn(v *fsm.View, vm *fsm.VM, t fsm.Target) (found []fsm.Target) {
 	_, list, _ := v.List(t.List)
 	overlaps := func(p netip.Prefix) bool { return t.Prefix.Overlaps(p) || list.Overlaps(p) }
-	for _, p := range vm.OwnAddresses() { // not those that its customer may have invented
+	for _, p := range vm.HeldAddresses() { // not those that its customer may have invented
 		if overlaps(p) {
 			found = append(found, fsm.Target{Prefix: p})
 		}

@@ -51,6 +51,9 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, api.PrivateText(p, api.UsersOf(v, p))}
 	}
+	if text := assignedText(v, b); text != "" {
+		return blockWarning{text: text}
+	}
 	if wrongWay(v, b) {
 		return blockWarning{wire.WarnWrongWay, fmt.Sprintf("no VM has %s, and the direction in applies only to what is sent to it; "+
 			"for packets from it, use the direction out", api.PrefixText(b.Target.Prefix))}
@@ -72,6 +75,25 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	}
 	// An account without VMs is allowed, but usually a typing error.
 	return blockWarning{wire.WarnNoVM, fmt.Sprintf("account %s covers no VM now", b.Target.Account)}
+}
+
+// assignedText warns of a block on an address that a platform can translate, or give to another customer.
+func assignedText(v *fsm.View, b *fsm.Block) string {
+	if !b.Target.Prefix.IsSingleIP() || b.State.Over() {
+		return ""
+	}
+	for vm := range v.VMsWithin(b.Target.Prefix) {
+		a, assigned := vm.Assigned(b.Target.Prefix)
+		if !assigned {
+			continue
+		}
+		text := "this block stays on the address if the platform gives it to another customer"
+		if a.Use == fsm.UseTranslated {
+			text += ", and works only where packets pass a node before NAT"
+		}
+		return text + "; to stop its present holder, block the VM " + vm.ID
+	}
+	return ""
 }
 
 // wrongWay reports whether a block against an attack has the wrong direction: its prefix has no VM of the fleet, and the block stops only

@@ -17,7 +17,8 @@ func countVMs(v *fsm.View, counts *wire.Counts) {
 			if vm.Owner == "" {
 				counts.VMsWithoutOwner++
 			}
-			if len(vm.Declared) == 0 && !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return len(n.Addresses) > 0 }) {
+			if len(vm.Declared) == 0 && len(vm.Assignments) == 0 &&
+				!slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return len(n.Addresses) > 0 }) {
 				counts.VMsWithoutAddress++
 			}
 		case !policy.HasSettings(vm):

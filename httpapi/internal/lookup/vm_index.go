@@ -175,6 +175,11 @@ func (x *Index) write(vm *fsm.VM) {
 			x.text = append(a.AppendTo(x.text), end)
 		}
 	}
+	for _, a := range vm.Assignments {
+		if a.Held() {
+			x.text = append(append(x.text, api.PrefixText(a.Prefix)...), end)
+		}
+	}
 	for _, p := range vm.Declared {
 		x.text = append(append(x.text, api.PrefixText(p)...), end)
 	}
