@@ -82,3 +82,18 @@ func (l *Link) readBridge(options *netlink.AttributeDecoder) error {
 	}
 	return nil
 }
+
+// parseBytes returns the sum of received and sent bytes from a message that parseLink has accepted.
+func parseBytes(msg netlink.Message) uint64 {
+	const rxBytes, txBytes, end = 16, 24, 32 // offsets in struct rtnl_link_stats64
+	ad, err := netlink.NewAttributeDecoder(msg.Data[unix.SizeofIfInfomsg:])
+	for err == nil && ad.Next() {
+		if ad.Type() != unix.IFLA_STATS64 {
+			continue
+		}
+		if stats := ad.Bytes(); len(stats) >= end {
+			return binary.NativeEndian.Uint64(stats[rxBytes:]) + binary.NativeEndian.Uint64(stats[txBytes:])
+		}
+	}
+	return 0
+}

@@ -31,6 +31,8 @@ type Monitor struct {
 	listed  chan struct{} // closed after the first list
 	subs    []func([]Change)
 	started bool
+
+	initialBytes map[int]uint64 // by index; guarded by mu
 }
 
 const (
@@ -43,7 +45,10 @@ const (
 
 // New returns a Monitor that is not running yet.
 func New(log *slog.Logger) *Monitor {
-	return &Monitor{log: log, relist: relistInterval, buffer: socketBuffer, links: map[int]Link{}, listed: make(chan struct{})}
+	return &Monitor{
+		log: log, relist: relistInterval, buffer: socketBuffer, links: map[int]Link{}, listed: make(chan struct{}),
+		initialBytes: map[int]uint64{},
+	}
 }
 
 // Subscribe calls f with every change from now on, in order. If interfaces are known already, the first call has all of them. f must not
@@ -79,6 +84,14 @@ func (m *Monitor) Plugged(name string) bool {
 
 // HasCarrier reports whether something is connected to the interface and running.
 func (l Link) HasCarrier() bool { return l.Flags&unix.IFF_RUNNING != 0 }
+
+// InitialBytes returns how many bytes an interface had received and sent when it appeared: one that comes from another network namespace
+// keeps its statistics. It returns 0 if the monitor has not seen the interface appear.
+func (m *Monitor) InitialBytes(index int) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.initialBytes[index]
+}
 
 // All returns the interfaces that exist now, in no particular order.
 func (m *Monitor) All() []Link {
@@ -148,6 +161,9 @@ func (m *Monitor) receive(msgs []netlink.Message) {
 		case msg.Header.Type == unix.RTM_DELLINK:
 			changes = m.put(changes, l.Index, Link{})
 		default:
+			if _, known := m.links[l.Index]; !known {
+				m.initialBytes[l.Index] = parseBytes(msg)
+			}
 			l.MasterKind = m.links[l.Master].Kind // the kernel reports a master before its ports
 			changes = m.put(changes, l.Index, l)
 		}
@@ -237,6 +253,7 @@ func (m *Monitor) put(changes []Change, index int, now Link) []Change {
 	}
 	if now.Index == 0 {
 		delete(m.links, index)
+		delete(m.initialBytes, index)
 		return append(changes, Change{Before: before})
 	}
 	m.links[index] = now
