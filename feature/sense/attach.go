@@ -47,6 +47,13 @@ func (m *meter) count(want map[string]detect.Spot, links map[string]netlink.Link
 		}
 	}
 	m.share(want)
+	for _, s := range want {
+		if link, exists := links[s.On]; exists {
+			if err := m.counter.SetMAC(link.Attrs().Index, s.MAC); err != nil {
+				return nil, err
+			}
+		}
+	}
 	for _, link := range links {
 		index, total := link.Attrs().Index, statistics(link)
 		if a, known := m.attached[index]; known && a.err == nil {

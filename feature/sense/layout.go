@@ -19,8 +19,10 @@ type layout struct {
 
 // same reports whether two layouts are equal.
 func (l *layout) same(as *layout) bool {
-	return maps.EqualFunc(l.spots, as.spots, func(a, b detect.Spot) bool { return a.On == b.On && slices.Equal(a.Addresses, b.Addresses) }) &&
-		maps.EqualFunc(l.of, as.of, slices.Equal) && maps.Equal(l.blind, as.blind)
+	sameSpot := func(a, b detect.Spot) bool {
+		return a.On == b.On && a.MAC == b.MAC && slices.Equal(a.Addresses, b.Addresses)
+	}
+	return maps.EqualFunc(l.spots, as.spots, sameSpot) && maps.EqualFunc(l.of, as.of, slices.Equal) && maps.Equal(l.blind, as.blind)
 }
 
 // venet is the interface behind which OpenVZ has all containers that have no interface of their own.
@@ -43,8 +45,10 @@ func layoutOf(guests iter.Seq2[string, []fsm.NIC]) *layout {
 				if why := unseen(n.Network); why != "" {
 					out.blind[id] = why
 				}
-			case !shared[on]:
+			case !shared[on] && n.Network == fsm.NetworkRouted: // no switch floods frames there
 				out.put(id, on, detect.Spot{On: on})
+			case !shared[on]:
+				out.put(id, on, detect.Spot{On: on, MAC: n.MAC})
 			case len(n.Addresses) == 0:
 				out.blind[id] = "it shares the interface " + on + " with other VMs, and no address of it is known"
 			default:

@@ -243,8 +243,9 @@ func minus(now, earlier count.Direction) count.Direction {
 		MailNew: now.MailNew - earlier.MailNew, LoginNew: now.LoginNew - earlier.LoginNew, Reflected: now.Reflected - earlier.Reflected,
 		Queries: now.Queries - earlier.Queries, Strays: now.Strays - earlier.Strays, Replies: now.Replies - earlier.Replies,
 		PrivatePackets: now.PrivatePackets - earlier.PrivatePackets, PrivateBytes: now.PrivateBytes - earlier.PrivateBytes,
-		PrivateTCPNew: now.PrivateTCPNew - earlier.PrivateTCPNew,
-		Remotes:       now.Remotes, // counts only since the last reading anyway
+		PrivateTCPNew: now.PrivateTCPNew - earlier.PrivateTCPNew, DatagramBytes: now.DatagramBytes - earlier.DatagramBytes,
+		TCPPayload: now.TCPPayload - earlier.TCPPayload, Acknowledged: now.Acknowledged - earlier.Acknowledged,
+		Remotes: now.Remotes, // counts only since the last reading anyway
 	}
 }
 
@@ -256,7 +257,7 @@ func shrink(d count.Direction, by float64) count.Direction {
 	for _, n := range []*uint64{
 		&d.Packets, &d.Bytes, &d.TCPNew, &d.Unanswered, &d.Repeated, &d.Targets, &d.UDP, &d.ICMP,
 		&d.Fragments, &d.MailNew, &d.LoginNew, &d.Reflected, &d.Queries, &d.Strays, &d.Replies,
-		&d.PrivatePackets, &d.PrivateBytes, &d.PrivateTCPNew,
+		&d.PrivatePackets, &d.PrivateBytes, &d.PrivateTCPNew, &d.DatagramBytes, &d.TCPPayload, &d.Acknowledged,
 	} {
 		*n = uint64(float64(*n) / by)
 	}

@@ -25,6 +25,7 @@ func BenchmarkPacket(b *testing.B) {
 		{"one-source", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 0},
 		{"empty", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), true, 40503},
 		{"syn", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_TCP, 0, tcp(1024, 25, syn))), false, 40503},
+		{"ack", byTCX, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_TCP, 0, tcp(1024, 80, ack))), false, 40503},
 		{"udp-socket", bySocket, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
 		{"udp-tc", byTC, frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(18))), false, 40503},
 	} {

@@ -46,6 +46,11 @@ type Direction struct {
 	Remotes    uint64 // about how many different addresses at the other end since the last reading: a few nearly exactly, many within 20 %
 
 	PrivatePackets, PrivateBytes, PrivateTCPNew uint64 // the share of private traffic in Packets, Bytes and TCPNew
+
+	DatagramBytes uint64 // the share of UDP and ICMP in Bytes
+	TCPPayload    uint64 // bytes behind TCP headers
+	// Acknowledged is how much of TCPPayload the receiver has acknowledged. It is too low if tens of thousands of connections are active.
+	Acknowledged uint64
 }
 
 // Counts has the counts of an interface since it was attached, from the VM's point of view.
@@ -155,6 +160,21 @@ func (m *Meter) Attach(ifindex int, kind Kind) error {
 		return err
 	}
 	m.attached[ifindex] = i
+	return nil
+}
+
+// SetMAC gives an attached interface the MAC address of its VM's NIC. Unicast frames to other addresses, which a switch floods to all its
+// ports, then count only if the VM has sent from such an address. With the zero address, all frames count.
+func (m *Meter) SetMAC(ifindex int, mac [6]byte) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i, known := m.attached[ifindex]
+	if !known || i.kind == Shared {
+		return nil
+	}
+	if _, err := m.memory.nics.WriteAt(mac[:], int64(i.number*nicSize)); err != nil {
+		return fmt.Errorf("set the MAC address of interface %d: %w", ifindex, err)
+	}
 	return nil
 }
 

@@ -232,7 +232,7 @@ func testManyInterfaces(t *testing.T, by method) {
 		n.a.send(frame(unix.ETH_P_IP, ip4(unix.IPPROTO_UDP, 0, udp(0))))
 		n.b.wait(1)
 		c := m.read()
-		want := Direction{Packets: 1, Bytes: 42, UDP: 1, Remotes: 1}
+		want := Direction{Packets: 1, Bytes: 42, DatagramBytes: 42, UDP: 1, Remotes: 1}
 		if c[n.a.tap] != (Counts{Out: want}) || c[n.b.tap] != (Counts{In: want}) {
 			t.Errorf("after one packet: %+v", c)
 		}

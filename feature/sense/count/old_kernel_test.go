@@ -25,5 +25,6 @@ func TestSlowDebiansKernel(t *testing.T) {
 		n.host.asAgent(func() error { return m.Attach(n.a.tap, kind) })
 		m.detach(n.a.tap)
 	}
+	testFloodedFrames(t, n, m)
 	testPrivateTraffic(t, bySocket)
 }

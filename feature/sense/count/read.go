@@ -12,23 +12,24 @@ import (
 
 // Sizes in bytes of the structs in bpf/count.c.
 const (
-	directionSize = 64
+	directionSize = 80
 	countsSize    = 4 * directionSize // two structs: for public and for private traffic
 	remotesSize   = 4 * registers
+	nicSize       = 8 + 256
 )
 
 // memory has the kernel's maps that are read and written without system calls, while the programs use them.
 type memory struct {
-	counts, remotes, near *ebpf.Memory
-	slots, cpus           int
-	buffer                []byte // the counts of a slot on each CPU
-	period                uint32 // counts the calls of Read
+	counts, remotes, near, nics *ebpf.Memory
+	slots, cpus                 int
+	buffer                      []byte // the counts of a slot on each CPU
+	period                      uint32 // counts the calls of Read
 }
 
 func mapMemory(kernel *ebpf.Collection, cpus int) (memory, error) {
 	m := memory{cpus: cpus, slots: int(kernel.Maps["remotes"].MaxEntries()), buffer: make([]byte, cpus*countsSize)}
 	var err error
-	for name, memory := range map[string]**ebpf.Memory{"counts": &m.counts, "remotes": &m.remotes, "near": &m.near} {
+	for name, memory := range map[string]**ebpf.Memory{"counts": &m.counts, "remotes": &m.remotes, "near": &m.near, "nics": &m.nics} {
 		if *memory, err = kernel.Maps[name].Memory(); err != nil {
 			return m, fmt.Errorf("%s: %w", name, err)
 		}
@@ -61,6 +62,9 @@ func (m *memory) clear(slot int) error {
 	_, err := m.counts.WriteAt(make([]byte, m.cpus*countsSize), int64(slot*m.cpus*countsSize))
 	if err == nil {
 		_, err = m.remotes.WriteAt(make([]byte, remotesSize), int64(slot*remotesSize))
+	}
+	if err == nil {
+		_, err = m.nics.WriteAt(make([]byte, nicSize), int64(slot*nicSize))
 	}
 	return err
 }
@@ -159,8 +163,8 @@ func (m *memory) readSketch(at int64, ended bool) (remotes uint64, err error) {
 
 // totals has the counts of all CPUs together, in one direction.
 type totals struct {
-	packets, bytes uint64
-	events         [13]uint64 // the counts that follow packets in the struct direction of bpf/count.c, in its order
+	packets, bytes, acknowledged uint64
+	events                       [15]uint64 // the counts that follow packets in the struct direction of bpf/count.c, in its order
 }
 
 // add adds what a CPU has counted between two readings.
@@ -168,6 +172,7 @@ func (t *totals) add(now, before []byte) {
 	n := binary.NativeEndian
 	t.bytes += n.Uint64(now) - n.Uint64(before)
 	t.packets += uint64(n.Uint32(now[8:]) - n.Uint32(before[8:]))
+	t.acknowledged += n.Uint64(now[directionSize-8:]) - n.Uint64(before[directionSize-8:])
 	for i := range t.events {
 		at := 12 + 4*i
 		t.events[i] += uint64(n.Uint32(now[at:]) - n.Uint32(before[at:])) // also right if the 32-bit number has wrapped
@@ -177,9 +182,10 @@ func (t *totals) add(now, before []byte) {
 func (d *Direction) update(t, private *totals) {
 	var answered uint64
 	for i, field := range []*uint64{&d.TCPNew, &answered, &d.MailNew, &d.LoginNew, &d.UDP, &d.ICMP, &d.Fragments, &d.Reflected, &d.Queries,
-		&d.Strays, &d.Replies, &d.Repeated, &d.Targets} {
+		&d.Strays, &d.Replies, &d.Repeated, &d.Targets, &d.TCPPayload, &d.DatagramBytes} {
 		*field = t.events[i]
 	}
+	d.Acknowledged = t.acknowledged
 	// Unanswered never falls, even if an answer comes late, because callers subtract readings. The CPUs are read one after the other, so an
 	// answer can be seen before its SYN. Then the subtraction must not wrap.
 	if d.TCPNew > answered {

@@ -34,10 +34,12 @@ static long (*load_bytes)(const void *skb, __u32 offset, void *to, __u32 length)
 #define ADDRESSES 32768 // of guests that share an interface
 #define WAITING 16384	// SYNs of all interfaces that can wait for their SYN/ACK, in each direction
 #define TRIED 16384	// addresses and ports that were tried lately, in each direction
+#define FLOWS 32768	// TCP connections of all interfaces whose last acknowledgement is remembered, in each direction
+#define WINDOW (64 << 20) // the most bytes that one acknowledgement is believed to cover
 #define EXTENSIONS 6	// IPv6 extension headers that are followed
 #define VLANS 2		// VLAN tags that are skipped
 
-// direction is 64 bytes, a cache line, so its smaller counts have 32 bits and begin anew when they are full: the agent adds up their
+// direction is 80 bytes, so the four of a slot and CPU fill whole cache lines. Counts of 32 bits wrap around: the agent adds up their
 // differences. The Go side has the same struct.
 struct direction {
 	__u64 bytes;
@@ -51,6 +53,9 @@ struct direction {
 	__u32 replies;		  // what a kernel sends only because a packet came: TCP resets, SYN/ACKs, answers to pings, errors by ICMP
 	__u32 repeated;		  // the SYNs that tcp_new leaves out
 	__u32 targets;		  // of tcp_new: to an address and port that nobody tried before in this minute
+	__u32 tcp_payload;	  // bytes behind TCP headers
+	__u32 datagram_bytes;	  // of bytes: UDP and ICMP
+	__u64 acknowledged;	  // bytes of TCP payload that the receiver has acknowledged
 };
 
 struct counts {
@@ -111,6 +116,19 @@ struct {
 	type(value, struct remotes);
 } remotes SEC(".maps");
 
+// nic says which unicast frames are addressed to a guest. A switch also sends it those whose destination it does not know.
+struct nic {
+	__u64 mac;	// the configured address, in the first 6 bytes; 0: all frames count
+	__u8 used[256]; // by hash: 1 if the guest has sent from such an address, as with VRRP or nested guests
+};
+struct {
+	uint(type, BPF_MAP_TYPE_ARRAY);
+	uint(max_entries, SLOTS);
+	uint(map_flags, BPF_F_MMAPABLE);
+	type(key, __u32);
+	type(value, struct nic);
+} nics SEC(".maps");
+
 // sharing has the interfaces that guests share, by ifindex, with the length of the header in front of their IP packets: 14 for Ethernet, 0
 // for the venet0 of OpenVZ.
 struct {
@@ -157,6 +175,7 @@ volatile __u32 period;	   // how often the agent has read; its last bit says whi
 // The directions have tables of their own, so that a flood from outside can't make connections of guests look as if nobody answered them.
 __u32 waiting[2 * WAITING]; // fingerprints of SYNs without an answer, by hash
 __u32 tried[2 * TRIED];	   // by hash: fingerprint of address and port, a 1, 7 bits of the minute, and 1 if the last connection was answered
+__u64 flows[2 * FLOWS];	   // by hash: fingerprint of a connection, and its last acknowledgement number
 
 // packet is what the headers of a packet say.
 struct packet {
@@ -408,6 +427,28 @@ checked_alone int note_syn(__u64 remote, __u32 ports, __u32 number, __u32 way, i
 	return BEGINS | note_target(remote, ports & 0xffff, way, 0);
 }
 
+// note_ack returns how many bytes a TCP header acknowledges for the first time. way is its slot and direction. It returns 0 if another
+// connection has taken the place in the table.
+inline_always __u32 note_ack(__u64 remote, const __u8 *tcp, __u32 way)
+{
+	const __u32 *words = (const __u32 *)tcp;
+
+	if ((tcp[13] & 0x14) != 0x10) // no ACK, or a reset
+		return 0;
+	__u64 hash = mix(remote ^ (__u64)words[0] << 32 ^ way);
+	__u64 *flow = &flows[place_of(hash, way) & (2 * FLOWS - 1)], last = *flow;
+	__u64 now = hash >> 32 << 32 | __builtin_bswap32(words[2]);
+	__u32 progress = now - last;
+
+	if (now == last)
+		return 0;
+	*flow = now;
+	return (now ^ last) >> 32 || progress > WINDOW || tcp[13] & 0x02 ? 0 : progress;
+}
+
+// note_copied_ack is note_ack as a function; see note_copied_remote.
+checked_alone int note_copied_ack(__u64 remote, struct packet *p, __u32 way) { return p ? note_ack(remote, p->tcp, way) : 0; }
+
 // is_reply says whether a TCP header is that of a reset or a SYN/ACK.
 inline_always int is_reply(const __u8 *tcp) { return tcp[13] & 0x04 || (tcp[13] & 0x12) == 0x12; }
 
@@ -499,8 +540,8 @@ inline_always __u64 hash_of(__u64 first, __u64 second)
 }
 
 // add_size counts the packets and bytes of skb, and returns the packets. headers is where the payload begins, missing is the length of an
-// Ethernet header that the packet lacks.
-inline_always __u64 add_size(struct __sk_buff *skb, struct direction *this, __u32 headers, __u32 missing)
+// Ethernet header that the packet lacks. tcp and datagram are 1 or 0.
+inline_always __u64 add_size(struct __sk_buff *skb, struct direction *this, __u32 headers, __u32 missing, __u32 tcp, __u32 datagram)
 {
 	__u32 tag = missing + (skb->vlan_present ? 4 : 0); // a VLAN's is kept beside the packet
 	__u64 packets = 1, bytes = skb->len + tag;
@@ -511,6 +552,8 @@ inline_always __u64 add_size(struct __sk_buff *skb, struct direction *this, __u3
 	}
 	this->packets += packets;
 	this->bytes += bytes;
+	this->datagram_bytes += datagram * bytes;
+	this->tcp_payload += tcp * (skb->len > headers ? skb->len - headers : 0);
 	return packets;
 }
 
@@ -539,7 +582,7 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	struct counts *c = counts_of(slot, classify(p, ip, slot, to_guest, remote));
 	struct direction *this, *back;
 	__u64 packets;
-	int reflector = 0, reply = 0;
+	int reflector = 0, reply = 0, datagram = 0;
 	__u8 *tcp = p->tcp;
 
 	if (!c)
@@ -549,16 +592,19 @@ inline_always int add(struct __sk_buff *skb, struct packet *p, int ip, __u32 slo
 	if (ip && p->protocol == IPPROTO_TCP && !p->headless && p->at + 20 <= p->end && !load_bytes(skb, p->at, tcp, 14)) {
 		p->at += (tcp[12] >> 4) * 4;
 		reply = is_reply(tcp);
+		back->acknowledged += (__u32)note_copied_ack(remote, p, slot << 1 | to_guest);
 		if (is_handshake(tcp))
 			count_syn(remote, tcp, slot << 1 | to_guest, this, back);
 	} else if (ip && p->protocol == IPPROTO_UDP) {
+		datagram = 1;
 		p->at += 8;
 		if (!p->headless && p->at <= p->end)
 			reflector = p->reflector;
 	} else if (ip && (p->protocol == IPPROTO_ICMP || p->protocol == IPPROTO_ICMPV6)) {
+		datagram = 1;
 		reply = p->reply && !p->headless;
 	}
-	packets = add_size(skb, this, p->at, missing);
+	packets = add_size(skb, this, p->at, missing, p->protocol == IPPROTO_TCP, datagram);
 	if (!ip)
 		return TC_ACT_UNSPEC;
 	// Add 0 instead of branching: without CAP_PERFMON, the verifier refuses what the compiler makes of two branches that write to one struct.
@@ -592,7 +638,7 @@ inline_always int add_plain(struct __sk_buff *skb, __u32 slot, int to_guest, int
 	struct direction *this, *back;
 	struct remotes *r;
 	struct counts *c;
-	__u64 packets, reflector, protocol, private;
+	__u64 packets, reflector, protocol, private, remote;
 	long length;
 
 	if (transport + 8 > packet_end(skb) || be16(ip - 2) != (ipv6 ? ETH_P_IPV6 : ETH_P_IP))
@@ -609,7 +655,7 @@ inline_always int add_plain(struct __sk_buff *skb, __u32 slot, int to_guest, int
 	protocol = ip[ipv6 ? 6 : 9];
 	length = ipv6 ? be16(ip + 4) : (long)be16(ip + 2) - 20;
 	if (protocol == IPPROTO_UDP && length >= 8) {
-		packets = add_size(skb, this, at + 8, 0);
+		packets = add_size(skb, this, at + 8, 0, 0, 1);
 		reflector = reflects(transport);
 		this->udp += packets;
 		this->reflected += (reflector & 1) * packets;
@@ -619,12 +665,40 @@ inline_always int add_plain(struct __sk_buff *skb, __u32 slot, int to_guest, int
 	}
 	if (protocol != IPPROTO_TCP || length < 20 || transport + 20 > packet_end(skb))
 		return 0;
-	packets = add_size(skb, this, at + (transport[12] >> 4) * 4, 0);
+	packets = add_size(skb, this, at + (transport[12] >> 4) * 4, 0, 1, 0);
 	this->replies += is_reply(transport) ? packets : 0;
-	note_remote(r, to_guest, remote_in(ip, to_guest, ipv6));
+	remote = remote_in(ip, to_guest, ipv6);
+	note_remote(r, to_guest, remote);
+	back->acknowledged += note_ack(remote, transport, slot << 1 | to_guest);
 	if (is_handshake(transport))
-		count_syn(remote_in(ip, to_guest, ipv6), transport, slot << 1 | to_guest, this, back);
+		count_syn(remote, transport, slot << 1 | to_guest, this, back);
 	return 1;
+}
+
+// is_foreign returns 1 for a frame to the guest that is addressed to another NIC. It notes the source address of a frame from the guest.
+checked_alone int is_foreign(struct __sk_buff *skb, __u32 slot, int to_guest)
+{
+	__u64 index = slot, mac = 0, hash;
+	struct nic *nic = map_lookup(&nics, &index);
+
+	if (!nic || !nic->mac || load_bytes(skb, to_guest ? 0 : ETH_ALEN, &mac, ETH_ALEN) || mac == nic->mac || mac & 1) // 1: multicast
+		return 0;
+	hash = mix(mac ^ seed);
+	asm volatile("" : "+r"(hash)); // or the compiler leaves out the & that shows the bounds to the verifier
+	if (!to_guest)
+		nic->used[hash & 255] = 1;
+	return !nic->used[hash & 255];
+}
+
+// has_configured_mac reads a frame in place, and saves nearly all frames the call of is_foreign.
+inline_always int has_configured_mac(struct __sk_buff *skb, __u64 slot, int to_guest)
+{
+	struct nic *nic = map_lookup(&nics, &slot);
+	const __u8 *frame = (void *)(long)skb->data;
+
+	if (!nic || frame + ETH_HLEN > packet_end(skb))
+		return 0;
+	return !nic->mac || *(const __u64 *)(frame + (to_guest ? 0 : ETH_ALEN)) << 16 >> 16 == nic->mac;
 }
 
 // count counts a packet on an interface of one guest. direct says whether the program may read packets in place.
@@ -644,6 +718,8 @@ inline_always int count(struct __sk_buff *skb, int to_guest, int direct)
 			return TC_ACT_UNSPEC;
 		slot = *found;
 	}
+	if (!(direct && has_configured_mac(skb, slot, to_guest)) && is_foreign(skb, slot, to_guest))
+		return TC_ACT_UNSPEC;
 	if (direct && (add_plain(skb, slot, to_guest, 0) || add_plain(skb, slot, to_guest, 1)))
 		return TC_ACT_UNSPEC;
 	struct packet p = {};

@@ -123,6 +123,8 @@ const (
 	streamed = 2_000
 	// fullFrame is the least length of the packets of a large transfer by TCP or QUIC.
 	fullFrame = 1_200
+	// minSegment is the smallest MSS that Linux accepts.
+	minSegment = 48
 	// backlog is the number of connections that a kernel keeps half open. It repeats its answers to them for a minute after a SYN flood.
 	backlog = 5_000
 	// impatient is the largest number of clients a second that count as real although an overloaded server does not answer them. Their kernels
@@ -139,6 +141,13 @@ func beyond(packets, answers uint64) float64 {
 // oneWay returns how many UDP packets do not belong to a transfer. In a transfer, packets come back.
 func oneWay(packets, back uint64) float64 {
 	return float64(packets - min(packets, acknowledgedBy*back))
+}
+
+// oneWayTCP returns how many TCP packets do not belong to a transfer. The number of ACKs alone does not tell: with offloads, one ACK can
+// cover thousands of packets.
+func oneWayTCP(d *count.Direction, acks uint64) float64 {
+	acknowledged := float64(tcp(d)) * min(1, float64(d.Acknowledged)/float64(max(1, d.TCPPayload)))
+	return min(oneWay(tcp(d), acks), float64(tcp(d))-min(acknowledged, float64(d.Acknowledged/minSegment)))
 }
 
 // replies returns how many packets a VM has sent only as answers. A VM that is flooded answers, but is not an attacker.
@@ -163,7 +172,7 @@ func unasked(m *Moment) float64 {
 		return 0
 	}
 	resets := min(in.Replies, tcp(in))
-	packets := oneWay(out.UDP, in.UDP) + float64(out.ICMP) + oneWay(tcp(out), tcp(in)-resets)
+	packets := oneWay(out.UDP, in.UDP) + float64(out.ICMP) + oneWayTCP(out, tcp(in)-resets)
 	packets -= min(packets, float64(replies(m)))
 	return float64(out.Bytes) * 8 / 1e6 * min(1, packets/float64(out.Packets))
 }
@@ -178,7 +187,7 @@ func unacknowledged(d, back *count.Direction) float64 {
 		return 0
 	}
 	resets := min(back.Replies, tcp(back))
-	packets := oneWay(d.UDP, back.UDP) + float64(d.ICMP) + max(float64(min(resets, tcp(d))), oneWay(tcp(d), tcp(back)-resets))
+	packets := oneWay(d.UDP, back.UDP) + float64(d.ICMP) + max(float64(min(resets, tcp(d))), oneWayTCP(d, tcp(back)-resets))
 	return float64(d.Bytes) * 8 / 1e6 * min(1, packets/float64(d.Packets))
 }
 
@@ -220,7 +229,8 @@ func Plus(a, b count.Direction) count.Direction {
 		MailNew: a.MailNew + b.MailNew, LoginNew: a.LoginNew + b.LoginNew, Reflected: a.Reflected + b.Reflected,
 		Queries: a.Queries + b.Queries, Strays: a.Strays + b.Strays, Replies: a.Replies + b.Replies,
 		Remotes: a.Remotes + b.Remotes, PrivatePackets: a.PrivatePackets + b.PrivatePackets, PrivateBytes: a.PrivateBytes + b.PrivateBytes,
-		PrivateTCPNew: a.PrivateTCPNew + b.PrivateTCPNew,
+		PrivateTCPNew: a.PrivateTCPNew + b.PrivateTCPNew, DatagramBytes: a.DatagramBytes + b.DatagramBytes,
+		TCPPayload: a.TCPPayload + b.TCPPayload, Acknowledged: a.Acknowledged + b.Acknowledged,
 	}
 }
 
@@ -234,4 +244,5 @@ func Public(d count.Direction) count.Direction {
 type Spot struct {
 	On        string       // the interface of the host
 	Addresses []netip.Addr // of the VM; nil if the interface is its own
+	MAC       [6]byte      // of the VM's NIC; zero if all frames count
 }
