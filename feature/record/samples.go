@@ -41,6 +41,9 @@ func figures(kind string) []string {
 
 // take is called with all samples of this node. It does not wait for the disk.
 func (r *recorder) take(s *feature.Samples) {
+	if figures(s.Kind) == nil {
+		return
+	}
 	select {
 	case r.queue <- s:
 	default:

@@ -35,10 +35,11 @@ type sampler struct {
 	judge   func(end time.Time, stepped bool, now map[string]detect.Moment) (least uint64)
 	uplinks *uplinks
 
-	minute minute
-	recent []round // the last readings, the oldest first: none but the first is older than a step
-	layout *layout // as it was when the last step ended
-	least  uint64  // what judge has returned
+	attacks attackReporter
+	minute  minute
+	recent  []round // the last readings, the oldest first: none but the first is older than a step
+	layout  *layout // as it was when the last step ended
+	least   uint64  // what judge has returned
 
 	mu     sync.Mutex
 	end    time.Time // of the last step
@@ -131,6 +132,9 @@ func (s *sampler) note(at time.Time, stepped bool, now *readings) {
 		s.least = s.judge(at, stepped, s.moments(at, stepped, now))
 	} else {
 		s.recent = nil // the clock was set back
+	}
+	if stepped {
+		s.attacks.step(round{at, now}, s.layout)
 	}
 	s.recent = append(s.recent, round{at, now})
 }

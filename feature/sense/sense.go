@@ -71,6 +71,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 			total.take(all)
 			n.Publish(all)
 		}
+		s.attacks = attackReporter{victims: d.victims, publish: n.Publish, now: n.Now}
 		if n.Logged != nil {
 			d.logs = &logReader{node: n.ID, agent: n.Logged, kernel: readKernelLog}
 		}
