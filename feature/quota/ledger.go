@@ -40,7 +40,7 @@ type reading struct {
 	Bytes map[class]uint64 `json:"bytes"`
 }
 
-// unbooked is traffic that waits until it is known whether it was an attack.
+// unbooked is traffic that waits until it is known how much of it was an attack. Its unrequested bytes are waived already.
 type unbooked struct {
 	Row   rowKey           `json:"row"`
 	From  time.Time        `json:"from"`
@@ -79,6 +79,7 @@ type ledger struct {
 	changed        bool   // the open page may differ from the file that was read
 	open           page
 	rowAt, ratesAt map[rowKey]int // places in the open page
+	attacks        *attackLog     // nil: none are known
 }
 
 const pageSuffix = ".json"

@@ -1,11 +1,11 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -33,11 +34,13 @@ type meter struct {
 	cachedRates *pageCache[pageRates]
 	past        tenancy.Reader
 	booked      chan struct{} // wakes reportGrowth
+	attacks     attackLog
 
 	mu          sync.Mutex      // guards all that follows
 	ledger      *ledger         // nil until it is read
 	following   bool            // the readings are those of the cards that the kernel counts now
 	unbooked    map[string]bool // the cards that the kernel has counted since following became false
+	uncounted   uncountedLinks
 	read, saved time.Time
 }
 
@@ -45,6 +48,7 @@ func newMeter(n feature.Node) *meter {
 	m := &meter{node: n, unbooked: map[string]bool{}, booked: make(chan struct{}, 1)}
 	m.cachedSums, m.cachedRates = newPageCache[sums](keepSums), newPageCache[pageRates](keepRates)
 	m.store = n.Store(filestore.Spec{Name: "public-traffic", Flush: m.flush})
+	m.uncounted = uncountedLinks{monitor: n.Links, bytesOf: linkBytes}
 	m.tables = m.newRestriction()
 	return m
 }
@@ -57,6 +61,10 @@ func (m *meter) load() error {
 	own, err := m.store.Own()
 	if err == nil {
 		m.ledger, err = openLedger(own)
+	}
+	if err == nil {
+		m.ledger.attacks = &m.attacks
+		m.uncounted.resume(&m.ledger.open, m.node.Now())
 	}
 	return err
 }
@@ -72,7 +80,7 @@ type countedCard struct {
 func (m *meter) around(ctx context.Context, p *plan, write func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	vms, counting := counted(p)
+	vms, _ := counted(p)
 	cards := map[string]countedCard{} // by element
 	for _, vm := range vms {
 		for _, c := range p.CardsOf(vm) {
@@ -81,9 +89,10 @@ func (m *meter) around(ctx context.Context, p *plan, write func() error) error {
 			}
 		}
 	}
-	err := errors.Join(m.endReadings(ctx, p.View, cards), write())
+	before, err := m.endReadings(ctx, p, cards)
+	err = errors.Join(err, write())
 	if err == nil && p.View != nil {
-		err = m.beginReadings(ctx, p.View, cards, counting)
+		err = m.beginReadings(ctx, p, cards, before)
 	}
 	m.following = err == nil && p.View != nil
 	if m.following {
@@ -97,70 +106,108 @@ func (m *meter) around(ctx context.Context, p *plan, write func() error) error {
 }
 
 // endReadings books the traffic so far if there is a view, and deletes the readings of cards that are no longer counted for their VMs.
-func (m *meter) endReadings(ctx context.Context, view *fsm.View, cards map[string]countedCard) error {
+// It returns the counters, also those of cards without a reading.
+func (m *meter) endReadings(ctx context.Context, p *plan, cards map[string]countedCard) (map[string]map[class]uint64, error) {
 	if err := m.load(); err != nil {
-		return err
+		return nil, err
 	}
-	counters, err := m.countersOf(ctx, m.ledger.open.Readings)
+	m.uncounted.follow(p.Links)
+	view, before := p.View, maps.Clone(m.ledger.open.Readings)
+	all := m.newReadings(cards)
+	maps.Copy(all, before)
+	counters, err := m.countersOf(ctx, all)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !m.ledger.changed && len(counters) == 0 && m.ledger.open.UniqueNames {
+	survived := slices.ContainsFunc(slices.Collect(maps.Keys(before)), func(element string) bool { return counters[element] != nil })
+	if !m.ledger.changed && !survived && m.ledger.open.UniqueNames {
 		// The page may be from a backup. Without the kernel's counters it can't catch up with its copies, so it must not replace them.
 		m.ledger.openNext(m.node.Now())
 	}
 	m.ledger.changed = true
-	readings := m.ledger.open.Readings
-	before := len(readings)
+	readings, now := m.ledger.open.Readings, m.node.Now()
 	for element, r := range readings {
 		switch card, stays := cards[element]; {
-		case len(counters[element]) != len(classes()), !stays && view == nil:
-			m.ledger.row(r.Row).Gap = "the counters were lost after " + r.At.UTC().Format(time.RFC3339) + ", as in a restart of the node"
+		case !complete(counters[element]), !stays && view == nil:
+			m.ledger.markGap(r.Row, r.At, now, "the counters were lost after "+r.At.UTC().Format(time.RFC3339)+", as in a restart of the node")
 			delete(readings, element)
 		case stays && card.vm != r.Row.VM && !m.following: // the traffic can't be split between the two VMs
-			m.ledger.row(r.Row).Gap = "another VM got its interface while the agent did not run"
+			m.ledger.markGap(r.Row, r.At, now, "another VM got its interface while the agent did not run")
 			delete(readings, element)
 		}
 	}
 	if view != nil {
-		m.read = m.node.Now()
 		m.take(counters, view)
 		maps.DeleteFunc(readings, func(element string, r *reading) bool {
 			return cards[element].vm == "" || r.Network != "" && r.Network != cards[element].Network // other tables will count it
 		})
 	}
-	if len(readings) != before { // their counters are about to go
-		m.save(m.node.Now())
-	}
-	return nil
-}
-
-// beginReadings gives each card a reading, with the row in which its traffic is booked from now on.
-func (m *meter) beginReadings(ctx context.Context, view *fsm.View, cards map[string]countedCard, counting bool) error {
-	now, page := m.node.Now(), &m.ledger.open
-	added := map[string]*reading{}
-	for element, c := range cards {
-		if page.Readings[element] == nil {
-			added[element] = &reading{Card: c.Card, At: now}
+	for element, r := range before {
+		if next := cards[element].vm; readings[element] == nil && (next == "" || next == r.Row.VM) {
+			m.uncounted.restart(r.Card, now)
 		}
 	}
-	counters, err := m.countersOf(ctx, added) // what they show already may be another VM's traffic
+	if len(readings) != len(before) { // their counters are about to go
+		m.save(m.node.Now())
+	}
+	return counters, nil
+}
+
+// complete reports whether the kernel has all counters of a card. The tables of earlier releases have none for unrequested packets.
+func complete(counters map[class]uint64) bool {
+	return !slices.ContainsFunc(classes(), func(c class) bool {
+		_, found := counters[c]
+		return !found && c != unrequested
+	})
+}
+
+// newReadings returns empty readings for the cards that have none.
+func (m *meter) newReadings(cards map[string]countedCard) map[string]*reading {
+	added := map[string]*reading{}
+	for element, c := range cards {
+		if m.ledger.open.Readings[element] == nil {
+			added[element] = &reading{Card: c.Card, At: m.node.Now(), Bytes: map[class]uint64{}}
+		}
+	}
+	return added
+}
+
+// beginReadings gives each card a reading, with the row in which its traffic is booked from now on. before has the counters from before the
+// tables were changed: that may be another VM's traffic, while all that was counted since is the card's own.
+func (m *meter) beginReadings(ctx context.Context, p *plan, cards map[string]countedCard, before map[string]map[class]uint64) error {
+	page, added := &m.ledger.open, m.newReadings(cards)
+	missed := map[string]uint64{} // read before the counters, so that later packets do not seem to be missed
+	for element, c := range cards {
+		if r := page.Readings[element]; page.Counting && (r == nil || r.Device != c.Device) { // a new device has only now got its chains
+			missed[element] = m.uncounted.bytes(c.Card)
+		}
+	}
+	counters, err := m.countersOf(ctx, added)
 	if err != nil {
 		return err
 	}
 	for element, r := range added {
-		r.Bytes, page.Readings[element] = counters[element], r
-		if m.unbooked[element] {
-			m.ledger.row(rowOf(view, cards[element].vm, now)).Gap = "it ran while the node did not have the fleet's state"
+		for c, bytes := range counters[element] {
+			r.Bytes[c] = min(bytes, before[element][c])
+			missed[element] -= min(missed[element], bytes-r.Bytes[c])
 		}
+		page.Readings[element] = r
 	}
-	changed := page.Counting != counting
+	_, counting := counted(p)
+	now, changed := m.node.Now(), page.Counting != counting
 	for element, r := range page.Readings {
-		key := rowOf(view, cards[element].vm, now)
-		changed = changed || r.Row != key
+		key := rowOf(p.View, cards[element].vm, now)
+		changed = changed || r.Row != key || r.Device != cards[element].Device
 		r.Row, r.Card = key, cards[element].Card
-		if !page.Counting {
-			m.ledger.row(key).Gap = "counting began at " + now.UTC().Format(time.RFC3339)
+		switch isNew := added[element] != nil; {
+		case !page.Counting:
+			m.ledger.markGap(key, key.from(), now, "counting began at "+now.UTC().Format(time.RFC3339))
+		case isNew && m.unbooked[element]:
+			m.ledger.markGap(key, m.uncounted.since(r.Card), now, "it ran while the node did not have the fleet's state")
+		case isNew && r.Key != restrict.ByInterface: // the statistics of a shared interface say nothing about one VM
+			m.ledger.markGap(key, m.uncounted.since(r.Card), now, "it may have had traffic before its node began to count it")
+		case missed[element] > startupBytes:
+			m.ledger.markGap(key, m.uncounted.since(r.Card), now, "up to "+text.Size(missed[element], text.Decimal)+" passed before it was counted")
 		}
 	}
 	page.Counting = counting
@@ -207,9 +254,9 @@ func (m *meter) collect(ctx context.Context, view *fsm.View) error {
 	if err != nil {
 		return err
 	}
-	m.read = m.node.Now()
 	for element := range m.ledger.open.Readings {
-		if len(counters[element]) != len(classes()) {
+		if !complete(counters[element]) {
+			m.read = m.node.Now()
 			return errors.New("the counters of " + element + " are gone")
 		}
 	}
@@ -219,8 +266,8 @@ func (m *meter) collect(ctx context.Context, view *fsm.View) error {
 
 // take books counters. It saves the ledger when a new row begins, or a crash would move that row's traffic into the one before.
 func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
-	newRow := m.ledger.take(counters, view, m.read)
 	m.noteUnseen(view)
+	newRow := m.ledger.take(counters, view, m.read)
 	loop.Wake(m.booked)
 	if newRow {
 		m.save(m.read)
@@ -229,20 +276,27 @@ func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
 
 const uncountedDevices = "traffic through devices other than NICs, such as proxies, is not counted"
 
-// noteUnseen notes a gap for each VM whose device has no counters. The reason may pass, or be known only to this node.
-func (m *meter) noteUnseen(view *fsm.View) {
-	p := m.tables.Plan()
+// noteUnseen advances the time of the last reading, and marks the time since as a gap for each VM that has a device without counters. The
+// reason may pass, or be known only to this node. It reports whether there is such a VM.
+func (m *meter) noteUnseen(view *fsm.View) (found bool) {
+	p, now := m.tables.Plan(), m.node.Now()
+	from := cmp.Or(m.read, now)
+	m.read = now
 	vms, _ := counted(p)
 	for _, id := range vms {
-		if g := p.Guests[id]; g.Unseen != "" && slices.ContainsFunc(g.NICs, fsm.NIC.OnDevice) {
-			m.ledger.row(rowOf(view, id, m.read)).Gap = "it was not counted: " + g.Unseen
-		} else if slices.ContainsFunc(g.Devices, func(d fsm.Device) bool { return !d.Idle }) {
-			row := m.ledger.row(rowOf(view, id, m.read))
-			if !strings.Contains(row.Gap, uncountedDevices) {
-				row.Gap = strings.TrimPrefix(row.Gap+"; "+uncountedDevices, "; ")
-			}
+		var why string
+		switch g := p.Guests[id]; {
+		case g.Unseen != "" && slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return n.OnDevice() || !n.Enforceable() }):
+			why = "it was not counted: " + g.Unseen
+		case slices.ContainsFunc(g.Devices, func(d fsm.Device) bool { return !d.Idle }):
+			why = uncountedDevices
+		default:
+			continue
 		}
+		m.ledger.markGap(rowOf(view, id, now), from, now, why)
+		found = true
 	}
+	return found
 }
 
 // save writes the ledger. If that fails, the sums are still in memory, and limits must work all the same.
@@ -257,6 +311,7 @@ func (m *meter) save(now time.Time) {
 func (m *meter) Count(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.uncounted.tick(m.node.Now())
 	if m.node.Now().Sub(m.read).Abs() >= readEvery {
 		m.count(ctx, saveEvery)
 	}
@@ -264,7 +319,14 @@ func (m *meter) Count(ctx context.Context) {
 
 // count books the traffic so far, and saves the ledger unless that was done within a time. The caller holds mu.
 func (m *meter) count(ctx context.Context, within time.Duration) {
-	if !m.following || len(m.ledger.open.Readings)+len(m.ledger.open.Unbooked) == 0 {
+	if !m.following {
+		return
+	}
+	if page := &m.ledger.open; len(page.Readings)+len(page.Unbooked) == 0 {
+		due := m.noteUnseen(m.node.View()) && m.read.Sub(m.saved).Abs() >= within
+		if due || page.Counting && dayOf(m.read) != dayOf(m.saved) { // the daily page shows until when the agent ran
+			m.save(m.read)
+		}
 		return
 	}
 	if err := m.collect(ctx, m.node.View()); err != nil && ctx.Err() == nil {
@@ -290,7 +352,18 @@ func (m *meter) Run(ctx context.Context) error {
 	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	m.flush(ending)
+	m.bookAttacks()
 	return err
+}
+
+// bookAttacks books the waiting traffic early after an attack, because the next agent will not know of it.
+func (m *meter) bookAttacks() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.following && m.attacks.recent() {
+		m.ledger.bookDue(func(*unbooked) bool { return true })
+		m.save(m.node.Now())
+	}
 }
 
 func (m *meter) expireOrphans(context.Context) (time.Duration, error) {

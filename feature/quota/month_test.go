@@ -17,8 +17,11 @@ import (
 
 const day = 24 * time.Hour
 
-func bridged() fsm.NIC { return fsm.NIC{MAC: fsm.MAC{2, 1}, Tap: "vnet1", Network: fsm.NetworkBridge} }
-func routed() fsm.NIC  { return fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted} }
+func bridged() fsm.NIC {
+	return fsm.NIC{MAC: fsm.MAC{0x52, 0x54, 0, 0, 0, 2}, Tap: "vnet1", Network: fsm.NetworkBridge}
+}
+
+func routed() fsm.NIC { return fsm.NIC{MAC: fsm.MAC{2, 3}, Tap: "rt0", Network: fsm.NetworkRouted} }
 
 // TestAMonthInFastTime has 3 MB in each direction on each day, from the 16th on. The quota's periods begin on the 15th.
 func TestAMonthInFastTime(t *testing.T) {
@@ -41,13 +44,10 @@ func TestAMonthInFastTime(t *testing.T) {
 			}
 			b.visit(b.Innocent, guest.V4)
 			b.visit(b.Innocent, guest.V6)
-		case 4: // an attack over TCP
-			b.visit(b.Outside, guest.V4)
-			attack := incident.Incident{VM: "web", Kind: "flood_in", Began: b.now.Add(time.Second), Ended: new(b.now.Add(2 * time.Second))}
+		case 4: // an incident by itself waives nothing
+			attack := incident.Incident{VM: "web", Kind: "flood_in", Began: b.now}
 			b.fleet.Apply(feature.PutObject(incident.Object, "attack", attack, 0))
-			before := b.periods(id)[0]
-			b.pass(time.Minute)
-			own.Out += b.periods(id)[0].Out - before.Out // what a program on the VM sends is its own
+			own = own.plus(b.during(guest, func() { b.visit(b.Outside, guest.V4) }))
 		case 6:
 			b.nodes["n1"].meter = nil
 		case 8:

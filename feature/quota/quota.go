@@ -24,6 +24,7 @@ func New() feature.Feature {
 		index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
 		return feature.Parts{
 			Restrictions: []restrict.Any{m.tables},
+			Samples:      m.attacks.add,
 			Discarded:    m.discarded,
 			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
 			Stores:       []*filestore.Store{m.store},

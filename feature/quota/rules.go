@@ -18,13 +18,14 @@ const priority = 350
 type class string
 
 const (
-	sent     class = "sent"
-	replies  class = "replies"   // what the VM's kernel answers to any packet: ICMP, resets, SYN/ACKs
-	gotTCP   class = "got_tcp"   // to the VM
-	gotOther class = "got_other" // to the VM, from addresses to which it has sent packets other than TCP or ICMP
+	sent        class = "sent"
+	replies     class = "replies"     // what the VM's kernel answers to any packet: ICMP, resets, SYN/ACKs
+	gotTCP      class = "got_tcp"     // to the VM
+	gotOther    class = "got_other"   // to the VM, from addresses to which it has sent packets other than TCP or ICMP
+	unrequested class = "unrequested" // all other packets to the VM; they are always waived
 )
 
-func classes() []class { return []class{sent, replies, gotTCP, gotOther} }
+func classes() []class { return []class{sent, replies, gotTCP, gotOther, unrequested} }
 
 func (c class) direction() fsm.Direction {
 	if c == sent || c == replies {
@@ -42,6 +43,7 @@ const (
 // layout is what the tables of a node are made of.
 type layout struct {
 	counted  []restrict.Card
+	macs     map[string]fsm.MAC // see switchedNICs
 	limits   []limit
 	networks []fsm.Network
 }
@@ -57,7 +59,7 @@ func render(p *plan) restrict.Rules {
 	l := layout{networks: p.Measures[0].Terms.Networks}
 	if !p.Booting { // nobody is billed by an address that another VM could forge
 		vms, _ := counted(p)
-		l.counted = p.CardsOf(vms...)
+		l.counted, l.macs = p.CardsOf(vms...), switchedNICs(p, vms)
 	}
 	limits := map[string]limit{}
 	for _, m := range p.Measures {
@@ -90,7 +92,13 @@ func (p *layout) tables() []table.Table {
 	if len(all.Cards) == 0 {
 		return nil
 	}
-	t := table.Table{}
+	tables := []table.Table{p.table(table.Bridge, all), p.table(table.Inet, all)}
+	return append(tables, restrict.OnDevices(p.table(table.Netdev, all), all.Cards)...)
+}
+
+// table returns the table of a family. all has the cards that are counted or limited.
+func (p *layout) table(family table.Family, all restrict.Set) table.Table {
+	t := table.Table{Family: family}
 	for _, c := range classes() {
 		t.Sets = append(t.Sets, p.set(c).Declare()...)
 	}
@@ -103,7 +111,11 @@ func (p *layout) tables() []table.Table {
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
 		hook := restrict.Hook(d)
 		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, restrict.GotoPublic(d))})
-		rules := append(p.limitRules(&t, d), p.countRules(d)...)
+		counting := p.countRules(d)
+		if family != table.Inet {
+			counting = p.skipFlooded(&t, d, counting)
+		}
+		rules := append(p.limitRules(&t, d), counting...)
 		t.Chains = append(t.Chains, restrict.PublicChains(p.networks, d, rules)...)
 	}
 	for _, c := range classes() {
@@ -116,8 +128,11 @@ func (p *layout) tables() []table.Table {
 			unreadable = append(unreadable, "iifname @"+l.NameFor(restrict.ByInterface)+" drop")
 		}
 	}
+	if family != table.Inet {
+		unreadable = append(unreadable, countAllFrames)
+	}
 	t.Chains = append(t.Chains, table.Chain{Name: restrict.VLAN0, Rules: append(unreadable, "goto count_"+string(sent))})
-	return restrict.Everywhere(t, all.Cards)
+	return t
 }
 
 // limitRules returns the rules that drop public packets to closed ports or above the rates, and adds what they need to a table.
@@ -154,7 +169,7 @@ func (p *layout) countRules(d fsm.Direction) (rules []string) {
 		for _, ip := range families() {
 			rules = append(rules, fmt.Sprintf("oifname . %[1]s saddr @asked_%[1]s %s", ip.name, count(gotOther)))
 		}
-		return rules
+		return append(rules, count(unrequested))
 	}
 	rules = []string{
 		"tcp flags & (syn|rst) == 0 " + count(sent), "tcp flags & (syn|rst|ack) == syn " + count(sent), "meta l4proto tcp " + count(replies),

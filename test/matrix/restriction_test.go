@@ -56,6 +56,8 @@ func restrictDevices(t *testing.T, networks ...string) {
 		}
 	}
 
+	n.countOwnFrames(pairs)
+
 	n.impose(pairs)
 	check("restricted", pairs.Restricted())
 	const vlan0, priority, provider = "\x81\x00\x00\x00", "\x81\x00\xa0\x00", "\x88\xa8\x00\x00"

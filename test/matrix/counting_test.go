@@ -1,0 +1,46 @@
+package matrix_test
+
+import (
+	"testing"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/test/cards"
+)
+
+// Open vSwitch needs Debian's kernel, where restrictDevices does the same.
+func TestOnlyOwnFramesAreCounted(t *testing.T) {
+	networks := []string{fsm.NetworkBridge, fsm.NetworkRouted, fsm.NetworkMacvtap}
+	pairs := cards.NewPairs(t, networks...).Where(func(p cards.Pair) bool { return p.Name == cards.Attackers })
+	n := newRestrictingNode(t, pairs.Guests())
+	cards.NewNode(t, n.ns, networks...).Plug(n.guests...)
+	wait.Succeeds(t, "all packets pass", pairs.Free)
+	n.fleet.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:other", Data: "{}"})
+	n.sync()
+	n.countOwnFrames(pairs)
+	n.ns.ReloadRuleset()
+}
+
+// countOwnFrames checks that a flooded frame counts only for the guest that has its IP address.
+func (n *restrictingNode) countOwnFrames(pairs cards.Pairs) {
+	for _, p := range pairs.Where(func(p cards.Pair) bool { return p.Name == cards.Attackers }) {
+		g := p.Victim
+		g.ReceivedBytes, _ = n.counted(g.ID)
+		if err := (cards.Pairs{p}).Free(); err != nil {
+			n.t.Fatal(err)
+		}
+		floods := p.Network == fsm.NetworkBridge || p.Network == fsm.NetworkOpenVSwitch
+		for _, to := range []*cards.Guest{p.Bystander, g} {
+			flooded, err := p.SendToUnknownMAC(to)
+			if err != nil || floods != (flooded > 0) {
+				n.t.Fatalf("%d bytes were flooded to %s: %v", flooded, g.ID, err)
+			}
+			if to != g {
+				g.ReceivedBytes -= flooded
+			}
+			if in, _ := n.counted(g.ID); in != g.ReceivedBytes {
+				n.t.Errorf("after frames for %s, %d bytes are counted for %s, want %d", to.ID, in, g.ID, g.ReceivedBytes)
+			}
+		}
+	}
+}
