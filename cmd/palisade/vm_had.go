@@ -35,7 +35,11 @@ func (c *VMLsCmd) had(ctx context.Context, t feature.Terminal, list listing) err
 			if !tenancy.Until.IsZero() {
 				until = local(tenancy.Until)
 			}
-			rows = append(rows, []string{tenancy.VM, tenancy.Name, cmp.Or(tenancy.Owner, "-"), list.some(tenancy.Addresses, 3), from, until})
+			id, name := tenancy.VM, tenancy.Name
+			if id == "" {
+				id, name = "-", "(the account)"
+			}
+			rows = append(rows, []string{id, name, cmp.Or(tenancy.Owner, "-"), list.some(tenancy.Addresses, 3), from, until})
 		}
 		if err := t.PrintTable([]string{"ID", "NAME", "OWNER", "ADDRESSES", "FROM", "UNTIL"}, rows); err != nil {
 			return err

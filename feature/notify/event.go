@@ -247,6 +247,9 @@ func (f *finder) setBlocked(view *fsm.View, b *fsm.Block, e *Occurrence) {
 	}
 	if known && period.Owner != "" && line(period.Owner, maxName) != e.Owner {
 		e.VM = period.VM
+		if period.Account {
+			e.VM = ""
+		}
 		e.setOwner(view, period.Name, period.Owner)
 	}
 }

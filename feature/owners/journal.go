@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // journal finds the changes that the stored history does not have yet.
@@ -30,12 +31,9 @@ func newJournal(h *tenancy.History) *journal {
 func (j *journal) changes(events []*fsm.Event) (found []tenancy.Change) {
 	place := map[string]int{} // of each VM's last change in found
 	for _, e := range events {
-		if e.VM == nil || e.Index <= j.written[e.VM.ID] {
+		change, ok := changeOf(e)
+		if !ok || e.Index <= j.written[change.VM] {
 			continue
-		}
-		change := tenancy.Of(e.VM)
-		if e.Type == fsm.EventVMForgotten {
-			change = tenancy.Change{VM: e.VM.ID, Gone: true}
 		}
 		previous, known := j.known[change.VM]
 		if known && previous.Same(&change) || !known && change.Gone {
@@ -51,6 +49,22 @@ func (j *journal) changes(events []*fsm.Event) (found []tenancy.Change) {
 		found = append(found, change)
 	}
 	return found
+}
+
+// changeOf returns what an event leaves of a VM, or of the addresses of an account.
+func changeOf(e *fsm.Event) (change tenancy.Change, ok bool) {
+	switch held, ofAccount := shared.AccountAddresses.Decode(e.Object); {
+	case e.VM != nil:
+		change = tenancy.Of(e.VM)
+	case ofAccount:
+		change = held.Change()
+	default:
+		return change, false
+	}
+	if e.Type == fsm.EventVMForgotten || e.Type == fsm.EventObjectRemoved {
+		change = tenancy.Change{VM: change.VM, Gone: true}
+	}
+	return change, true
 }
 
 // compare returns how the state differs from the history. begins says that there is no history yet.
@@ -70,8 +84,14 @@ func (j *journal) compare(view *fsm.View, begins bool) (found []tenancy.Change) 
 	for vm := range view.VMs("") {
 		add(tenancy.Of(vm), vm.Revision)
 	}
+	accounts := map[string]bool{}
+	for o, held := range shared.AccountAddresses.All(view) {
+		change := held.Change()
+		accounts[change.VM] = true
+		add(change, o.Revision)
+	}
 	for id := range j.known {
-		if _, there := view.VM(id); !there {
+		if _, there := view.VM(id); !there && !accounts[id] {
 			add(tenancy.Change{VM: id, Gone: true}, 0)
 		}
 	}

@@ -90,7 +90,16 @@ func show(p *tenancy.Period) wire.Tenancy {
 		out.Until = p.Until.UTC()
 	}
 	for _, a := range p.Addresses {
-		out.Addresses = append(out.Addresses, fsm.Target{Prefix: a}.String())
+		address := fsm.Target{Prefix: a}.String()
+		out.Addresses = append(out.Addresses, address)
+		for _, from := range p.Assigned {
+			if slices.Contains(from.Addresses, a) {
+				out.Assignments = append(out.Assignments, wire.AssignedAddress{Address: address, Source: from.Source, Use: string(from.Use)})
+			}
+		}
+	}
+	if p.Account {
+		out.VM = ""
 	}
 	return out
 }

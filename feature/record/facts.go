@@ -159,6 +159,9 @@ func (f *facts) addOwners(view *fsm.View, objects []*fsm.Object, past *tenancy.R
 			done[c.VM] = true
 			var before time.Time
 			for _, p := range past.Read(view).Periods(c.VM) {
+				if p.Account {
+					break // the table has only VMs
+				}
 				row := ownerRow{
 					VM: p.VM, Began: moment{p.At}, Ended: moment{p.Until}, Name: p.Name, Owner: p.Owner, CountsFrom: moment{before}, Version: view.Index(),
 				}

@@ -26,7 +26,8 @@ const (
 	ProgressID     = "fleet"
 )
 
-// Change has the name, owner and addresses of a VM from a time on.
+// Change has the name, owner and addresses of a VM from a time on. If Account is set, it has the addresses that the account Owner holds
+// without a VM, and VM is only a key that no real VM can have.
 type Change struct {
 	VM    string    `json:"vm"`
 	At    time.Time `json:"at"`
@@ -37,10 +38,23 @@ type Change struct {
 	Owner     string         `json:"owner,omitempty"`
 	Addresses []netip.Prefix `json:"addresses,omitempty"`
 	Gone      bool           `json:"gone,omitempty"` // there is no such VM any more
+	Account   bool           `json:"account,omitempty"`
+	// Assigned has the source and use of those Addresses that a platform has assigned.
+	Assigned []Assigned `json:"assigned,omitempty"`
+}
+
+// Assigned says that some addresses of a Change come from a platform.
+type Assigned struct {
+	Source    string         `json:"source"`
+	Use       fsm.AddressUse `json:"use"`
+	Addresses []netip.Prefix `json:"addresses"`
 }
 
 // maxAddresses is how many addresses and prefixes of a VM the history keeps, so that a change always fits into an object.
 const maxAddresses = 200
+
+// maxAssigned is for how many of them it also keeps the source, for the same reason.
+const maxAssigned = 64
 
 // Of returns a change that describes a VM as it is now. Addresses that only its customer may have invented are left out, and so are
 // link-local ones, which no other network ever sees.
@@ -51,12 +65,22 @@ func Of(vm *fsm.VM) Change {
 		return c
 	}
 	c.Name, c.Owner = vm.Name, vm.Owner
-	c.Addresses = slices.DeleteFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Addr().IsLinkLocalUnicast() })
+	c.Addresses = slices.DeleteFunc(vm.HeldAddresses(), func(p netip.Prefix) bool { return p.Addr().IsLinkLocalUnicast() })
 	c.Addresses = c.Addresses[:min(len(c.Addresses), maxAddresses)]
+	for _, a := range vm.Assignments[:min(len(vm.Assignments), maxAssigned)] { // sorted by source and use
+		if !a.Held() {
+			continue
+		}
+		if n := len(c.Assigned); n == 0 || c.Assigned[n-1].Source != a.Source || c.Assigned[n-1].Use != a.Use {
+			c.Assigned = append(c.Assigned, Assigned{Source: a.Source, Use: a.Use})
+		}
+		last := &c.Assigned[len(c.Assigned)-1]
+		last.Addresses = append(last.Addresses, a.Prefix)
+	}
 	return c
 }
 
-// Same reports whether two changes leave a VM with the same name, owner and addresses.
+// Same reports whether two changes leave a VM with the same name, owner and addresses. Their sources are not compared.
 func (c *Change) Same(o *Change) bool {
 	return c.Gone == o.Gone && c.Name == o.Name && c.Owner == o.Owner && slices.Equal(c.Addresses, o.Addresses)
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
 )
@@ -15,7 +16,7 @@ const AssignmentsFormat = 10
 // AccountAddress is an address that an account holds without a VM: that of a router with NAT, or a floating address that is not in use.
 type AccountAddress struct {
 	Prefix     netip.Prefix `json:"prefix"`
-	Translated bool         `json:"translated,omitempty"` // the account's VMs send through it
+	Translated bool         `json:"translated,omitempty"` // a router's or a floating address
 }
 
 // AccountAssignments are the addresses that a source has assigned to an account.
@@ -23,6 +24,21 @@ type AccountAssignments struct {
 	Account   string           `json:"account"`
 	Source    string           `json:"source"`
 	Addresses []AccountAddress `json:"addresses"`
+}
+
+// Change describes the addresses for the history.
+func (a *AccountAssignments) Change() tenancy.Change {
+	holder := fsm.VM{ID: "@" + a.Account, Owner: a.Account} // no VM's id has an @
+	for _, one := range a.Addresses {
+		use := fsm.UseOnNIC
+		if one.Translated {
+			use = fsm.UseTranslated
+		}
+		holder.Assignments = append(holder.Assignments, fsm.Assignment{Prefix: one.Prefix, Source: a.Source, Use: use})
+	}
+	c := tenancy.Of(&holder)
+	c.Account = true
+	return c
 }
 
 // AccountAddresses has one object for each account with such addresses.

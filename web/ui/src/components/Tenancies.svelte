@@ -13,7 +13,7 @@
   {#each of.slice(0, max) as x, i (x.vm + x.from + i)}
     <li data-had={x.vm}>
       {#if x.owner}<a href={href('accounts', x.owner)}><Name text={x.owner} max={40} /></a>{:else}{t().past.nobody}{/if}:
-      <Name text={x.name || x.vm} max={40} />{#if x.addresses.length}, <span class="mono">{x.addresses.slice(0, 2).map(short).join(', ')}</span>{/if},
+      {#if x.vm}<Name text={x.name || x.vm} max={40} />{/if}{#if x.addresses.length}{x.vm ? ', ' : ''}<span class="mono">{x.addresses.slice(0, 2).map(short).join(', ')}</span>{/if},
       {#if !x.earlier}<Time at={x.from} />{/if} – {#if x.until}<Time at={x.until} />{:else}{t().past.now}{/if}
     </li>
   {/each}
