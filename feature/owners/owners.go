@@ -16,13 +16,17 @@ import (
 func New() feature.Feature {
 	return feature.Feature{Name: "owners", Describe: describe, New: func(n feature.Node) feature.Parts {
 		rec := &recorder{node: n}
-		p := &past{}
+		p, overrule := &past{}, &overruler{node: &n}
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "history", Run: rec.Run}},
+			Leading: []feature.Loop{{Name: "history", Run: rec.Run}, {Name: "declared addresses", Run: overrule.run}},
 			Problems: []feature.Problem{{
 				Code: "owners_unrecorded", Severity: fsm.Warning, After: time.Minute,
 				Advice: "Nobody can say later who had a VM or an address now. See the agent's log.",
 				Look:   func(time.Time) string { return rec.Problem() },
+			}, {
+				Code: "address_conflict", Severity: fsm.Warning,
+				Advice: `The declaration has no effect there. Remove it with "palisade vm set", or correct the platform.`,
+				Look:   overrule.problem,
 			}},
 			Past:     p,
 			VMDetail: httpapi.Detail(p.detail),

@@ -1,0 +1,86 @@
+package owners
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+func (b *bed) assign(vm, source string, use fsm.AddressUse, prefix string) {
+	b.Apply(fsm.AssignAddresses{ID: vm, Source: source, Assignments: []fsm.Assignment{{Prefix: netip.MustParsePrefix(prefix), Use: use}}})
+}
+
+func TestAPlatformOverrulesADeclaration(t *testing.T) {
+	const inPool, outside = "203.0.113.5/32", "198.51.100.5/32"
+	for name, test := range map[string]struct {
+		declared                 string
+		holder, source, assigned string
+		use                      fsm.AddressUse
+		inUse, conflict          string
+	}{
+		"they agree":            {inPool, "old", "neutron", inPool, fsm.UseTranslated, "[]", ""},
+		"it was reassigned":     {inPool, "new", "neutron", inPool, fsm.UseTranslated, "[]", "VM new"},
+		"it was released":       {inPool, "new", "neutron", outside, fsm.UseOnNIC, "[]", "no VM"},
+		"a tenant claims it":    {outside, "new", "neutron", outside, fsm.UseAllowed, "[198.51.100.5/32]", ""},
+		"its hypervisor agrees": {outside, "old", "hypervisor", outside, fsm.UseOnNIC, "[198.51.100.5/32]", ""},
+		"a wide filter":         {outside, "new", "hypervisor", "198.51.100.0/24", fsm.UseOnNIC, "[198.51.100.5/32]", ""},
+		"a part of it":          {"198.51.100.4/30", "new", "hypervisor", outside, fsm.UseOnNIC, "[198.51.100.4/32 198.51.100.6/31]", "VM new"},
+	} {
+		b := newBed(t)
+		pool := netip.MustParsePrefix("203.0.113.0/24")
+		b.Apply(shared.PlatformPrefixes.Put("p", shared.PlatformPrefix{Prefix: pool, Source: "neutron", Pools: []netip.Prefix{pool}}, nil))
+		b.Apply(fsm.DeclareVM{ID: "old", Addresses: []netip.Prefix{netip.MustParsePrefix(test.declared)}})
+		b.Apply(fsm.DeclareVM{ID: "new"})
+		b.assign(test.holder, test.source, test.use, test.assigned)
+		o := &overruler{node: &b.recorder("n1").node}
+		if _, err := o.round(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		old, _ := b.View().VM("old")
+		_, conflict, _ := strings.Cut(o.problem(time.Now()), "assigns it to ")
+		if dropped := fmt.Sprint(b.View().ExclusiveAddresses(old)); dropped != test.inUse || conflict != test.conflict {
+			t.Errorf("%s: a block would drop %s, and the conflict is %q", name, dropped, conflict)
+		}
+		index := b.View().Index()
+		if _, err := o.round(t.Context()); err != nil || b.View().Index() != index {
+			t.Errorf("%s: a second round writes again: %v", name, err)
+		}
+	}
+}
+
+func TestTheHistoryHasAssignments(t *testing.T) {
+	b := newBed(t)
+	b.sell("web", "bob")
+	held := shared.AccountAssignments{Account: "ann", Source: "neutron"}
+	held.Addresses = []shared.AccountAddress{{Prefix: netip.MustParsePrefix("203.0.113.5/32")}}
+	b.Apply(shared.AccountAddresses.Put("ann", held, nil))
+	b.Later(time.Hour)
+	b.Apply(shared.AccountAddresses.Delete("ann", 0))
+	b.assign("web", "neutron", fsm.UseTranslated, "203.0.113.5/32")
+	if err := b.lead(b.recorder("n1")); err != nil {
+		t.Fatal(err)
+	}
+	var out Owners
+	b.call("GET", "/v1/owners?address=203.0.113.5", "", &out)
+	if owners(out.Items) != "web bob,  ann until then" || fmt.Sprint(out.Items[0].Assignments) != "[{203.0.113.5 neutron translated}]" {
+		t.Errorf("%+v", out.Items)
+	}
+}
+
+func TestTheLargestChangeFitsIntoAnObject(t *testing.T) {
+	long := strings.Repeat("<", fsm.MaxNameBytes)
+	vm := &fsm.VM{ID: strings.Repeat("x", 128), Name: long, Owner: long}
+	for i := range fsm.MaxVMAddresses {
+		p := netip.MustParsePrefix(fmt.Sprintf("2001:1db8:1111:1111:1111:1111:1111:%x/128", 0x1000+i))
+		vm.Assignments = append(vm.Assignments, fsm.Assignment{Prefix: p, Source: "neutron", Use: fsm.UseOnNIC})
+	}
+	if size := len(pack([]tenancy.Change{tenancy.Of(vm)})[0]); size > fsm.MaxObjectBytes {
+		t.Errorf("it has %d bytes", size)
+	}
+}
