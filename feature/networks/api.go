@@ -20,12 +20,14 @@ type networks struct {
 type network struct {
 	Prefix string `json:"prefix" minLength:"1" maxLength:"64" example:"10.20.0.0/16"`
 	Shared bool   `json:"shared" doc:"true: an address means the same machine on all nodes. false: it is private, and several customers may use it"`
+	Ours   bool   `json:"ours,omitempty" doc:"true: it is one of your public networks. Needs shared"`
 	Force  bool   `json:"force,omitempty" doc:"true: do it even if a block then cuts off an address from which the fleet is administered"`
 }
 
 type listedNetwork struct {
 	Prefix string    `json:"prefix" example:"10.20.0.0/16"`
 	Shared bool      `json:"shared" doc:"true: an address means the same machine on all nodes. false: it is private, and several customers may use it"`
+	Ours   bool      `json:"ours,omitempty" doc:"It is one of your public networks"`
 	Actor  string    `json:"actor" doc:"Who has set it. Nodes add the private ranges, and their own networks as shared" example:"user:ann"`
 	Since  time.Time `json:"since"`
 }
@@ -48,7 +50,7 @@ func list(view *fsm.View) *output {
 	out := &output{Body: networks{Items: []listedNetwork{}}}
 	for _, n := range slices.SortedFunc(slices.Values(view.Networks()), func(a, b fsm.Network) int { return a.Prefix.Compare(b.Prefix) }) {
 		if o, stored := view.Object(fsm.ObjectNetwork, n.Put().ID); stored {
-			out.Body.Items = append(out.Body.Items, listedNetwork{n.Prefix.String(), n.Shared, o.Actor, o.ChangedAt})
+			out.Body.Items = append(out.Body.Items, listedNetwork{n.Prefix.String(), n.Shared, n.Ours, o.Actor, o.ChangedAt})
 		}
 	}
 	return out
@@ -65,8 +67,11 @@ func set(ctx context.Context, f httpapi.Fleet, in *setInput) (*output, error) {
 	if refused != nil {
 		return nil, httpapi.Refusal(refused, fields)
 	}
+	if in.Body.Ours && !in.Body.Shared {
+		return nil, httpapi.RefuseField("body.ours", true, "needs shared: a private network is not only yours")
+	}
 	write := in.With(httpapi.ForceInput{Force: in.Body.Force})
-	if _, err := f.Propose(ctx, write, fsm.Network{Prefix: p, Shared: in.Body.Shared}.Put(), fields); err != nil {
+	if _, err := f.Propose(ctx, write, fsm.Network{Prefix: p, Shared: in.Body.Shared, Ours: in.Body.Ours}.Put(), fields); err != nil {
 		return nil, err
 	}
 	return list(f.View()), nil

@@ -25,12 +25,12 @@ func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type setCmd struct {
 	Prefix string `arg:"" help:"The network, such as 10.20.0.0/16."`
-	Use    string `arg:"" enum:"shared,private" help:"shared: each address is one machine, and is blocked on all nodes with its VM. private: several customers may use it."`
+	Use    string `arg:"" enum:"shared,private,ours" help:"ours: one of your public networks. shared: each address is one machine, and is blocked on all nodes with its VM. private: several customers may use it."`
 	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 }
 
 func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
-	body := network{Prefix: c.Prefix, Shared: c.Use == "shared", Force: c.Force}
+	body := network{Prefix: c.Prefix, Shared: c.Use != "private", Ours: c.Use == "ours", Force: c.Force}
 	var all networks
 	if err := t.Send(ctx, http.MethodPost, "/v1/networks", body, &all); err != nil {
 		return err
@@ -45,7 +45,9 @@ func printNetworks(t feature.Terminal, all *networks) error {
 	rows := make([][]string, 0, len(all.Items))
 	for _, n := range all.Items {
 		use := "private"
-		if n.Shared {
+		if n.Ours {
+			use = "ours"
+		} else if n.Shared {
 			use = "shared"
 		}
 		rows = append(rows, []string{n.Prefix, use, n.Actor, text.Time(n.Since)})

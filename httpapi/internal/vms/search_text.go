@@ -2,6 +2,7 @@ package vms
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text/table"
 )
 
@@ -32,7 +34,7 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 		return nil, err
 	}
 	n := naming{
-		s: s, v: v, scope: api.CallerOf(ctx).Scope, members: s.Tracker.Unasked(), phrases: phrasesOf(v),
+		s: s, v: v, scope: api.CallerOf(ctx).Scope, members: s.Tracker.Unasked(), phrases: phrasesOf(v), ours: shared.OwnPrefixes(v),
 		looked: map[mention]bool{}, place: map[wire.Target]int{}, meant: map[string]bool{},
 		out: wire.Named{Items: []wire.NamedThing{}, Unknown: []string{}},
 	}
@@ -73,6 +75,7 @@ type naming struct {
 	scope   api.Scope
 	members []*receipts.Reply // see api.Shared.Unasked
 	phrases phrases
+	ours    []netip.Prefix      // the hoster's networks
 	line    string              // the one that is being read
 	looked  map[mention]bool    // a log repeats the same address in each line
 	place   map[wire.Target]int // of each thing in out.Items
@@ -137,7 +140,8 @@ func (n *naming) address(m mention) {
 		return
 	}
 	_, protected := n.v.Protecting(m.prefix)
-	outside := len(vms) == 0 && (!protected || !api.ReadsAll(n.scope)) // the scope billing must not learn what is protected
+	ours := protected || slices.ContainsFunc(n.ours, m.prefix.Overlaps)
+	outside := len(vms) == 0 && (!ours || !api.ReadsAll(n.scope)) // the scope billing must not learn what is protected
 	n.outside = n.outside || outside
 	if !api.ReadsAll(n.scope) { // the scope billing can block only VMs and accounts
 		n.unknown(m)
