@@ -4,14 +4,18 @@ import (
 	"net/netip"
 	"slices"
 
+	"go4.org/netipx"
+
 	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // addressIndex finds the VMs that have ever had an address. History.Had reads all VMs, which is too slow for each row of a table.
 type addressIndex struct {
-	vms     map[netip.Prefix][]string
-	lengths map[int]bool // of the prefixes
-	starts  []netip.Addr // of the prefixes, sorted
+	vms      map[netip.Prefix][]string
+	lengths  map[int]bool  // of the prefixes
+	starts   []netip.Addr  // of the prefixes, sorted
+	networks *netipx.IPSet // the hoster's own
 }
 
 // addresses returns the index of the history, which it builds at the first call.
@@ -29,6 +33,11 @@ func (r *registry) addresses() *addressIndex {
 		}
 	}
 	slices.SortFunc(x.starts, netip.Addr.Compare)
+	var networks netipx.IPSetBuilder
+	for _, p := range shared.OwnPrefixes(r.view) {
+		networks.AddPrefix(p)
+	}
+	x.networks, _ = networks.IPSet() // it leaves out what is not valid
 	r.index = x
 	return x
 }

@@ -120,7 +120,7 @@ func (r *registry) whyOurRange(read *parse.Report) string {
 		if r.view.Private(p) {
 			continue
 		}
-		ours := r.addresses().overlaps(p)
+		ours := r.overlapsOurs(p)
 		for n := range r.view.Members() {
 			ours = ours || slices.ContainsFunc(n.Addresses, p.Contains)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -116,7 +117,7 @@ func TestTheIndexAgreesWithTheHistory(t *testing.T) {
 	fleet := apitest.New(t)
 	addresses := []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32"), netip.MustParsePrefix("2001:db8::/64")}
 	fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "a", Addresses: addresses}}, 0))
-	r := &registry{history: new(tenancy.Reader).Read(fleet.View())}
+	r := &registry{view: fsm.NewStore().View(), history: new(tenancy.Reader).Read(fleet.View())}
 	for written := range strings.FieldsSeq("192.0.2.7/32 192.0.2.0/24 192.0.2.8/29 2001:db8::7/128 2001::/16 2001:db9::/64") {
 		p := netip.MustParsePrefix(written)
 		if r.addresses().overlaps(p) != (len(r.history.Had(p)) > 0) || len(r.periods(p.Addr())) != len(r.history.Had(single(p.Addr()))) {

@@ -132,7 +132,7 @@ func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) e
 	if q.Kind != "" && r.Kind != string(parse.ChildAbuse) {
 		r.Kind = q.Kind
 	}
-	holders, err := d.registry(ctx, []parse.Mention{{Address: q.Address}})
+	holders, err := d.registry(ctx, q.Leader, []parse.Mention{{Address: q.Address, Last: q.At}})
 	if err != nil {
 		return err
 	}

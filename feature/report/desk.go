@@ -63,7 +63,7 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
-	holders, err := d.registry(ctx, read.Mentions)
+	holders, err := d.registry(ctx, leader, read.Mentions)
 	if err != nil {
 		return record.AbuseReport{}, err
 	}
@@ -186,17 +186,22 @@ func valueOf(r *record.AbuseReport) record.AbuseReport {
 const historyWait = 5 * time.Second
 
 // registry returns a state whose history is up to date for the addresses of a report.
-func (d *desk) registry(ctx context.Context, mentions []parse.Mention) (*registry, error) {
+func (d *desk) registry(ctx context.Context, leader string, mentions []parse.Mention) (*registry, error) {
+	index, unreadFrom, err := d.awaitPlatform(ctx, leader, mentions)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, historyWait)
 	defer cancel()
 	wait := d.node.Waiter(func(e *fsm.Event) bool { return e.Object != nil && e.Object.Kind == tenancy.Object })
 	for ctx.Err() == nil {
 		view := d.node.View()
-		r := &registry{view: view, history: d.past.Read(view), now: d.node.Now()}
-		if !slices.ContainsFunc(mentions, func(m parse.Mention) bool { return !view.Private(single(m.Address)) && !r.upToDate(m.Address) }) {
+		r := &registry{view: view, history: d.past.Read(view), now: d.node.Now(), unreadFrom: unreadFrom}
+		behind := func(m parse.Mention) bool { return !view.Private(single(m.Address)) && !r.upToDate(m.Address) }
+		if view.Index() >= index && !slices.ContainsFunc(mentions, behind) {
 			return r, nil
 		}
-		wait(ctx, 0)
+		wait(ctx, time.Second) // not every log entry has such an event
 	}
 	return nil, httpapi.Refuse(wire.CodeNotReady, "the history of addresses is behind; try again")
 }

@@ -31,6 +31,9 @@ type registry struct {
 	history *tenancy.History
 	now     time.Time
 	index   *addressIndex // see addresses
+
+	sourceOf   func(netip.Addr) string // see platformDoubt
+	unreadFrom time.Time               // see awaitPlatform
 }
 
 // upToDate reports whether the history has the VMs and owners that an address has now. It follows the registry of VMs by a second or two.
@@ -41,6 +44,9 @@ func (r *registry) upToDate(address netip.Addr) bool {
 			now[vm.ID] = vm.Owner
 		}
 	}
+	for _, held := range shared.AccountsWith(r.view, address) {
+		now[held.Change().VM] = held.Account
+	}
 	for _, p := range r.periods(address) {
 		if p.Until.IsZero() {
 			recorded[p.VM] = p.Owner
@@ -49,10 +55,18 @@ func (r *registry) upToDate(address netip.Addr) bool {
 	return maps.Equal(now, recorded)
 }
 
-// everOurs reports whether a VM or a node has ever had an address. Private addresses do not count: in a report, they belong to the
-// reporter's own network.
+// everOurs reports whether an address is or was the hoster's. Private addresses do not count: in a report, they belong to the reporter's
+// own network.
 func (r *registry) everOurs(address netip.Addr) bool {
-	return !r.view.Private(single(address)) && (r.addresses().overlaps(single(address)) || r.nodeWith(address) != "")
+	return !r.view.Private(single(address)) && (r.overlapsOurs(single(address)) || r.nodeWith(address) != "")
+}
+
+// overlapsOurs reports whether a prefix has an address of the history, of the hoster's networks, or of a VM's hints.
+func (r *registry) overlapsOurs(p netip.Prefix) bool {
+	for range r.view.VMsWithin(p) {
+		return true
+	}
+	return r.addresses().overlaps(p) || r.addresses().networks.OverlapsPrefix(p)
 }
 
 func (r *registry) nodeWith(address netip.Addr) string {
@@ -71,25 +85,23 @@ func single(address netip.Addr) netip.Prefix { return netip.PrefixFrom(address, 
 // the reporter's clock may have.
 func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held tenancy.Period) {
 	f = record.Finding{Address: c.address.String(), At: c.first.UTC()}
-	periods := r.holders(c, margin)
-	progress, _ := shared.TenancyProgress.Get(r.view, tenancy.ProgressID)
-	switch node := r.nodeWith(c.address); {
-	case c.last.After(r.now.Add(clockError)):
-		f.Result, f.Why = record.Unclear, "its time is in the future"
-	case node != "":
-		f.Result, f.Why = record.Unclear, fmt.Sprintf("this is an address of the node %s, whose VMs may share it", node)
-	case c.vague && (len(periods) != 1 || c.first.Before(progress.Since) || c.first.Before(periods[0].At) || !periods[0].Includes(c.last)):
-		f.Result, f.Why = record.Unclear, "it names no time or no zone, and no single VM and owner is known for every time that it could mean"
-	case len(periods) > 1:
-		f.Result, f.Why = record.Unclear, "several VMs or owners had the address at about that time"
-	case c.first.Before(progress.Since) || len(periods) == 1 && periods[0].Earlier && c.first.Before(periods[0].At):
-		if len(periods) == 0 || margin > 0 { // a person who names the time may know more than the history
-			f.Result, f.Why = record.Unclear, "the history of addresses does not reach back that far"
-		}
+	lag, unread := r.platformDoubt(c, margin)
+	latest := c
+	latest.last = c.last.Add(lag)
+	periods := r.holders(latest, margin)
+	why := r.whyUnclear(c, periods, margin)
+	switch {
+	case unread:
+		f.Result, f.Why = record.Unclear, "the platform could not be read at that time"+periodCandidates(periods)
+	case why != "":
+		f.Result, f.Why = record.Unclear, why
 	case len(periods) == 0:
 		f.Result, f.Why = record.NotOurs, "no VM had the address at that time"
-	case !periods[0].Includes(c.first) || !periods[0].Includes(c.last):
-		f.Result, f.Why = record.Unclear, "a VM had the address only for a part of that time"
+	case lag > 0 && !periods[0].Includes(latest.last):
+		f.Result, f.Why = record.Unclear, "the address was released at about that time"+periodCandidates(periods)
+	case periods[0].Account:
+		f.Result, f.Owner = record.Unclear, periods[0].Owner
+		f.Why = fmt.Sprintf("the account %s had the address, but no single VM, as with NAT", f.Owner) + r.behindNAT(r.view.VMsOf(f.Owner), c)
 	}
 	if f.Result != "" {
 		return f, held
@@ -100,6 +112,34 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 		f.Result, f.Why = record.FormerOwner, "the VM has been sold or deleted since"
 	}
 	return f, held
+}
+
+// whyUnclear returns why the periods around a claim do not show who had its address, or "".
+func (r *registry) whyUnclear(c claim, periods []tenancy.Period, margin time.Duration) string {
+	progress, _ := shared.TenancyProgress.Get(r.view, tenancy.ProgressID)
+	switch node := r.nodeWith(c.address); {
+	case c.last.After(r.now.Add(clockError)):
+		return "its time is in the future"
+	case node != "":
+		return fmt.Sprintf("this is an address of the node %s, whose VMs may share it", node) + r.behindNAT(r.view.VMsOn(node), c)
+	case len(periods) == 0 && r.hinting(single(c.address)) != "":
+		return "the address is only a hint, which a customer may have invented" + r.hinting(single(c.address))
+	case c.vague && (len(periods) != 1 || c.first.Before(progress.Since) || c.first.Before(periods[0].At) || !periods[0].Includes(c.last)):
+		return "it names no time or no zone, and no single VM and owner is known for every time that it could mean"
+	case len(periods) > 1:
+		return "several VMs or owners had the address at about that time" + periodCandidates(periods)
+	case c.first.Before(progress.Since) || len(periods) == 1 && periods[0].Earlier && c.first.Before(periods[0].At):
+		if len(periods) == 0 || margin > 0 { // a person who names the time may know more than the history
+			return "the history of addresses does not reach back that far"
+		}
+	case len(periods) == 0:
+		if r.addresses().networks.Contains(c.address) {
+			return "the address is in one of our networks, but no holder is known for that time"
+		}
+	case !periods[0].Includes(c.first) || !periods[0].Includes(c.last):
+		return "a VM had the address only for a part of that time"
+	}
+	return ""
 }
 
 // holders returns the periods that overlap a claim, one for each VM and owner. A new name of the VM does not begin another one.
