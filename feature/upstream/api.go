@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Upstream is the body of GET /v1/upstream.
@@ -99,7 +100,7 @@ func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
 	}
 	more := routesOf(view, op.Target, op.Ports)
 	if len(more) == 0 {
-		return httpapi.RefuseField(field, true, "the target has no single address that may be blocked")
+		return httpapi.RefuseField(field, true, "the target has no single address that may be blocked; block an assigned address by itself")
 	}
 	announced, _ := wanted(view)
 	more = slices.DeleteFunc(more, func(r speaker.Route) bool { return announced[r] != nil })
@@ -113,9 +114,12 @@ func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
 	return nil
 }
 
-// isOurs reports whether a VM has an address, not counting those that a customer may have invented. A route for somebody else's address
-// would make it unreachable for everybody behind the router.
+// isOurs reports whether a VM or an account has an address, not counting those that a customer may have invented. A route for somebody
+// else's address would make it unreachable for everybody behind the router.
 func isOurs(view *fsm.View, address netip.Prefix) bool {
+	for range shared.AccountsWith(view, address.Addr()) {
+		return true
+	}
 	for vm := range view.Targeted(fsm.Target{Prefix: address}) {
 		if slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool { return p.Contains(address.Addr()) }) {
 			return true

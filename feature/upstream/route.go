@@ -115,7 +115,8 @@ func addressesOf(view *fsm.View, t fsm.Target) (all []netip.Addr) {
 // attacked returns the addresses of a VM at which an attack is aimed. They are known once the node has looked at packets of the attack.
 // Before that, or if it could not look at any, attacked returns the address of a VM that has only one, and nothing for other VMs.
 func attacked(view *fsm.View, id, vm string) (all []netip.Addr) {
-	own := addressesOf(view, fsm.Target{VM: vm})
+	onNIC, translated := platformAddresses(view, vm)
+	own := slices.Concat(addressesOf(view, fsm.Target{VM: vm}), onNIC, translated)
 	o, known := shared.Incidents.Object(view, id)
 	if !known {
 		return nil
@@ -125,9 +126,33 @@ func attacked(view *fsm.View, id, vm string) (all []netip.Addr) {
 		return own
 	}
 	for _, to := range seen.Destinations {
-		if a, err := netip.ParseAddr(to.Of); err == nil && to.Percent >= incident.MainShare && slices.Contains(own, a.Unmap()) {
-			all = append(all, a.Unmap())
+		a, err := netip.ParseAddr(to.Of)
+		switch a = a.Unmap(); {
+		case err != nil || to.Percent < incident.MainShare:
+		case slices.Contains(own, a):
+			all = append(all, a)
+		case len(translated) == 1 && a.Is4() && view.Private(netip.PrefixFrom(a, a.BitLen())): // the node sees the packets after NAT
+			all = append(all, translated[0])
 		}
 	}
 	return all
+}
+
+// platformAddresses returns the public addresses that a platform's API has assigned to a VM. Those of the hypervisor are left out: an
+// upgrade begins to read them without the admin's choice, and VMs of several customers can share a forward.
+func platformAddresses(view *fsm.View, id string) (onNIC, translated []netip.Addr) {
+	vm, known := view.VM(id)
+	if !known {
+		return nil, nil
+	}
+	for _, a := range vm.Assignments {
+		switch {
+		case a.Source == fsm.SourceHypervisor || view.Private(a.Prefix):
+		case a.Use == fsm.UseOnNIC:
+			onNIC = append(onNIC, addressesOf(view, fsm.Target{Prefix: a.Prefix})...)
+		case a.Use == fsm.UseTranslated:
+			translated = append(translated, addressesOf(view, fsm.Target{Prefix: a.Prefix})...)
+		}
+	}
+	return onNIC, translated
 }
