@@ -60,6 +60,7 @@ require (
 	github.com/osrg/gobgp/v4 v4.8.0
 	golang.zx2c4.com/wireguard v0.0.0-20261024220952-b3bc704ef0ee
 	golang.zx2c4.com/wireguard/wgctrl v0.0.0-20241231184526-a9ab2273dd10
+	gopkg.in/yaml.v2 v2.4.0
 )
 
 require (

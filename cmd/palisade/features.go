@@ -25,6 +25,7 @@ import (
 	"github.com/palisade/palisade/feature/lists"
 	"github.com/palisade/palisade/feature/move"
 	"github.com/palisade/palisade/feature/networks"
+	"github.com/palisade/palisade/feature/neutron"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/owners"
 	"github.com/palisade/palisade/feature/quota"
@@ -45,8 +46,8 @@ import (
 func features() []feature.Feature {
 	return []feature.Feature{
 		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
-		move.New(), networks.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(), sense.New(),
-		spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(),
+		move.New(), networks.New(), neutron.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(),
+		sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(),
 	}
 }
 

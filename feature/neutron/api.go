@@ -1,0 +1,148 @@
+package neutron
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/neutron/internal/cloud"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+const (
+	route      = "/v1/neutron"
+	askTimeout = maxWait + 5*time.Second
+)
+
+type neutronRequest struct {
+	cloud.Credential
+	Networks []string `json:"networks,omitempty" maxItems:"100" doc:"Ids of your own networks that not all projects may use"`
+}
+
+type neutronStatus struct {
+	Connected bool      `json:"connected" doc:"A credential is stored"`
+	AuthURL   string    `json:"auth_url,omitempty"`
+	Networks  []string  `json:"networks,omitempty" nullable:"false"`
+	ReadAt    time.Time `json:"read_at,omitzero" doc:"Start of the leader's last complete round"`
+	Error     string    `json:"error,omitempty" doc:"Why the last round has failed"`
+	Prefixes  []string  `json:"prefixes" nullable:"false" doc:"The networks that count as the hoster's own"`
+	VMs       int       `json:"vms" doc:"How many VMs hold an address in them"`
+	Accounts  int       `json:"accounts" doc:"How many accounts hold an address without a VM"`
+}
+
+type output = feature.Output[neutronStatus]
+
+func routes() []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Get(route, "get-neutron", "Show what is read from Neutron", httpapi.ScopeOperator, get),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPut, Path: route, ID: "put-neutron", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Summary: "Check and store the credential with which the leader reads Neutron",
+		}, put),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
+			Summary: "Remove the credential, and the addresses that Neutron has assigned",
+		}, remove),
+	}
+}
+
+// get waits for the first round with the stored credential.
+func get(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
+	stored, connected := connections.Object(f.View(), source)
+	if !connected {
+		return statusOf(f.View()), nil
+	}
+	progress, _ := httpapi.AskOneFor(ctx, f, askTimeout, shared.AskSourceProgress, stored.ChangedAt, f.Leader())
+	view, err := f.ReadStrong(ctx)
+	if progress == nil || err != nil {
+		view, progress = f.View(), &shared.SourceProgress{Error: "the leader does not answer"}
+	}
+	out := statusOf(view)
+	out.Body.ReadAt, out.Body.Error = progress.ReadAt.UTC(), progress.Error
+	return out, nil
+}
+
+func statusOf(view *fsm.View) *output {
+	c, connected := connections.Get(view, source)
+	s := neutronStatus{Connected: connected, AuthURL: c.AuthURL, Networks: c.Networks, Prefixes: []string{}}
+	for _, p := range shared.PlatformPrefixes.All(view) {
+		s.Prefixes = append(s.Prefixes, p.Prefix.String())
+	}
+	slices.Sort(s.Prefixes)
+	s.Accounts = shared.AccountAddresses.Count(view)
+	for vm := range view.VMs("") {
+		if slices.ContainsFunc(vm.Assignments, func(a fsm.Assignment) bool { return a.Source == source && a.Held() }) {
+			s.VMs++
+		}
+	}
+	return &output{Body: s}
+}
+
+type putInput struct {
+	httpapi.WriteInput
+	Body neutronRequest
+}
+
+var networkID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
+	c := connection{AuthURL: in.Body.AuthURL, Networks: in.Body.Networks}
+	if refused := connections.CheckFormat(f.View(), &c); refused != nil {
+		return nil, httpapi.Refusal(refused, nil)
+	}
+	for _, id := range c.Networks {
+		if !networkID.MatchString(id) {
+			return nil, httpapi.RefuseField("body.networks", id, `want a network's UUID, as "openstack network list" prints it`)
+		}
+	}
+	checked, _ := httpapi.AskOneFor(ctx, f, askTimeout, askCheck, in.Body.Credential, f.Leader())
+	switch {
+	case checked == nil:
+		return nil, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not check the credential; try again")
+	case checked.Error != "":
+		return nil, httpapi.Refuse(wire.CodeInvalid, "nothing was stored, because the leader %s can't use it: %s", f.Leader(), checked.Error)
+	}
+	c.Sealed = checked.Sealed
+	if _, err := f.Propose(ctx, in.WriteInput, connections.Put(source, c, nil), nil); err != nil {
+		return nil, err
+	}
+	return statusOf(f.View()), nil
+}
+
+func remove(ctx context.Context, f httpapi.Fleet, in *struct{ httpapi.WriteInput }) (*struct{}, error) {
+	_, err := f.Propose(ctx, in.WriteInput, connections.Delete(source, 0), nil)
+	return nil, err
+}
+
+// askCheck has the leader try a credential and seal it, so that a wrong one never replaces one that works.
+const askCheck fsm.Question[cloud.Credential, checkResult] = "neutron_check"
+
+type checkResult struct {
+	Sealed []byte
+	Error  string
+}
+
+func (p *poller) checkAndSeal(ctx context.Context, c cloud.Credential) *checkResult {
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	client, err := cloud.Login(ctx, &c)
+	if err == nil {
+		err = client.Check(ctx)
+	}
+	var sealed []byte
+	if err == nil {
+		data, _ := json.Marshal(c) // plain data can always be encoded
+		sealed, err = p.node.Secrets.Seal(connections.Name(), source, data)
+	}
+	if err != nil {
+		return &checkResult{Error: err.Error()}
+	}
+	return &checkResult{Sealed: sealed}
+}

@@ -1,0 +1,49 @@
+// Package neutron learns from OpenStack's Neutron who holds which address. See DESIGN.md.
+package neutron
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// source is the name of Neutron in assignments, and the id of its connection and its coverage.
+const source = "neutron"
+
+// connection is how the leader reaches Neutron.
+type connection struct {
+	AuthURL  string   `json:"auth_url"` // only for display: the leader uses the URL in Sealed, so that nobody can redirect the secret
+	Networks []string `json:"networks,omitempty"`
+	Sealed   []byte   `json:"sealed"` // a cloud.Credential
+}
+
+var connections = objects.Declare(objects.Spec[connection]{
+	Name: "neutron-connection", Limit: 1,
+	Formats: []objects.Format[connection]{{Since: shared.AssignmentsFormat}},
+	Access:  objects.Access{Private: true},
+})
+
+// New returns the feature.
+func New() feature.Feature {
+	return feature.Feature{Name: source, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+		return newPoller(&n).parts()
+	}}
+}
+
+func (p *poller) parts() feature.Parts {
+	progressTopic, progress := shared.AskSourceProgress.By(p.progress.await)
+	checkTopic, check := askCheck.By(p.checkAndSeal)
+	return feature.Parts{
+		Leading: []feature.Loop{{Name: "poll", Run: p.run}},
+		Answers: map[string]fsm.Answerer{progressTopic: progress, checkTopic: check},
+		Routes:  routes(),
+		Problems: []feature.Problem{{
+			Code: "neutron_unread", Severity: fsm.Warning, After: interval,
+			Advice: "Known addresses are kept, and abuse reports about this time wait for a person. Check Neutron and the credential.",
+			Look:   func(time.Time) string { return p.progress.problem() },
+		}},
+	}
+}
