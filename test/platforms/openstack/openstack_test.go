@@ -49,6 +49,7 @@ func TestReleaseOpenStack(t *testing.T) {
 	t.Run("foreign MACs", s.testForeignMACs)
 	c.setPlatform(t)
 	t.Run("abuse case", s.testShelvingKeepsCase)
+	t.Run("addresses", s.testAddresses)
 	t.Run("lifecycle", s.testLifecycle) // last, because it leaves neither the target nor node2
 }
 
