@@ -70,7 +70,7 @@ func (a *applier) lose(old *VM, node string) {
 	vm := *old
 	event := EventVMLost
 	if vm.Node == node {
-		vm.State, vm.Destination, vm.NICs = VMLost, "", withoutTaps(old.NICs)
+		vm.State, vm.Destination, vm.NICs = VMLost, "", a.withoutTaps(old.NICs)
 	} else { // it was migrating to the node
 		vm.State, vm.Destination, event = VMRunning, "", EventVMObserved
 		if vm.Node == "" {

@@ -107,7 +107,7 @@ func (op ObserveVM) apply(a *applier) Result {
 	vm.Fingerprint = cmp.Or(op.Fingerprint, vm.Fingerprint)
 	vm.Label, vm.OwnerLabel = cmp.Or(cleanName(op.Label), vm.Label), cmp.Or(cleanName(op.OwnerLabel), vm.OwnerLabel)
 	vm.Epoch = op.Epoch
-	place(&vm, op, op.Epoch > old.Epoch)
+	a.place(&vm, op, op.Epoch > old.Epoch)
 	if n, ok := a.nodes.get([]byte(vm.Node)); ok && !n.Member() && vm.State != VMMigrating {
 		vm.State = VMLost // its migration from a retired node has failed
 	}
@@ -201,7 +201,7 @@ func ending(p Phase) bool { return p == PhaseStopped || p == PhaseGone || p == P
 // place applies an observation to the node, the state and the interfaces of a VM. claim is set if the observation has a new epoch, by which
 // a node claims the VM. During a migration, reports of the source change neither the node nor the state, unless they are claims: then the
 // source knows that the migration has failed.
-func place(vm *VM, op ObserveVM, claim bool) {
+func (a *applier) place(vm *VM, op ObserveVM, claim bool) {
 	nics := cleanNICs(op.NICs)
 	flying := vm.State == VMMigrating
 	arriving := flying && op.Node == vm.Destination && op.Node != vm.Node
@@ -214,7 +214,7 @@ func place(vm *VM, op ObserveVM, claim bool) {
 		}
 	case PhaseIncoming:
 		// The interfaces on the source stay. The taps at the destination are not recorded until the VM runs there.
-		vm.NICs = joinNICs(vm.NICs, nics)
+		vm.NICs = joinNICs(vm.NICs, a.withoutTaps(nics))
 		if op.Node != vm.Node {
 			vm.Destination, vm.State = op.Node, VMMigrating
 		}
@@ -231,7 +231,7 @@ func place(vm *VM, op ObserveVM, claim bool) {
 			if len(nics) > 0 {
 				vm.NICs = nics
 			}
-			vm.NICs, vm.Devices = withoutTaps(vm.NICs), ObservedDevices(op.Devices)
+			vm.NICs, vm.Devices = a.withoutTaps(vm.NICs), ObservedDevices(op.Devices)
 			vm.Node, vm.Destination, vm.State = op.Node, "", VMStopped
 		}
 	}
@@ -284,10 +284,10 @@ func boundAddresses(nics []NIC) []NIC {
 	return nics
 }
 
-// joinNICs returns nics together with those interfaces in more whose MAC is not known yet, without their taps.
+// joinNICs returns nics together with those interfaces in more whose MAC is not known yet.
 func joinNICs(nics, more []NIC) []NIC {
 	out := slices.Clone(nics)
-	for _, n := range withoutTaps(more) {
+	for _, n := range more {
 		known := slices.ContainsFunc(nics, func(k NIC) bool { return k.MAC == n.MAC })
 		if !known && len(out) < MaxNICs {
 			out = append(out, n)
@@ -297,11 +297,16 @@ func joinNICs(nics, more []NIC) []NIC {
 	return boundAddresses(out)
 }
 
+// stoppedHintsFormat is the first format of the log in which hints stay hints when their VM stops.
+const stoppedHintsFormat = 10
+
 // withoutTaps returns the interfaces of a VM that does not run: the host may use the name of the tap for another guest. Fixed taps stay.
-func withoutTaps(nics []NIC) []NIC {
+func (a *applier) withoutTaps(nics []NIC) []NIC {
 	out := slices.Clone(nics)
 	for i := range out {
-		out[i].Network = ""
+		if !out[i].Hinted() || a.format < stoppedHintsFormat {
+			out[i].Network = ""
+		}
 		if out[i].ManagedBy == "" || !FixedTap(out[i].Tap) { // entries before format 9 have no ManagedBy
 			out[i].Tap = ""
 		}
