@@ -29,6 +29,8 @@ type VM struct {
 	Kind string // "kvm", "openvz", "netns"
 	// Owner is the account that owns the VM, "" if the hypervisor does not know it. Only the hoster can write it, never the VM's customer.
 	Owner string
+	// Label and OwnerLabel are the names of the VM and of its project on a platform. Customers choose them.
+	Label, OwnerLabel string
 	// Fingerprint is fsm.VM.Fingerprint.
 	Fingerprint string
 	// Phase is running, incoming or stopped. A VM that is gone is not in the Report. A VM whose guest is paused counts as running, even in
@@ -42,6 +44,13 @@ type VM struct {
 	// Hints are addresses that the hypervisor has from a field which the VM's customer may write. They are not in NICs: a block of the VM
 	// must not cut off the VM that really has the address. The agent decides which of them count.
 	Hints []Hint
+	// Assignments are the VM's addresses besides those in NICs. Their Source is ignored. An address that the guest or its customer can
+	// choose must have fsm.UseAllowed.
+	Assignments []fsm.Assignment
+	// AddressError says why a source of addresses could not be read. The VM then keeps the addresses that the registry has.
+	AddressError string
+	// ClonesInherit is true if a clone gets the addresses in NICs, and the taps are known early enough to block the VM without them.
+	ClonesInherit bool
 	// Leaving is true for a running VM whose definition the hypervisor has handed over to another node. Its process here may take minutes
 	// to end.
 	Leaving bool
@@ -120,7 +129,8 @@ func Arrivals(prev, next []VM) []string {
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
 		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
-			a.Fingerprint == b.Fingerprint &&
+			a.Fingerprint == b.Fingerprint && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel &&
+			slices.Equal(a.Assignments, b.Assignments) && a.AddressError == b.AddressError && a.ClonesInherit == b.ClonesInherit &&
 			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices)
 	})
 }

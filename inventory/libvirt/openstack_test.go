@@ -111,7 +111,13 @@ func (r recording) replay(t *testing.T, node, platform string) {
 		for len(got) == 0 || got[0].Name != operation {
 			got = wait.Receive(t, "a report", bd.reports).VMs
 		}
-		if want := server.vmsOn(node, platform); !inventory.Equal(got[1:], want) {
+		want := server.vmsOn(node, platform)
+		if platform != "" && len(want) > 0 { // after a rename, the domain has the old name until Nova defines it again
+			_, rest, _ := strings.Cut(r.files[operation+"/"+node+".xml"], "<nova:name>")
+			want[0].Label, _, _ = strings.Cut(rest, "<")
+			want[0].OwnerLabel = "shop"
+		}
+		if !inventory.Equal(got[1:], want) {
 			t.Errorf("after %s:\ngot  %+v\nwant %+v", operation, got[1:], want)
 		}
 	}

@@ -1,6 +1,7 @@
 package libvirt
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -23,18 +24,21 @@ const (
 // tenantID matches the id of a project or user. Keystone's ids have up to 64 characters, and need not be UUIDs.
 var tenantID = regexp.MustCompile(`^[0-9A-Za-z_-]{1,64}$`)
 
-// metadataEntry is a child of a domain's metadata element. The names of server, project and user are not read: customers choose them, and
-// both the name and the owner of a VM can select the target of a block.
+// metadataEntry is a child of a domain's metadata element. The names of server, project and user are only labels: customers choose them,
+// and both the name and the owner of a VM can select the target of a block.
 type metadataEntry struct {
 	XMLName xml.Name
 	Project struct {
-		ID string `xml:"uuid,attr"`
+		ID   string `xml:"uuid,attr"`
+		Name string `xml:",chardata"`
 	} `xml:"owner>project"`
 	IPs []struct {
 		Type    string `xml:"type,attr"`
 		Address string `xml:"address,attr"`
 	} `xml:"ports>port>ip"`
-	UserID string `xml:"uid"`
+	UserID   string `xml:"uid"`
+	UserName string `xml:"uname"`
+	Name     string `xml:"name"`
 }
 
 // tenant returns the platform that wrote the entry, and its id for the VM's owner. Both are empty for entries of other programs.
@@ -73,7 +77,7 @@ func platformOf(text string) string {
 	return ""
 }
 
-// addPlatform adds the owner and the addresses that a platform wrote into a domain's XML. It describes the values that can't be read.
+// addPlatform adds the owner, labels and addresses that a platform wrote into a domain's XML. It describes the values that can't be read.
 func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 	if name == "" {
 		return nil
@@ -83,9 +87,11 @@ func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 		return []string{fmt.Sprintf("metadata: %v", err)}
 	}
 	var ids []string // a domain that has run through an upgrade of Nova can have an entry of each version
+	var tenantName string
 	for _, entry := range entries {
 		if writer, id := entry.tenant(); writer == name {
 			ids = append(ids, id)
+			vm.Label, tenantName = strings.TrimSpace(entry.Name), strings.TrimSpace(cmp.Or(entry.Project.Name, entry.UserName))
 			problems = append(problems, entry.addHints(vm)...)
 		}
 	}
@@ -97,13 +103,16 @@ func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 		problems = append(problems, fmt.Sprintf("metadata: %s: want one valid id of an owner, found %q", name, ids))
 	default:
 		vm.Owner = platform.Account(name, ids[0])
+		if tenantName != "N/A" { // Nova's placeholder
+			vm.OwnerLabel = tenantName
+		}
 	}
 	return problems
 }
 
 // addHints adds the fixed addresses of Nova's ports. They are only hints, because a tenant may give a subnet any range, even a public one.
 func (e *metadataEntry) addHints(vm *inventory.VM) (problems []string) {
-	if !vm.Here() { // the registry can't mark a stopped VM's addresses as hints, so a block would drop them for all tenants
+	if !vm.Here() { // before format 10, the registry can't mark a stopped VM's addresses as hints, and a block would drop them
 		return nil
 	}
 	for _, ip := range e.IPs {

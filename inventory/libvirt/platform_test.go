@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/inventory"
 )
 
 const (
 	oneEntry = `<one:vm xmlns:one="http://opennebula.org/xmlns/libvirt/1.0"><one:uname><![CDATA[bob]]></one:uname>
-		<one:uid>7</one:uid></one:vm>`
+		<one:name><![CDATA[mail]]></one:name><one:uid>7</one:uid></one:vm>`
 	novaPorts = `<n:ports><n:port><n:ip type="fixed" address="198.51.100.11"/><n:ip type="fixed" address="fe80::1"/></n:port>
 		<n:port><n:ip type="fixed" address="2001:db8::11"/></n:port></n:ports>`
 )
@@ -76,5 +77,20 @@ func TestPlatformIsDetectedAndReported(t *testing.T) {
 	bd.await("connected to libvirt", 1)
 	if r := <-bd.reports; r.VMs[0].Owner != "opennebula:7" {
 		t.Errorf("reported %+v", r.VMs)
+	}
+}
+
+func TestPlatformLabels(t *testing.T) {
+	for _, c := range []struct{ platform, metadata, want string }{
+		{"openstack", novaEntry("1.1", "p1", ""), "shop/acme"},
+		{"openstack", strings.Replace(novaEntry("1.1", "p1", ""), "acme", "N/A", 1), "shop/"},
+		{"opennebula", oneEntry, "mail/bob"},
+		{"openstack", oneEntry, "/"},
+	} {
+		var vm inventory.VM
+		addPlatform(&vm, "<domain><metadata>"+c.metadata+"</metadata></domain>", c.platform)
+		if got := vm.Label + "/" + vm.OwnerLabel; got != c.want {
+			t.Errorf("%s: labels %q, want %q", c.metadata, got, c.want)
+		}
 	}
 }
