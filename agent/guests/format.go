@@ -5,6 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -33,4 +34,30 @@ func storableNICs(view *fsm.View, nics []fsm.NIC) []fsm.NIC {
 		nics[i].ManagedBy = ""
 	}
 	return nics
+}
+
+// newLabels returns those labels of a VM that the state lacks and can store. Like the fingerprint, they stay during a migration.
+func newLabels(view *fsm.View, known *fsm.VM, vm inventory.VM) (label, ownerLabel string) {
+	switch {
+	case view.Format() < shared.AssignmentsFormat:
+		return "", ""
+	case known == nil:
+		return vm.Label, vm.OwnerLabel
+	}
+	ifNew := func(reported, stored string) string {
+		if clean, _ := fsm.Observed(reported, nil); clean == "" || clean == stored || known.State == fsm.VMMigrating {
+			return ""
+		}
+		return reported
+	}
+	return ifNew(vm.Label, known.Label), ifNew(vm.OwnerLabel, known.OwnerLabel)
+}
+
+// keepsStoppedHints reports whether hints stay hints when their VM stops. In older formats they become the VM's own addresses.
+func keepsStoppedHints(view *fsm.View) bool { return view.Format() >= shared.AssignmentsFormat }
+
+// hintsUnmarked reports whether the state has a stopped VM's hints as its own addresses, and can now correct that.
+func hintsUnmarked(view *fsm.View, known *fsm.VM, vm inventory.VM) bool {
+	return keepsStoppedHints(view) && known != nil && known.State == fsm.VMStopped &&
+		slices.ContainsFunc(vm.NICs, fsm.NIC.Hinted) && !slices.ContainsFunc(known.NICs, fsm.NIC.Hinted)
 }

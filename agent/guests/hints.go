@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -21,9 +22,9 @@ type hints struct {
 // hinted is the decision about the hints of one VM.
 type hinted struct {
 	alone   map[netip.Addr]bool   // the registry had the address for this VM, and for no other
-	refused map[netip.Addr]string // the node or VM that has the address, as text for messages
+	refused map[netip.Addr]string // the node, VM or account that has the address, as text for messages
 	shared  bool                  // the registry has one of the addresses for another VM as well
-	stopped bool                  // the VM is stopped: its hints are only accepted while it is not blocked
+	stopped bool                  // its hints are only accepted while it is not blocked, see keepsStoppedHints
 }
 
 // ask records the hints in a new report. It forgets the decisions about VMs that have none any more.
@@ -42,6 +43,7 @@ func (h *hints) ask(vms []inventory.VM) {
 
 // concernedBy returns the VMs whose hints must be decided again after an event.
 func (h *hints) concernedBy(e *fsm.Event) (ids []string) {
+	var addresses []netip.Prefix
 	switch {
 	case len(h.asked) == 0:
 		return nil
@@ -52,7 +54,14 @@ func (h *hints) concernedBy(e *fsm.Event) (ids []string) {
 			}
 		}
 		return ids
-	case e.VM == nil:
+	case e.VM != nil:
+		addresses = e.VM.AllAddresses()
+	case e.Object != nil && e.Object.Kind == shared.AccountAddresses.Name():
+		account, _ := shared.AccountAddresses.Decode(e.Object)
+		for _, a := range account.Addresses {
+			addresses = append(addresses, a.Prefix)
+		}
+	default:
 		return nil
 	}
 	for id, known := range h.vms {
@@ -60,7 +69,7 @@ func (h *hints) concernedBy(e *fsm.Event) (ids []string) {
 			ids = append(ids, id)
 		}
 	}
-	for _, p := range e.VM.AllAddresses() {
+	for _, p := range addresses {
 		if p.IsSingleIP() {
 			ids = append(ids, h.asked[p.Addr()]...)
 			continue
@@ -86,7 +95,7 @@ func (h *hints) withHints(view *fsm.View, known *fsm.VM, vm inventory.VM) []fsm.
 	}
 	hint := fsm.NIC{Network: fsm.NetworkHint}
 	for _, asked := range vm.Hints {
-		if now.takes(view, known, vm.ID, asked.Address, before.alone[asked.Address]) {
+		if now.takes(view, known, &vm, asked.Address, before.alone[asked.Address]) {
 			hint.Addresses = append(hint.Addresses, asked.Address)
 		}
 	}
@@ -94,9 +103,7 @@ func (h *hints) withHints(view *fsm.View, known *fsm.VM, vm inventory.VM) []fsm.
 		h.vms = make(map[string]*hinted)
 	}
 	h.vms[vm.ID] = now
-	// When a VM stops, the state machine forgets its networks, and with them that these addresses are hints. So a stopped VM is shown
-	// without hints while it is blocked.
-	now.stopped = vm.Phase == fsm.PhaseStopped
+	now.stopped = vm.Phase == fsm.PhaseStopped && !keepsStoppedHints(view)
 	if len(hint.Addresses) == 0 || len(vm.NICs) == fsm.MaxNICs || now.stopped && known != nil && isBlocked(view, known) {
 		return vm.NICs
 	}
@@ -105,32 +112,54 @@ func (h *hints) withHints(view *fsm.View, known *fsm.VM, vm inventory.VM) []fsm.
 
 // takes reports whether the VM gets the address of a hint, and records the reason. alone says that the registry had the address only for
 // this VM at the last decision.
-func (h *hinted) takes(view *fsm.View, known *fsm.VM, id string, a netip.Addr, alone bool) bool {
+func (h *hinted) takes(view *fsm.View, known *fsm.VM, vm *inventory.VM, a netip.Addr, alone bool) bool {
 	has := known != nil && slices.ContainsFunc(known.NICs, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, a) })
+	if holds(vm.Assignments, a) || known != nil && holds(known.Assignments, a) {
+		h.alone[a] = true // so the VM yields to the next holder
+		return true
+	}
 	if node := nodeWith(view, a); node != "" {
 		h.refused[a] = "node " + node
 		return false
 	}
-	other, declared := otherWith(view, known, id, a)
+	if account := otherAccountWith(view, known, vm, a); account != "" {
+		h.refused[a] = "account " + account
+		return false
+	}
+	other, certain := otherWith(view, known, vm.ID, a)
 	switch {
 	case other == nil:
 		h.alone[a] = has
 		return true
-	case has && !declared && !alone:
+	case has && !certain && !alone:
 		// Both VMs had the address when this agent started, because an older version accepted every hint. It is not known which of them
 		// owns the address. If both lost it, anti-spoofing could cut off the owner.
 		h.shared = true
 		return true
 	}
-	// The other VM had the address first, or an administrator has given it the address since: a hint is not accepted while another VM has
-	// the address.
+	// The other VM had the address first, or an administrator or a platform has given it the address since.
 	h.refused[a] = "VM " + other.ID
 	return false
 }
 
-// otherWith returns another VM that has an address, and whether it was declared for that VM. It prefers a VM for which the address was
-// declared. It ignores private addresses, which any customer may use, and VMs of the same account, which may share a failover address.
-func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *fsm.VM, declared bool) {
+func holds(assignments []fsm.Assignment, a netip.Addr) bool {
+	return slices.ContainsFunc(assignments, func(one fsm.Assignment) bool { return one.Held() && one.Prefix.Contains(a) })
+}
+
+// otherAccountWith returns another customer's account that holds a public address without a VM, "" if there is none.
+func otherAccountWith(view *fsm.View, known *fsm.VM, vm *inventory.VM, a netip.Addr) string {
+	for _, holder := range shared.AccountsWith(view, a) {
+		isOwner := holder.Account == vm.Owner || known != nil && holder.Account == known.Owner
+		if !isOwner && !view.Private(netip.PrefixFrom(a, a.BitLen())) {
+			return holder.Account
+		}
+	}
+	return ""
+}
+
+// otherWith returns another VM that has an address, and whether that is certain because it was declared or assigned. It prefers such a VM.
+// It ignores private addresses, which any customer may use, and VMs of the same account, which may share a failover address.
+func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *fsm.VM, certain bool) {
 	single := netip.PrefixFrom(a, a.BitLen())
 	if view.Private(single) {
 		return nil, false
@@ -139,15 +168,15 @@ func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *f
 		if vm.ID == id || known != nil && known.Owner != "" && vm.Owner == known.Owner {
 			continue
 		}
-		declared = slices.ContainsFunc(vm.DeclaredInUse(), func(p netip.Prefix) bool { return p.Contains(a) })
-		if other == nil || declared || vm.ID < other.ID {
+		certain = holds(vm.Assignments, a) || slices.ContainsFunc(vm.DeclaredInUse(), func(p netip.Prefix) bool { return p.Contains(a) })
+		if other == nil || certain || vm.ID < other.ID {
 			other = vm
 		}
-		if declared {
+		if certain {
 			break
 		}
 	}
-	return other, declared
+	return other, certain
 }
 
 // nodeWith returns the node that has an address, or whose gateway has it.

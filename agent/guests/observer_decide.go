@@ -109,7 +109,7 @@ func (o *Observer) decideGone(view *fsm.View, known *fsm.VM) (op fsm.ObserveVM, 
 		o.removedNICs[known.ID] = known.NICs
 		return removed, true
 	}
-	if slices.ContainsFunc(known.NICs, fsm.NIC.Hinted) { // the registry would take a stopped VM's hints for its own addresses
+	if !keepsStoppedHints(view) && slices.ContainsFunc(known.NICs, fsm.NIC.Hinted) {
 		op.NICs = slices.DeleteFunc(slices.Clone(known.NICs), fsm.NIC.Hinted)
 	}
 	return op, known.State != fsm.VMStopped
@@ -151,6 +151,7 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	vm.Devices = storableDevices(view, vm.Devices)
 	op.Devices = vm.Devices
 	op.Fingerprint = newFingerprint(view, known, vm)
+	op.Label, op.OwnerLabel = newLabels(view, known, vm)
 	if vm.Phase == fsm.PhaseIncoming {
 		var wait bool
 		if op.Migration, wait = o.confirmed(vm.ID, now); wait {
@@ -173,8 +174,9 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 	}
 	delete(o.removedNICs, vm.ID)
 	confirms := op.Migration != "" && known != nil && known.Migration != nil && known.Migration.Phase == fsm.MigrationArming
+	addsDetails := op.Fingerprint != "" || op.Label != "" || op.OwnerLabel != "" || hintsUnmarked(view, known, vm)
 	switch {
-	case known != nil && shows(known, vm, o.node) && !confirms && op.Fingerprint == "":
+	case known != nil && shows(known, vm, o.node) && !confirms && !addsDetails:
 		delete(o.claims, vm.ID)
 		return op, false
 	case known != nil && (known.Node == o.node || known.Destination == o.node):
