@@ -1,6 +1,7 @@
 package sense
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"maps"
@@ -72,6 +73,20 @@ func TestFastTCPIsNoIncident(t *testing.T) {
 		if a := detect.SplitAttack(&passed.In, &passed.Out); a.TCP > size/20 {
 			t.Errorf("beside an attack, %d bytes of the %s would be waived", a.TCP, name)
 		}
+	}
+
+	run(t, "ip", "neigh", "add", "10.0.0.3", "lladdr", "02:00:00:00:00:03", "dev", "tap0")
+	for _, to := range []string{"10.0.0.3:9", "10.0.0.2:9"} {
+		c, err := net.Dial("udp4", to)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Write([]byte("hello")); errors.Join(err, c.Close()) != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := read().of("tap0").In.UDP; got != 1 {
+		t.Errorf("of one packet for the guest and one for another NIC, %d are counted", got)
 	}
 }
 

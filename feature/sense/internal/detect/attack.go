@@ -27,7 +27,8 @@ func SplitAttack(in, out *count.Direction) usage.Attack {
 	ownDatagrams := min(in.UDP, acknowledgedBy*out.UDP)
 	datagrams := in.ICMP + in.UDP - ownDatagrams
 	a := usage.Attack{
-		TCP: excess(in.TCPPayload, in.Acknowledged) + segments*headers, OwnTCP: min(in.TCPPayload, in.Acknowledged),
+		TCP:       excess(in.TCPPayload, in.Acknowledged) + segments*headers,
+		OwnTCP:    in.Acknowledged, // also payload of the second before, so late ACKs gain nothing
 		Datagrams: min(datagrams*maxFrame, max(datagrams*minDatagram, excess(in.DatagramBytes, ownDatagrams*maxFrame))),
 	}
 	a.OwnDatagrams = excess(in.DatagramBytes, a.Datagrams)
