@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/nodereport"
 )
@@ -64,8 +64,8 @@ func (a *Answers[A]) Missing() []wire.SilentNode {
 	return slices.DeleteFunc(slices.Clone(a.Silent), func(s wire.SilentNode) bool { return a.Of[s.Node] != nil })
 }
 
-// Ask asks all nodes, for a route of the API. A limit of 0 is the usual one for reads.
-func Ask[Q, A any](ctx context.Context, f httpapi.Fleet, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
+// Ask asks all nodes of a group. A limit of 0 is the usual one for reads.
+func Ask[Q, A any](ctx context.Context, f fanout.Group, limit time.Duration, question fsm.Question[Q, A], q Q) *Answers[A] {
 	return askTwice(question, q, func(query fsm.Query, _ []string) (map[string]*fsm.Report, []wire.SilentNode) {
 		return f.Reports(ctx, query, limit)
 	})
