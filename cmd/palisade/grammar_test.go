@@ -50,7 +50,7 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 		"an optional argument follows":                 "vm home, app rollback, incident export",
 		"a stray word must not delete customers' data": "app stop, app rm, app transfer, host rm",
 		"the quorum must be checked between nodes":     "node retire",
-		"the output does not say whose it is":          "block receipts, quota history, customer token ls, app quota, app logs",
+		"the output does not say whose it is":          "block receipts, quota changes, quota history, customer token ls, app quota, app logs",
 		"without the argument it shows all":            "traffic, health, cores",
 		"two addresses could be the ends of a packet":  "explain",
 	}, func(n *kong.Node) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -22,7 +23,14 @@ const (
 	maxAdditions, maxResets = 60, 2 * keptPeriods
 )
 
-func routes() []httpapi.Route {
+// api has the handlers of the routes.
+type api struct {
+	now     func() time.Time // the fleet's clock
+	tenancy *tenancy.Reader
+	archive *statementArchive
+}
+
+func (a *api) routes() []httpapi.Route {
 	on := func(method, below, id, summary string) httpapi.Operation {
 		o := httpapi.Operation{
 			Method: method, Path: path + below, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true,
@@ -34,14 +42,15 @@ func routes() []httpapi.Route {
 		return o
 	}
 	return []httpapi.Route{
-		httpapi.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), list),
-		httpapi.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), get),
-		httpapi.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), put),
-		httpapi.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), remove),
-		httpapi.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), add),
-		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), reset),
-		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), periods),
-		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), periodsCSV),
+		httpapi.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), a.list),
+		httpapi.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), a.get),
+		httpapi.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), a.put),
+		httpapi.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), a.remove),
+		httpapi.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), a.add),
+		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), a.reset),
+		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), a.periods),
+		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), a.periodsCSV),
+		httpapi.Handle(on(http.MethodGet, "/{id}/changes", "quota-changes", "Show the history of terms, owners and purchases"), a.changes),
 	}
 }
 
@@ -74,8 +83,8 @@ func (q *trafficQuota) percent() float64 {
 
 type output = feature.Output[trafficQuota]
 
-func present(ctx context.Context, f httpapi.Fleet, q *quota) *output {
-	return &output{Body: q.show(history(ctx, f, q, 1)[0])}
+func (a *api) present(ctx context.Context, f httpapi.Fleet, q *quota) *output {
+	return &output{Body: q.show(a.history(ctx, f, q, 1)[0])}
 }
 
 type quotaList struct {
@@ -88,10 +97,10 @@ type listInput struct {
 	Near    int    `query:"near" minimum:"0" maximum:"1000" doc:"Only those of which at least this percentage is used, the highest first"`
 }
 
-func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
+func (a *api) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
 	answers := stored.Ask(ctx, f, 0, askUsed, struct{}{})
 	sums := addUp(answers.Of)
-	view, now, out := f.View(), time.Now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
+	view, now, out := f.View(), a.now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
 	for _, q := range loadAll(view) {
 		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
 			out.Items = append(out.Items, q.show(quotaPeriod{
@@ -147,24 +156,24 @@ func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*quota, error) {
 	return q, err
 }
 
-func get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {
+func (a *api) get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {
 	q, err := in.ID.existing(f, f.View())
 	if err != nil {
 		return nil, err
 	}
-	return present(ctx, f, q), nil
+	return a.present(ctx, f, q), nil
 }
 
 type periodList struct {
 	Items []quotaPeriod `json:"items" nullable:"false" doc:"The present one first"`
 }
 
-func periods(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[periodList], error) {
+func (a *api) periods(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[periodList], error) {
 	q, err := in.ID.existing(f, f.View())
 	if err != nil {
 		return nil, err
 	}
-	return &feature.Output[periodList]{Body: periodList{history(ctx, f, q, keptPeriods)}}, nil
+	return &feature.Output[periodList]{Body: periodList{a.history(ctx, f, q, keptPeriods)}}, nil
 }
 
 type csvOutput struct {
@@ -172,8 +181,8 @@ type csvOutput struct {
 	Body        []byte
 }
 
-func periodsCSV(ctx context.Context, f httpapi.Fleet, in *idInput) (*csvOutput, error) {
-	all, err := periods(ctx, f, in)
+func (a *api) periodsCSV(ctx context.Context, f httpapi.Fleet, in *idInput) (*csvOutput, error) {
+	all, err := a.periods(ctx, f, in)
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,10 @@ type changeInput struct {
 // errSoAlready means that a request has nothing to change.
 var errSoAlready = errors.New("it is so already")
 
+type editor func(q *quota, now time.Time) error
+
 // change reads a quota, lets edit change it, and writes it back. A repeated request changes nothing.
-func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, edit func(*quota, time.Time) error) (*output, error) {
+func (a *api) change(ctx context.Context, f httpapi.Fleet, in changeInput, create bool, edit editor) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -39,7 +41,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 		return nil, httpapi.Refusal(refused, httpapi.Fields{})
 	}
 	if !f.Answered(ctx, in.Key) {
-		if err = edit(q, time.Now().UTC().Truncate(time.Millisecond)); err == nil {
+		if err = edit(q, a.now().UTC().Truncate(time.Millisecond)); err == nil {
 			var res fsm.Result
 			res, err = f.Propose(ctx, in.WriteInput, q.put(), httpapi.Fields{})
 			if res.Object != nil {
@@ -50,7 +52,7 @@ func (in changeInput) change(ctx context.Context, f httpapi.Fleet, create bool, 
 	if err != nil && !errors.Is(err, errSoAlready) {
 		return nil, err
 	}
-	return present(ctx, f, q), nil
+	return a.present(ctx, f, q), nil
 }
 
 // checkRevision refuses a change that is meant for another revision of the quota. It returns the revision that was asked for, if any.
@@ -71,7 +73,7 @@ type putInput struct {
 	Body quotaTerms
 }
 
-func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
+func (a *api) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 	t := in.Body
 	t.Counts, t.Day, t.Zone, t.Then = cmp.Or(t.Counts, countBoth), cmp.Or(t.Day, 1), cmp.Or(t.Zone, "UTC"), cmp.Or(t.Then, thenBill)
 	_, noZone := time.LoadLocation(t.Zone)
@@ -84,7 +86,7 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "a limit needs a rate from %d to %d bit/s", fsm.MinRateBits,
 			uint64(fsm.MaxRateBits))
 	}
-	return changeInput{in.WriteInput, in.ID}.change(ctx, f, true, func(q *quota, now time.Time) error {
+	return a.change(ctx, f, changeInput{in.WriteInput, in.ID}, true, func(q *quota, now time.Time) error {
 		if q.quotaTerms == t {
 			return errSoAlready
 		}
@@ -92,6 +94,10 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 			return err
 		}
 		q.setTerms(t, now)
+		if q.stored == nil && !q.upgrading { // its first period must not reach back into one that has ended
+			js := newJournals(f.View(), a.tenancy, now)
+			q.Journaled, q.Past[0].Until = true, later(q.Past[0].Until, js.unbilledSince(js.upToDate(q.id), q.owner, now))
+		}
 		return nil
 	})
 }
@@ -107,8 +113,8 @@ type addInput struct {
 	Body additionRequest
 }
 
-func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
-	return changeInput{in.WriteInput, in.ID}.change(ctx, f, false, func(q *quota, now time.Time) error {
+func (a *api) add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
+	return a.change(ctx, f, changeInput{in.WriteInput, in.ID}, false, func(q *quota, now time.Time) error {
 		same := slices.IndexFunc(q.Additions, func(a addition) bool { return a.Reference != "" && a.Reference == in.Body.Reference })
 		switch {
 		case same >= 0 && q.Additions[same].Bytes == in.Body.Bytes:
@@ -124,8 +130,8 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
 	})
 }
 
-func reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
-	return in.change(ctx, f, false, func(q *quota, now time.Time) error {
+func (a *api) reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
+	return a.change(ctx, f, *in, false, func(q *quota, now time.Time) error {
 		q.Resets = append(q.Resets, now)
 		slices.SortFunc(q.Resets, time.Time.Compare) // the clocks of nodes differ
 		q.Resets = last(q.Resets, maxResets)
@@ -139,7 +145,7 @@ type removeInput struct {
 	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, error) {
+func (a *api) remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -155,5 +161,5 @@ func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, err
 	if err != nil {
 		return nil, err
 	}
-	return present(ctx, f, q), nil
+	return a.present(ctx, f, q), nil
 }

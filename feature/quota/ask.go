@@ -34,7 +34,7 @@ func (m *meter) rowsSince(dir *filestore.Dir, since time.Time) *rowsAnswer {
 	if err != nil {
 		return nil
 	}
-	return &rowsAnswer{Rows: m.withFirstOwners(e.rows(since)), Damaged: e.damaged}
+	return &rowsAnswer{Rows: m.withFirstOwners(e.rows(since)), Gaps: m.gapsSince(e, since), Damaged: e.damaged}
 }
 
 // withFirstOwners sets row.FirstOwner.
@@ -144,6 +144,7 @@ type rowsQuestion struct {
 
 type rowsAnswer struct {
 	Rows    []row    `json:"rows"`
+	Gaps    []gap    `json:"gaps"`
 	Damaged []string `json:"damaged"` // days whose sums can't be read
 }
 
@@ -152,6 +153,7 @@ func (m *meter) rows(dir *filestore.Dir, question rowsQuestion) *rowsAnswer {
 	q, all := quota{VMs: question.VMs, Account: question.Account}, m.rowsSince(dir, question.Since)
 	if all != nil {
 		all.Rows = slices.DeleteFunc(all.Rows, func(r row) bool { return !q.has(r.VM, r.Owner) })
+		all.Gaps = slices.DeleteFunc(all.Gaps, func(g gap) bool { return !q.has(g.VM, g.Owner) })
 	}
 	return all
 }

@@ -11,20 +11,6 @@ import (
 // detectTime is longer than it takes until the detector has published a second of an attack.
 const detectTime = 3 * time.Second
 
-// rowOf returns the row for the traffic that a VM has from now on.
-func rowOf(view *fsm.View, id string, now time.Time) rowKey {
-	key, from := rowKey{VM: id}, now.UTC().Truncate(24*time.Hour)
-	if vm, known := view.VM(id); known {
-		key.Owner = vm.Owner
-	}
-	for _, q := range quotasOf(view, id, key.Owner) {
-		year, month, day := now.In(q.location()).Date()
-		from = slices.MaxFunc([]time.Time{from, midnight(year, month, day, q.location()), q.periodAt(now).start}, time.Time.Compare)
-	}
-	key.From = from.UnixMilli()
-	return key
-}
-
 // take books the difference between the kernel's counters and the last readings. It reports whether a new row begins.
 func (l *ledger) take(counters map[string]map[class]uint64, view *fsm.View, now time.Time) (newRow bool) {
 	l.open.UniqueNames = view.Format() >= durableFormat
@@ -81,6 +67,3 @@ func (l *ledger) bookDue(isDue func(*unbooked) bool) {
 		return true
 	})
 }
-
-// bookWaiting is bookDue for openCopy.
-func (l *ledger) bookWaiting(_ *fsm.View, isDue func(*unbooked) bool) { l.bookDue(isDue) }

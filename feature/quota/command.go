@@ -27,8 +27,11 @@ type quotaCmd struct {
 	Extend  extendCmd  `cmd:"" several:"" help:"Add traffic to the present period. A limit ends within seconds."`
 	Reset   resetCmd   `cmd:"" several:"" help:"Begin a new period now."`
 	History historyCmd `cmd:"" list:"end" help:"Show the last 13 periods; by day as JSON or CSV."`
+	Changes changesCmd `cmd:"" list:"at" help:"Show the history of terms, owners and purchases, also of a removed quota or a deleted VM."`
 	Rm      removeCmd  `cmd:"" several:"" help:"Remove a quota, and the block that it has made."`
 	Count   countCmd   `cmd:"" help:"Count the public traffic of all VMs also while there is no quota."`
+
+	Statements statementsCmd `cmd:"" list:"closed_at" help:"List the numbered statements of ended periods, and their corrections."`
 }
 
 type whose struct {

@@ -18,10 +18,10 @@ type vmQuotas struct {
 }
 
 // detail returns nil if a VM has no quota.
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
+func (a *api) detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
 	var out vmQuotas
 	for _, q := range quotasOf(f.View(), vm.ID, vm.Owner) {
-		out.Quotas = append(out.Quotas, present(ctx, f, q).Body)
+		out.Quotas = append(out.Quotas, a.present(ctx, f, q).Body)
 	}
 	if len(out.Quotas) == 0 {
 		return nil

@@ -1,8 +1,12 @@
 package quota
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
 )
 
 // gap is a time in which traffic may be missing from the ledger.
@@ -29,4 +33,55 @@ func (l *ledger) markGap(key rowKey, from, until time.Time, why string) {
 		}
 	}
 	l.open.Gaps = append(l.open.Gaps, gap{VM: key.VM, Owner: key.Owner, From: from, Until: until, Why: why})
+}
+
+func (g *gap) text() string { return "VM " + g.VM + ": " + g.Why }
+
+func (g *gap) touches(p period) bool { return !p.within(g.From, g.Until).empty() }
+
+// during cuts a period to a tenancy.
+func (p period) during(t *tenancy.Period) period {
+	if t.Earlier {
+		return p.within(time.Time{}, t.Until)
+	}
+	return p.within(t.At, t.Until)
+}
+
+// gapsSince returns the gaps that reach past a time. A gap during which its VM was sold is split between the owners.
+func (m *meter) gapsSince(e *extract, since time.Time) (gaps []gap) {
+	view := m.node.View()
+	for _, p := range e.pages {
+		for _, g := range p.Gaps {
+			if g.Until.After(since) {
+				gaps = append(gaps, g.byOwner(m.past.Read(view).Periods(g.VM))...)
+			}
+		}
+	}
+	return gaps
+}
+
+func (g *gap) byOwner(tenancies []tenancy.Period) []gap {
+	parts := []gap{*g}
+	for i, t := range tenancies {
+		latest := &parts[len(parts)-1]
+		if t.At.After(g.From) && t.At.Before(g.Until) && t.Owner != latest.Owner {
+			latest.Until = t.At
+			parts = append(parts, gap{VM: g.VM, Owner: t.Owner, From: t.At, Until: g.Until, Why: g.Why})
+		}
+		if deleted := i == len(tenancies)-1 && t.Until.After(g.From); deleted {
+			parts[len(parts)-1].Until = earlier(g.Until, t.Until)
+		}
+	}
+	return parts
+}
+
+// unreportedUntil returns the latest time at which a VM can have had traffic on a node that is down or retired.
+func unreportedUntil(view *fsm.View, node, id string, now time.Time) time.Time {
+	if n, known := view.Node(node); known && n.State == fsm.NodeRetired {
+		now = earlier(now, n.RetiredAt)
+	}
+	if vm, known := view.VM(id); known && vm.Node != node {
+		now = earlier(now, cmp.Or(view.AppliedBy(vm.Revision), now))
+	}
+	return now
 }

@@ -21,6 +21,8 @@ type quotaPeriod struct {
 	End        time.Time  `json:"end"`
 	In         uint64     `json:"bytes_in" doc:"To the VMs, under all owners"`
 	Out        uint64     `json:"bytes_out"`
+	WaivedIn   uint64     `json:"waived_in" doc:"Bytes that are not billed, such as those of attacks. They are not part of bytes_in"`
+	WaivedOut  uint64     `json:"waived_out"`
 	Used       uint64     `json:"used" doc:"The bytes that count by the present terms, of the present owner"`
 	Allowed    uint64     `json:"allowed" doc:"By the present terms, with the traffic that was added in the period"`
 	Incomplete []string   `json:"incomplete" nullable:"false" hide:"quotes" doc:"Why traffic may be missing; empty if none is"`
@@ -29,16 +31,18 @@ type quotaPeriod struct {
 
 // quotaDay is the public traffic of one VM under one owner.
 type quotaDay struct {
-	Day   string `json:"day" example:"2026-01-31" doc:"In the quota's zone"`
-	VM    string `json:"vm"`
-	Owner string `json:"owner,omitempty" doc:"At that time"`
-	In    uint64 `json:"bytes_in"`
-	Out   uint64 `json:"bytes_out"`
+	Day       string `json:"day" example:"2026-01-31" doc:"In the quota's zone"`
+	VM        string `json:"vm"`
+	Owner     string `json:"owner,omitempty" doc:"At that time"`
+	In        uint64 `json:"bytes_in"`
+	Out       uint64 `json:"bytes_out"`
+	WaivedIn  uint64 `json:"waived_in" doc:"Bytes that are not billed, such as those of attacks. They are not part of bytes_in"`
+	WaivedOut uint64 `json:"waived_out"`
 }
 
 // history asks the nodes that have counted for a quota, and returns the last periods, the present one first.
-func history(ctx context.Context, f httpapi.Fleet, q *quota, count int) []quotaPeriod {
-	now, limit := time.Now(), slowTimeout
+func (a *api) history(ctx context.Context, f httpapi.Fleet, q *quota, count int) []quotaPeriod {
+	now, limit := a.now(), slowTimeout
 	if count == 1 {
 		limit = 0 // the nodes have these pages in memory
 	}
@@ -71,15 +75,21 @@ func (q *quota) lastPeriods(now time.Time, count int) []period {
 // sum adds up the rows that the nodes have of a period.
 func (q *quota) sum(p period, answers map[string]*rowsAnswer, lost *losses) quotaPeriod {
 	out := quotaPeriod{Start: p.start, End: p.end, Allowed: q.allowed(p), Incomplete: lost.in(p)}
-	days, owners := map[quotaDay]traffic{}, traffic{}
+	days, owners := map[quotaDay]share{}, traffic{}
 	for node, a := range answers {
+		for _, g := range a.Gaps {
+			if g.touches(p) {
+				out.Incomplete = append(out.Incomplete, node+": "+g.text())
+			}
+		}
 		for i := range a.Rows {
 			r := &a.Rows[i]
 			if !p.has(r.from()) {
 				continue
 			}
 			day := quotaDay{Day: r.from().In(q.location()).Format(time.DateOnly), VM: r.VM, Owner: r.Owner}
-			days[day], out.In, out.Out = days[day].plus(r.traffic), out.In+r.In, out.Out+r.Out
+			days[day], out.In, out.Out = days[day].add(r.share()), out.In+r.In, out.Out+r.Out
+			out.WaivedIn, out.WaivedOut = out.WaivedIn+r.Waived.In, out.WaivedOut+r.Waived.Out
 			if q.ownerOf(r) == q.owner {
 				owners = owners.plus(r.traffic)
 			}
@@ -89,7 +99,7 @@ func (q *quota) sum(p period, answers map[string]*rowsAnswer, lost *losses) quot
 		}
 	}
 	for day, t := range days {
-		day.In, day.Out = t.In, t.Out
+		day.In, day.Out, day.WaivedIn, day.WaivedOut = t.In, t.Out, t.Waived.In, t.Waived.Out
 		out.Days = append(out.Days, day)
 	}
 	slices.SortFunc(out.Days, func(a, b quotaDay) int {
@@ -102,7 +112,7 @@ func (q *quota) sum(p period, answers map[string]*rowsAnswer, lost *losses) quot
 
 // asCSV returns a line for each day. A period without days that is incomplete has one line, too.
 func asCSV(periods []quotaPeriod) []byte {
-	lines := [][]string{{"period_start", "period_end", "day", "vm", "owner", "bytes_in", "bytes_out", "incomplete"}}
+	lines := [][]string{{"period_start", "period_end", "day", "vm", "owner", "bytes_in", "bytes_out", "incomplete", "waived_in", "waived_out"}}
 	for _, p := range slices.Backward(periods) {
 		if len(p.Days) == 0 && len(p.Incomplete) > 0 {
 			p.Days = []quotaDay{{}}
@@ -111,6 +121,7 @@ func asCSV(periods []quotaPeriod) []byte {
 			lines = append(lines, []string{
 				p.Start.Format(time.RFC3339), p.End.Format(time.RFC3339), d.Day, text.SpreadsheetCell(d.VM), text.SpreadsheetCell(d.Owner),
 				strconv.FormatUint(d.In, 10), strconv.FormatUint(d.Out, 10), strconv.FormatBool(len(p.Incomplete) > 0),
+				strconv.FormatUint(d.WaivedIn, 10), strconv.FormatUint(d.WaivedOut, 10),
 			})
 		}
 	}

@@ -6,15 +6,17 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
 )
 
 // losses says what is missing in the answers of the nodes, besides the gaps in rows.
 type losses struct {
-	view   *fsm.View
-	silent map[string]bool
-	ofAll  []loss
+	view    *fsm.View
+	silent  map[string]bool
+	ofAll   []loss
+	damaged []period
 }
 
 // loss is a time in which traffic of any VM may be missing, because it is not known which VMs a node had.
@@ -34,8 +36,13 @@ func lossesOf[A any](view *fsm.View, answers *stored.Answers[A], damaged func(*A
 	for node, a := range answers.Of {
 		for _, day := range damaged(a) {
 			from, _ := time.Parse(time.DateOnly, day) // it is the name of a page
+			l.damaged = append(l.damaged, period{from, from.AddDate(0, 0, 1)})
 			l.ofAll = append(l.ofAll, loss{from, from.AddDate(0, 0, 1), fmt.Sprintf("%s: its file for %s is damaged", node, day)})
 		}
+	}
+	p, _ := kindProgress.Get(view, progressID)
+	for _, pause := range p.Pauses {
+		l.ofAll = append(l.ofAll, loss{pause.Start, pause.End, "counting was switched off at " + pause.Start.Format(time.RFC3339)})
 	}
 	for n := range view.Nodes() {
 		switch holder := answers.Holder[n.ID]; {
@@ -53,13 +60,25 @@ func (a *rowsAnswer) damaged() []string { return a.Damaged }
 // in says why traffic of any VM may be missing in a period.
 func (l *losses) in(p period) []string {
 	reasons := []string{}
-	for _, one := range l.ofAll {
-		if one.from.Before(p.end) && (one.until.IsZero() || one.until.After(p.start)) {
-			reasons = append(reasons, one.why)
-		}
+	for _, g := range l.gapsIn(p) {
+		reasons = append(reasons, g.Why)
 	}
 	slices.Sort(reasons)
 	return reasons
+}
+
+func (l *losses) gapsIn(p period) (gaps []bill.TrafficGap) {
+	for _, one := range l.ofAll {
+		if part := p.within(one.from, one.until); !part.empty() {
+			gaps = append(gaps, bill.TrafficGap{Start: part.start.UTC(), End: part.end.UTC(), Why: one.why})
+		}
+	}
+	return gaps
+}
+
+// mayHaveLost reports whether a page of the ledger that had traffic from a period is damaged.
+func (l *losses) mayHaveLost(p period) bool {
+	return slices.ContainsFunc(l.damaged, func(day period) bool { return !p.within(day.start, day.end).empty() })
 }
 
 // uncounted says why the present traffic of a VM is missing, "" if it is not.

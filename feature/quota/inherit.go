@@ -69,7 +69,7 @@ func (q *quota) inherit(view *fsm.View, replaced []string, now time.Time) {
 		old, known := load(view, feature.OfVM+vm)
 		if !known {
 			old = &quota{VMs: []string{vm}}
-		} else if len(own) == 1 {
+		} else if len(own) == 1 && q.inFirstPeriod(now) {
 			old.setTerms(q.quotaTerms, now)
 			q.Past = old.Past
 		}
@@ -80,6 +80,14 @@ func (q *quota) inherit(view *fsm.View, replaced []string, now time.Time) {
 		q.Resets = last(q.Resets, maxResets)
 	}
 }
+
+// inFirstPeriod reports whether no period of the quota has ended yet.
+func (q *quota) inFirstPeriod(now time.Time) bool {
+	return len(q.Past) == 0 || !q.periodAt(now).start.After(q.Past[0].Until)
+}
+
+// replaced reports whether the quota's VM has been reinstalled. Its successor's quota then counts instead.
+func (q *quota) replaced(view *fsm.View) bool { return feature.Successor(view, q.vm) != q.vm }
 
 func (a addition) same(b addition) bool {
 	return a.Reference == b.Reference && (a.Reference != "" || a.At.Equal(b.At))

@@ -8,95 +8,142 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/feature/quota/internal/bill"
 )
 
 // invoiceLine is the public traffic of one customer in one period.
 type invoiceLine struct {
-	Account       string    `json:"account,omitempty"`
-	VM            string    `json:"vm,omitempty" doc:"If it has a quota of its own, or had no owner. Otherwise the line is for VMs of the account together"`
-	Name          string    `json:"name,omitempty" doc:"Of the VM"`
-	AlsoInAccount bool      `json:"also_in_account,omitempty" doc:"The account has a quota too, so its line has the same traffic again"`
-	Start         time.Time `json:"start" doc:"Of the quota's period; without a quota, of the month by UTC"`
-	End           time.Time `json:"end"`
-	Counts        string    `json:"counts" enum:"out,in,both,larger"`
-	Allowance     uint64    `json:"allowance" doc:"Bytes, by the terms at the end of the period; 0 without a quota"`
-	Added         uint64    `json:"added" doc:"Bytes that were bought in the period"`
-	Used          uint64    `json:"used" doc:"The bytes that count"`
-	Excess        uint64    `json:"excess" doc:"Used beyond allowance and added; 0 without a quota"`
-	In            uint64    `json:"bytes_in"`
-	Out           uint64    `json:"bytes_out"`
-	In95          *uint64   `json:"p95_in,omitempty" doc:"95th percentile of the five-minute rates so far, in bit/s. Missing if rates are missing"`
-	Out95         *uint64   `json:"p95_out,omitempty"`
-	Incomplete    []string  `json:"incomplete" nullable:"false" hide:"quotes" doc:"Why traffic may be missing; empty if none is"`
+	bill.Figures
+	Statement   uint64   `json:"statement,omitempty" doc:"The number of its statement, once it is closed. The figures then never change"`
+	CorrectedBy []uint64 `json:"corrected_by,omitempty" nullable:"false" doc:"Later statements, for data that came after it was closed"`
 
-	nodes []string // the nodes to ask for this line's rates
+	nodes  []string         // the nodes to ask for this line's rates
+	shares map[string]share // by the node that has counted
 }
 
-func (l *invoiceLine) key() lineKey {
+func (l *invoiceLine) key() lineKey { return keyOf(&l.Figures) }
+
+func keyOf(l *bill.Figures) lineKey {
 	return lineKey{Account: l.Account, VM: l.VM, Start: l.Start.UnixMilli()}
 }
 
 // sumLines adds up the answers to askLines. The lines are sorted, and have no percentiles yet.
-func sumLines(view *fsm.View, chosen selection, answers *stored.Answers[linesAnswer]) []invoiceLine {
-	s := newLineIndex(view, chosen)
-	sums, gaps := map[lineKey]traffic{}, map[lineKey][]string{}
-	for _, q := range loadAll(view) { // a customer without traffic has a line, too
-		if q.vm != "" && isGone(view, q.vm) || q.replaced(view) {
-			continue
+func (s *lineIndex) sumLines(answers *stored.Answers[linesAnswer]) []invoiceLine {
+	byKey := map[lineKey]*invoiceLine{}
+	lineOf := func(k lineKey) *invoiceLine {
+		if byKey[k] == nil {
+			byKey[k] = s.emptyLine(k)
 		}
-		for at := s.Now; at.After(later(s.since(), s.Now.Add(-keptTime))); {
-			p, terms := q.billedAt(at)
-			if s.has(p, q.owner) && terms.Bytes > 0 {
-				sums[lineKey{Account: q.owner, VM: q.vm, Start: p.start.UnixMilli()}] = traffic{}
-			}
-			at = p.start.Add(-time.Millisecond)
-		}
+		return byKey[k]
 	}
-	nodes := map[lineKey][]string{}
+	for k := range s.contractLines {
+		lineOf(k)
+	}
 	for node, a := range answers.Of {
 		for _, share := range a.Lines {
-			nodes[share.lineKey] = append(nodes[share.lineKey], node, answers.Holder[node])
-			sums[share.lineKey] = sums[share.lineKey].plus(share.traffic)
-			if share.Gap != "" {
-				gaps[share.lineKey] = append(gaps[share.lineKey], node+": "+share.Gap)
+			if s.overlaps(share.Account, share.Account) {
+				lineOf(share.lineKey).addShare(&share, node, answers.Holder[node])
 			}
 		}
 	}
-	lost := lossesOf(view, answers, func(a *linesAnswer) []string { return a.Damaged })
-	counting := usage.Wanted(view)
-	for vm := range view.VMs("") {
+	lost := lossesOf(s.view, answers, func(a *linesAnswer) []string { return a.Damaged })
+	counting := usage.Wanted(s.view)
+	for vm := range s.view.VMs("") {
 		if why := lost.uncounted(vm); why != "" && counting {
 			for _, k := range s.linesOf(&row{rowKey: rowKey{VM: vm.ID, Owner: vm.Owner, From: s.Now.UnixMilli()}}) {
-				sums[k], gaps[k] = sums[k].plus(traffic{}), append(gaps[k], why) // the line must not be missing
+				lineOf(k).Incomplete = append(lineOf(k).Incomplete, why)
 			}
 		}
 	}
-	lines := make([]invoiceLine, 0, len(sums))
-	for _, k := range slices.SortedFunc(maps.Keys(sums), lineKey.compare) {
-		line := s.quotaOf(k).line(k, sums[k])
-		line.nodes = nodes[k]
-		line.Incomplete = append(lost.in(period{line.Start, line.End}), gaps[k]...)
-		line.AlsoInAccount = k.VM != "" && s.ofAccount(k.Account).wasSet(line.End.Add(-time.Millisecond))
-		slices.Sort(line.Incomplete)
-		if vm, known := view.VM(k.VM); known {
-			line.Name = vm.Name
+	service := s.serviceTimes()
+	for k, spans := range service { // an account whose whole traffic may be lost needs a line that says so
+		if slices.ContainsFunc(spans, lost.mayHaveLost) {
+			lineOf(k)
 		}
-		lines = append(lines, line)
+	}
+	lines := make([]invoiceLine, 0, len(byKey))
+	for _, k := range slices.SortedFunc(maps.Keys(byKey), lineKey.compare) {
+		line := byKey[k]
+		setTotals(&line.Figures, line.shares)
+		line.Service = mergePeriods(service[k])
+		line.Gaps = bill.MergeGaps(append(line.Gaps, lost.gapsIn(period{line.Start, line.End})...))
+		for _, g := range line.Gaps {
+			line.Incomplete = append(line.Incomplete, g.Why)
+		}
+		slices.Sort(line.Incomplete)
+		line.Incomplete = slices.Compact(line.Incomplete)
+		lines = append(lines, *line)
 	}
 	return lines
 }
 
-func (q *quota) line(k lineKey, t traffic) invoiceLine {
-	p, terms := q.billedAt(time.UnixMilli(k.Start))
-	line := invoiceLine{
-		Account: k.Account, VM: k.VM, Start: p.start, End: p.end, Counts: cmp.Or(terms.Counts, countBoth), Allowance: terms.Bytes,
-		Added: q.added(p, k.Account), Used: terms.counted(t), In: t.In, Out: t.Out,
+// emptyLine returns a line with its terms and purchases.
+func (s *lineIndex) emptyLine(k lineKey) *invoiceLine {
+	line, start := bill.Figures{Account: k.Account, VM: k.VM, Incomplete: []string{}}, time.UnixMilli(k.Start)
+	var p period
+	var terms quotaTerms
+	if c := s.contractOf(k); c != nil {
+		p, terms = c.periodAt(start)
+		line.Name, line.Purchases = c.name, c.purchases(p, k.Account)
+	} else {
+		p = s.upToDate(k.quotaID()).periodWithoutQuota(k.Account, start).within(start, time.Time{})
 	}
-	if allowed := line.Allowance + line.Added; line.Allowance > 0 && line.Used > allowed {
-		line.Excess = line.Used - allowed
+	line.Start, line.End, line.Counts, line.Allowance = p.start, p.end, cmp.Or(terms.Counts, countBoth), terms.Bytes
+	for _, a := range line.Purchases {
+		line.Added += a.Bytes
 	}
-	return line
+	if k.VM != "" {
+		line.Name = cmp.Or(s.nameOf(k, p), line.Name)
+		line.AlsoInAccount = slices.ContainsFunc(s.accountJournal(k.Account).contracts, func(c *contract) bool {
+			return c.began.Before(p.end) && !p.within(c.since, c.until).empty()
+		})
+	}
+	return &invoiceLine{Figures: line, shares: map[string]share{}}
+}
+
+// nameOf returns the last name that the VM of a line had under the line's account, up to the end of a period.
+func (s *lineIndex) nameOf(k lineKey, p period) string {
+	for _, t := range slices.Backward(s.tenancy.Read(s.view).Periods(k.VM)) {
+		if t.Owner == k.Account && t.At.Before(p.end) {
+			return t.Name
+		}
+	}
+	if vm, known := s.view.VM(k.VM); known && vm.Owner == k.Account {
+		return vm.Name
+	}
+	return ""
+}
+
+// addShare adds what a node has counted. holder has answered for that node.
+func (l *invoiceLine) addShare(s *lineShare, node, holder string) {
+	l.nodes, l.shares[node] = append(l.nodes, node, holder), s.share
+	if s.Gap != "" {
+		l.Incomplete = append(l.Incomplete, node+": "+s.Gap)
+	}
+	for _, g := range s.Gaps {
+		l.Gaps = append(l.Gaps, bill.TrafficGap{Start: g.From, End: g.Until, VM: g.VM, Why: node + ": " + g.text(), Recorded: holder == node})
+	}
+}
+
+func setTotals(l *bill.Figures, shares map[string]share) {
+	var sum share
+	for _, s := range shares {
+		sum = sum.add(s)
+	}
+	l.In, l.Out, l.WaivedIn, l.WaivedOut = sum.In, sum.Out, sum.Waived.In, sum.Waived.Out
+	l.Used, l.Excess = (&quotaTerms{Counts: l.Counts}).counted(sum.traffic), 0
+	if allowed := l.Allowance + l.Added; l.Allowance > 0 && l.Used > allowed {
+		l.Excess = l.Used - allowed
+	}
+}
+
+// nodesOf returns the nodes to ask for the rates of some lines.
+func nodesOf(lines []invoiceLine) (nodes []string) {
+	for i := range lines {
+		nodes = append(nodes, lines[i].nodes...)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 func ratesQuestionFor(chosen selection, lines []invoiceLine) ratesQuestion {
@@ -111,6 +158,9 @@ func ratesQuestionFor(chosen selection, lines []invoiceLine) ratesQuestion {
 func addPercentiles(lines []invoiceLine, answers map[string]*[]rates, now time.Time) {
 	for i := range lines {
 		line, sum := &lines[i], series{}
+		if line.Statement > 0 {
+			continue
+		}
 		for _, a := range answers {
 			if i < len(*a) {
 				sum = sum.plus((*a)[i], 0)
@@ -121,5 +171,6 @@ func addPercentiles(lines []invoiceLine, answers map[string]*[]rates, now time.T
 		}
 		count := min(slotOf(now), slotOf(line.End.Add(-time.Millisecond))) - slotOf(line.Start) + 1
 		line.In95, line.Out95 = new(percentile95(sum.in, count)), new(percentile95(sum.out, count))
+		line.Percentiles = bill.Percentiles(percentilesOf(sum, period{line.Start, line.End}, line.service(), now))
 	}
 }

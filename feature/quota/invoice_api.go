@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"iter"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/quota/internal/bill"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
@@ -26,18 +29,18 @@ const (
 	slowTimeout = 10 * time.Second
 )
 
-func invoiceRoutes() []httpapi.Route {
+func (a *api) invoiceRoutes() []httpapi.Route {
 	read := func(path, id, summary string) httpapi.Operation {
 		return httpapi.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true}
 	}
 	return []httpapi.Route{
-		httpapi.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in his own period"), invoice),
+		httpapi.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in their own period"), a.invoice),
 		httpapi.Stream(httpapi.Streaming{
 			Operation:    read(invoicePath+".csv", "traffic-invoice-csv", "Get all lines of the invoice as CSV"),
 			Response:     httpapi.Body{Description: "The lines", Types: map[string]any{"text/csv": nil}},
 			WriteTimeout: time.Hour,
-		}, invoiceCSV),
-		httpapi.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), monthUsage),
+		}, a.invoiceCSV),
+		httpapi.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), a.monthUsage),
 		httpapi.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPut, Path: countingPath, ID: "put-traffic-counting", Summary: "Count public traffic also without a quota",
@@ -57,18 +60,40 @@ type invoiceInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Only the lines of this account"`
 }
 
-func askForLines(ctx context.Context, f httpapi.Fleet, chosen selection) []invoiceLine {
-	return sumLines(f.View(), chosen, stored.Ask(ctx, f, slowTimeout, askLines, chosen))
+// askForLines returns the chosen lines, sorted. Closed ones have the figures of their statements, the others have no percentiles yet.
+func (a *api) askForLines(ctx context.Context, f httpapi.Fleet, chosen selection) []invoiceLine {
+	return a.linesFrom(ctx, f.View(), chosen, stored.Ask(ctx, f, slowTimeout, askLines, chosen))
+}
+
+func (a *api) linesFrom(ctx context.Context, view *fsm.View, chosen selection, answers *stored.Answers[linesAnswer]) []invoiceLine {
+	lines := newLineIndex(view, a.tenancy, chosen).sumLines(answers)
+	if chosen.Month == "" {
+		return lines
+	}
+	return readClosed(ctx, a.archive, view, chosen).overlay(lines, chosen.Now)
+}
+
+// pageRange returns accounts that have more than a page of lines after an account, so that a page need not compute the whole invoice.
+func pageRange(answers *stored.Answers[linesAnswer], first string, limit int) accountRange {
+	keys := map[lineKey]bool{}
+	for _, a := range answers.Of {
+		for i := range a.Lines {
+			if a.Lines[i].Account > first {
+				keys[a.Lines[i].lineKey] = true
+			}
+		}
+	}
+	if len(keys) <= limit {
+		return accountRange{first: first}
+	}
+	return accountRange{first, slices.SortedFunc(maps.Keys(keys), lineKey.compare)[limit].Account}
 }
 
 // withPercentiles iterates over the lines, and gives them their percentiles on the way.
 func withPercentiles(ctx context.Context, f httpapi.Fleet, chosen selection, lines []invoiceLine) iter.Seq[invoiceLine] {
 	return func(yield func(invoiceLine) bool) {
 		for some := range slices.Chunk(lines, ratedAtOnce) {
-			var nodes []string
-			for i := range some {
-				nodes = append(nodes, some[i].nodes...)
-			}
+			nodes := nodesOf(slices.DeleteFunc(slices.Clone(some), func(l invoiceLine) bool { return l.Statement > 0 }))
 			addPercentiles(some, stored.Ask(ctx, f.Only(nodes), slowTimeout, askRates, ratesQuestionFor(chosen, some)).Of, chosen.Now)
 			for _, line := range some {
 				if !yield(line) {
@@ -79,13 +104,17 @@ func withPercentiles(ctx context.Context, f httpapi.Fleet, chosen selection, lin
 	}
 }
 
-func invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*feature.Output[wire.Page[invoiceLine]], error) {
-	chosen := selection{Month: in.Month, Account: in.Account, Now: time.Now()}
+func (a *api) invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*feature.Output[wire.Page[invoiceLine]], error) {
+	chosen := selection{Month: in.Month, Account: in.Account, Now: a.now()}
 	cursor := func(l invoiceLine) string {
 		return fmt.Sprintf("%s\x00%s\x00%015d", l.Account, l.VM, l.Start.UnixMilli())
 	}
 	page, err := httpapi.Paginate(in.PageInput, "invoice", func(after string) iter.Seq[invoiceLine] {
-		return slices.Values(slices.DeleteFunc(askForLines(ctx, f, chosen), func(l invoiceLine) bool { return cursor(l) <= after }))
+		answers := stored.Ask(ctx, f, slowTimeout, askLines, chosen)
+		account, _, _ := strings.Cut(after, "\x00")
+		chosen.page = pageRange(answers, account, in.Limit)
+		lines := a.linesFrom(ctx, f.View(), chosen, answers)
+		return slices.Values(slices.DeleteFunc(lines, func(l invoiceLine) bool { return cursor(l) <= after }))
 	}, cursor, func(l invoiceLine) invoiceLine { return l })
 	if err != nil {
 		return nil, err
@@ -94,22 +123,25 @@ func invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*feature.O
 	return &feature.Output[wire.Page[invoiceLine]]{Body: page}, nil
 }
 
-func invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInput, w http.ResponseWriter, _ *http.Request) error {
-	chosen := selection{Month: in.Month, Account: in.Account, Now: time.Now()}
+func (a *api) invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInput, w http.ResponseWriter, _ *http.Request) error {
+	chosen := selection{Month: in.Month, Account: in.Account, Now: a.now()}
 	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	out := csv.NewWriter(w)
 	defer out.Flush()
-	_ = out.Write(strings.Fields( // the next write fails too
-		"account vm name period_start period_end counts allowance added used excess bytes_in bytes_out p95_in p95_out incomplete also_in_account"))
-	for line := range withPercentiles(ctx, f, chosen, askForLines(ctx, f, chosen)) {
-		if out.Write(line.cells()) != nil {
+	_ = out.Write(strings.Fields(lineColumns + " statement corrected_by")) // the next write fails too
+	for line := range withPercentiles(ctx, f, chosen, a.askForLines(ctx, f, chosen)) {
+		if out.Write(append(lineCells(&line.Figures), numberText(line.Statement), numberText(line.CorrectedBy...))) != nil {
 			break // the caller has gone
 		}
 	}
 	return nil
 }
 
-func (l *invoiceLine) cells() []string {
+// lineColumns names the cells of a line in CSV.
+const lineColumns = "account vm name period_start period_end counts allowance added used excess bytes_in bytes_out p95_in p95_out " +
+	"incomplete also_in_account waived_in waived_out " + percentileColumns
+
+func lineCells(l *bill.Figures) []string {
 	cells := []string{
 		text.SpreadsheetCell(l.Account), text.SpreadsheetCell(l.VM), text.SpreadsheetCell(l.Name),
 		l.Start.Format(time.RFC3339), l.End.Format(time.RFC3339), l.Counts,
@@ -121,5 +153,7 @@ func (l *invoiceLine) cells() []string {
 		}
 		cells = append(cells, cell)
 	}
-	return append(cells, strconv.FormatBool(len(l.Incomplete) > 0), strconv.FormatBool(l.AlsoInAccount))
+	cells = append(cells, strconv.FormatBool(len(l.Incomplete) > 0), strconv.FormatBool(l.AlsoInAccount))
+	cells = append(cells, strconv.FormatUint(l.WaivedIn, 10), strconv.FormatUint(l.WaivedOut, 10))
+	return append(cells, percentiles(l.Percentiles).cells()...)
 }

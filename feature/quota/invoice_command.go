@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -20,25 +21,37 @@ type invoiceCmd struct {
 	CSV     bool   `name:"csv" help:"Print CSV, with exact numbers."`
 }
 
-func (c *invoiceCmd) Run(ctx context.Context, t feature.Terminal) error {
+func linesQuery(month, account string) (url.Values, error) {
 	query := url.Values{}
-	if c.Month != "" {
-		if _, err := time.Parse(monthLayout, c.Month); err != nil {
-			return fmt.Errorf("--month %q: want a year and a month, such as 2026-11", c.Month)
+	if month != "" {
+		if _, err := time.Parse(monthLayout, month); err != nil {
+			return nil, fmt.Errorf("--month %q: want a year and a month, such as 2026-11", month)
 		}
-		query.Set("month", c.Month)
+		query.Set("month", month)
 	}
-	if c.Account != "" {
-		query.Set("account", c.Account)
+	if account != "" {
+		query.Set("account", account)
+	}
+	return query, nil
+}
+
+func printCSV(ctx context.Context, t feature.Terminal, path string, query url.Values) error {
+	var file bytes.Buffer
+	if err := t.Download(ctx, path+".csv?"+query.Encode(), &file); err != nil {
+		return err
+	}
+	return t.PrintText(file.String())
+}
+
+func (c *invoiceCmd) Run(ctx context.Context, t feature.Terminal) error {
+	query, err := linesQuery(c.Month, c.Account)
+	if err != nil {
+		return err
 	}
 	if c.CSV {
-		var file bytes.Buffer
-		if err := t.Download(ctx, invoicePath+".csv?"+query.Encode(), &file); err != nil {
-			return err
-		}
-		return t.PrintText(file.String())
+		return printCSV(ctx, t, invoicePath, query)
 	}
-	lines, err := allLines(ctx, t, query)
+	lines, err := allPages[invoiceLine](ctx, t, invoicePath, query)
 	if err != nil {
 		return err
 	}
@@ -51,18 +64,25 @@ func (c *invoiceCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	var rows [][]string
 	for i := range lines {
-		rows = append(rows, lines[i].columns())
+		statement := numberText(lines[i].Statement)
+		if len(lines[i].CorrectedBy) > 0 {
+			statement += ", corrected by " + numberText(lines[i].CorrectedBy...)
+		}
+		rows = append(rows, append(tableRow(&lines[i].Figures), statement))
 	}
-	head := []string{"ACCOUNT", "VM", "FROM", "UNTIL", "ALLOWANCE", "ADDED", "USED", "EXCESS", "95TH IN/OUT", "INCOMPLETE"}
-	return t.PrintTable(head, rows)
+	return t.PrintTable(append(lineHeadings(), "STATEMENT"), rows)
 }
 
-func allLines(ctx context.Context, t feature.Terminal, query url.Values) ([]invoiceLine, error) {
-	lines := []invoiceLine{}
+func lineHeadings() []string {
+	return []string{"ACCOUNT", "VM", "FROM", "UNTIL", "ALLOWANCE", "ADDED", "USED", "EXCESS", "WAIVED", "95TH IN/OUT", "INCOMPLETE"}
+}
+
+func allPages[T any](ctx context.Context, t feature.Terminal, path string, query url.Values) ([]T, error) {
+	lines := []T{}
 	query.Set("limit", strconv.Itoa(ratedAtOnce))
 	for {
-		var page wire.Page[invoiceLine]
-		if err := t.Get(ctx, invoicePath, query, &page); err != nil {
+		var page wire.Page[T]
+		if err := t.Get(ctx, path, query, &page); err != nil {
 			return nil, err
 		}
 		lines = append(lines, page.Items...)
@@ -73,7 +93,7 @@ func allLines(ctx context.Context, t feature.Terminal, query url.Values) ([]invo
 	}
 }
 
-func (l *invoiceLine) columns() []string {
+func tableRow(l *bill.Figures) []string {
 	unlessZero := func(bytes uint64) string {
 		if bytes == 0 {
 			return ""
@@ -90,6 +110,7 @@ func (l *invoiceLine) columns() []string {
 	}
 	return []string{
 		l.Account, vm, l.Start.Format(time.DateOnly), l.End.Format(time.DateOnly), unlessZero(l.Allowance),
-		unlessZero(l.Added), size(l.Used).String(), unlessZero(l.Excess), percentiles, text.FirstFew(l.Incomplete, 1, "; "),
+		unlessZero(l.Added), size(l.Used).String(), unlessZero(l.Excess), unlessZero(l.WaivedIn + l.WaivedOut), percentiles,
+		text.FirstFew(l.Incomplete, 1, "; "),
 	}
 }

@@ -24,7 +24,7 @@ func (b *bed) book(node, vm string, bytes uint64, d time.Duration) {
 
 func (b *bed) invoice(month string) []invoiceLine {
 	chosen := selection{Month: month, Now: b.now}
-	lines := sumLines(b.fleet.View(), chosen, askAll(b, askLines, chosen))
+	lines := newLineIndex(b.fleet.View(), &tenancy.Reader{}, chosen).sumLines(askAll(b, askLines, chosen))
 	addPercentiles(lines, askAll(b, askRates, ratesQuestionFor(chosen, lines)).Of, b.now)
 	return lines
 }

@@ -1,8 +1,6 @@
 package quota
 
 import (
-	"slices"
-
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
@@ -11,10 +9,34 @@ var kindQuota = objects.Extend[quota](shared.Quotas)
 
 const inheritedKey = "inherited"
 
-// quotasByOrigin finds the few quotas that also count the traffic of other VMs than their own.
-var quotasByOrigin = kindQuota.Index(func(id string, q *quota) []string {
-	if slices.ContainsFunc(q.VMs, func(vm string) bool { return objects.OfVM+vm != id }) {
-		return []string{inheritedKey}
+// quotasByOrigin finds the few quotas that also count the traffic of other VMs than their own: all of them, or those for one such VM.
+var quotasByOrigin = kindQuota.Index(func(id string, q *quota) (keys []string) {
+	for _, vm := range q.VMs {
+		if objects.OfVM+vm != id {
+			keys = append(keys, objects.OfVM+vm, inheritedKey)
+		}
 	}
-	return nil
+	return keys
 })
+
+const maxJournalParts = 200_000
+
+// kindJournal has no owner and no lifecycle, because a journal outlives its quota and its VM.
+var kindJournal = objects.Declare(objects.Spec[journalPart]{Name: "quota_journal", Limit: maxJournalParts})
+
+// journalsBySubject finds journals by the accounts that had the quota, and by the other VMs whose traffic it has taken on.
+var journalsBySubject = kindJournal.Index(func(_ string, part *journalPart) (keys []string) {
+	for _, e := range part.Entries {
+		if e.Event == eventBegin {
+			keys = append(keys, ofAccount+e.Account)
+		}
+		for _, s := range e.Sources {
+			if objects.OfVM+s.VM != part.Quota {
+				keys = append(keys, objects.OfVM+s.VM)
+			}
+		}
+	}
+	return keys
+})
+
+var kindProgress = objects.Declare(objects.Spec[progress]{Name: "quota_journal_progress"})

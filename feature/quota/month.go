@@ -26,6 +26,11 @@ func (m *meter) month(dir *filestore.Dir, begin time.Time) *rowsAnswer {
 		return nil
 	}
 	rows := slices.DeleteFunc(all.Rows, func(r row) bool { return !p.has(r.from()) })
+	for _, g := range all.Gaps {
+		if g.touches(p) {
+			rows = append(rows, row{rowKey: rowKey{VM: g.VM, Owner: g.Owner}, Gap: g.Why})
+		}
+	}
 	for i := range rows {
 		rows[i].From = begin.UnixMilli()
 	}
@@ -51,17 +56,19 @@ type trafficOfVM struct {
 	Name       string `json:"name,omitempty" doc:"Of the VM, if the fleet still knows it"`
 	In         uint64 `json:"bytes_in"`
 	Out        uint64 `json:"bytes_out"`
+	WaivedIn   uint64 `json:"waived_in" doc:"Bytes that are not billed, such as those of attacks. They are not part of bytes_in"`
+	WaivedOut  uint64 `json:"waived_out"`
 	Incomplete string `json:"incomplete,omitempty" doc:"Why some of its traffic is missing"`
 }
 
-func monthUsage(ctx context.Context, f httpapi.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
-	month := cmp.Or(in.Month, time.Now().UTC().Format(monthLayout))
+func (a *api) monthUsage(ctx context.Context, f httpapi.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
+	month := cmp.Or(in.Month, a.now().UTC().Format(monthLayout))
 	begin, _ := time.Parse(monthLayout, month) // the pattern has checked it
-	return &feature.Output[trafficOfMonth]{Body: sumMonth(f.View(), begin, stored.Ask(ctx, f, slowTimeout, askMonth, begin))}, nil
+	return &feature.Output[trafficOfMonth]{Body: sumMonth(f.View(), begin, a.now(), stored.Ask(ctx, f, slowTimeout, askMonth, begin))}, nil
 }
 
 // sumMonth adds up the answers to askMonth.
-func sumMonth(view *fsm.View, begin time.Time, answers *stored.Answers[rowsAnswer]) trafficOfMonth {
+func sumMonth(view *fsm.View, begin, now time.Time, answers *stored.Answers[rowsAnswer]) trafficOfMonth {
 	out := trafficOfMonth{Month: begin.Format(monthLayout), Counting: usage.Wanted(view), Items: []trafficOfVM{}}
 	p, lost := period{begin, begin.AddDate(0, 1, 0)}, lossesOf(view, answers, (*rowsAnswer).damaged)
 	out.Incomplete = lost.in(p)
@@ -70,12 +77,12 @@ func sumMonth(view *fsm.View, begin time.Time, answers *stored.Answers[rowsAnswe
 		rows = append(rows, a.Rows...)
 	}
 	for vm := range view.VMs("") {
-		if out.Counting && p.has(time.Now()) && lost.uncounted(vm) != "" {
+		if out.Counting && p.has(now) && lost.uncounted(vm) != "" {
 			rows = append(rows, row{rowKey: rowKey{VM: vm.ID, Owner: vm.Owner, From: begin.UnixMilli()}, Gap: "its present traffic is not known"})
 		}
 	}
 	for _, r := range joinRows(rows) {
-		item := trafficOfVM{Account: r.Owner, VM: r.VM, In: r.In, Out: r.Out, Incomplete: r.Gap}
+		item := trafficOfVM{Account: r.Owner, VM: r.VM, In: r.In, Out: r.Out, WaivedIn: r.Waived.In, WaivedOut: r.Waived.Out, Incomplete: r.Gap}
 		if vm, known := view.VM(r.VM); known {
 			item.Name = vm.Name
 		}

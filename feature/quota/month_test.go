@@ -128,7 +128,7 @@ func TestAnAccountSharesItsQuotaAndASaleEndsThat(t *testing.T) {
 	}
 	agrees(t, "both VMs", b.periods(id)[0], own)
 	begin := time.Date(b.now.Year(), b.now.Month(), 1, 0, 0, 0, 0, time.UTC)
-	month := sumMonth(b.fleet.View(), begin, askAll(b, askMonth, begin)).Items
+	month := sumMonth(b.fleet.View(), begin, b.now, askAll(b, askMonth, begin)).Items
 	month = slices.DeleteFunc(month, func(m trafficOfVM) bool { return m.Out == 0 })
 	if len(month) != 3 || month[2].Account != "bob" || month[0].Out+month[1].Out != b.periods(id)[0].Out {
 		t.Errorf("the bills of the month are %+v", month)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 )
 
@@ -65,6 +64,16 @@ func (m *meter) extract(dir *filestore.Dir, since time.Time) (*extract, error) {
 			return nil, err
 		}
 	}
+	if files, err = pageFiles(dir); err != nil { // reading may have repaired pages
+		return nil, err
+	}
+	for _, f := range files {
+		if f.Lost != 0 { // it was repaired from an older replica
+			e.damaged = append(e.damaged, dayOfFile(f.Name))
+		}
+	}
+	slices.Sort(e.damaged)
+	e.damaged = slices.Compact(e.damaged)
 	e.pages = append(e.pages, extractPage{sums: &open.open.sums, file: filestore.File{Name: open.name}, open: true, rates: open.open.Rates})
 	slices.SortFunc(e.pages, func(a, b extractPage) int { return strings.Compare(a.file.Name, b.file.Name) })
 	return e, nil
@@ -73,7 +82,7 @@ func (m *meter) extract(dir *filestore.Dir, since time.Time) (*extract, error) {
 // openPage returns a ledger with only its open page, which the caller may keep.
 func (m *meter) openPage(dir *filestore.Dir) (*ledger, error) {
 	if own, err := m.store.Own(); err != nil || own != dir {
-		return openCopy(dir, m.node.View())
+		return m.openCopy(dir)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,16 +96,28 @@ func (m *meter) openPage(dir *filestore.Dir) (*ledger, error) {
 }
 
 // openCopy reads the ledger of a node that is down or retired. The VMs that ran there at its end have a gap, and no others.
-func openCopy(dir *filestore.Dir, view *fsm.View) (*ledger, error) {
+func (m *meter) openCopy(dir *filestore.Dir) (*ledger, error) {
+	view, origin := m.node.View(), m.originOf(dir)
 	l, err := openLedger(dir)
 	if err != nil {
 		return nil, err
 	}
-	l.bookWaiting(view, func(*unbooked) bool { return true })
+	l.bookDue(func(*unbooked) bool { return true })
 	for _, r := range l.open.Readings {
-		l.row(r.Row).Gap = "the node has not reported its traffic after " + r.At.UTC().Format(time.RFC3339)
+		until := later(r.At, unreportedUntil(view, origin, r.Row.VM, m.node.Now()))
+		l.markGap(r.Row, r.At, until, "the node has not reported its traffic after "+r.At.UTC().Format(time.RFC3339))
 	}
 	return l, nil
+}
+
+func (m *meter) originOf(dir *filestore.Dir) string {
+	copies, _ := m.store.Copies() // dir is among those that can be read
+	for origin, d := range copies {
+		if d == dir {
+			return origin
+		}
+	}
+	return ""
 }
 
 // each calls take with each page, and with a function that says whether the page's traffic of a VM counts; see sums.BookedUntil.

@@ -3,18 +3,14 @@ package quota
 import (
 	"strconv"
 	"time"
+
+	"github.com/palisade/palisade/feature/quota/internal/bill"
 )
 
 // percentileColumns names the cells of percentiles in CSV.
 const percentileColumns = "p95_total p95_service_in p95_service_out p95_service_total"
 
-// percentiles are the 95th percentiles that contracts use besides those of each direction over the whole period.
-type percentiles struct {
-	Total95        *uint64 `json:"p95_total,omitempty" doc:"95th percentile of in + out, added sample by sample, in bit/s"`
-	ServiceIn95    *uint64 `json:"p95_service_in,omitempty" doc:"Like p95_in, but only over the time in which the customer had a VM of this line"`
-	ServiceOut95   *uint64 `json:"p95_service_out,omitempty"`
-	ServiceTotal95 *uint64 `json:"p95_service_total,omitempty"`
-}
+type percentiles bill.Percentiles
 
 // sample is the traffic of one slot.
 type sample struct {

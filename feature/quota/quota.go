@@ -2,11 +2,14 @@
 package quota
 
 import (
+	"maps"
+	"slices"
 	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/feature/quota/internal/archive"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
@@ -20,21 +23,46 @@ const durableFormat = 8
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "quota", Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
-		m, j := newMeter(n), &judge{node: n}
-		index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
-		return feature.Parts{
-			Restrictions: []restrict.Any{m.tables},
-			Samples:      m.attacks.add,
-			Discarded:    m.discarded,
-			Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
-			Stores:       []*filestore.Store{m.store},
-			Leading:      []feature.Loop{{Name: "quotas", Run: j.Run}},
-			Answers:      m.answers(),
-			Reported:     nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
-			Routes:       append(routes(), invoiceRoutes()...),
-			VMDetail:     httpapi.Detail(detail),
-		}
+		return newComponents(n).parts()
 	}}
+}
+
+// components are the parts of the feature on one node.
+type components struct {
+	meter    *meter
+	judge    *judge
+	recorder *recorder
+	closer   *closer
+	api      *api
+}
+
+func newComponents(n feature.Node) *components {
+	m, statements := newMeter(n), archive.New[statementBatch](n)
+	return &components{
+		meter: m, judge: &judge{node: n}, recorder: &recorder{node: n, tenancy: &m.past},
+		closer: &closer{node: n, archive: statements, tenancy: &m.past},
+		api:    &api{now: n.Now, archive: statements, tenancy: &m.past},
+	}
+}
+
+func (c *components) parts() feature.Parts {
+	m, answers := c.meter, c.api.archive.Answers()
+	maps.Copy(answers, m.answers())
+	index := &ledgerIndex{meter: m, contents: map[*filestore.Dir]*ledgerContents{}}
+	return feature.Parts{
+		Restrictions: []restrict.Any{m.tables},
+		Samples:      m.attacks.add,
+		Discarded:    m.discarded,
+		Loops:        []feature.Loop{{Name: "ledger", Run: m.Run}, {Name: "growth", Run: m.reportGrowth}},
+		Stores:       []*filestore.Store{m.store, c.api.archive.Store},
+		Leading: []feature.Loop{
+			{Name: "quotas", Run: c.judge.Run}, {Name: "history", Run: c.recorder.Run}, {Name: "statements", Run: c.closer.Run},
+		},
+		Answers:  answers,
+		Reported: nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
+		Routes:   slices.Concat(c.api.routes(), c.api.invoiceRoutes(), c.api.statementRoutes()),
+		VMDetail: httpapi.Detail(c.api.detail),
+	}
 }
 
 func (m *meter) answers() map[string]fsm.Answerer {

@@ -51,7 +51,7 @@ func newReportingFleet(t *testing.T) *reportingFleet {
 		go func() { _ = run(t.Context()) }()
 	}
 	var err error
-	if f.api, err = httpapi.New(httpapi.Options{Backend: f, Routes: routes()}); err != nil {
+	if f.api, err = httpapi.New(httpapi.Options{Backend: f, Routes: New().New(featuretest.Node(f, feature.Node{})).Routes}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Minute)

@@ -86,11 +86,14 @@ func counted(p *plan) (vms []string, counting bool) {
 
 // reads reports whether an object can change the tables, or the rows that traffic is booked in.
 func (m *meter) reads(s *restrict.State, o *fsm.Object) bool {
-	if o.Kind != fsm.ObjectQuota {
-		return o.Kind == shared.Ceilings.Name() || o.Kind == shared.CountingSetting.Name()
+	changed := o.ID
+	if part, isJournal := kindJournal.Decode(o); isJournal {
+		changed = part.Quota
+	} else if o.Kind != fsm.ObjectQuota {
+		return o.Kind == shared.Ceilings.Name() || o.Kind == shared.CountingSetting.Name() || o.Kind == shared.CountingBegun.Name()
 	}
 	for id := range s.Local.NICs.All() {
-		if vm, known := s.View.VM(id); known && (o.ID == feature.OfVM+id || o.ID == accountID(vm.Owner)) {
+		if vm, known := s.View.VM(id); known && (changed == feature.OfVM+id || changed == accountID(vm.Owner)) {
 			return true
 		}
 	}

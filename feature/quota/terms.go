@@ -45,8 +45,10 @@ type quota struct {
 	VMs       []string    `json:"vms,omitempty"`
 	Resets    []time.Time `json:"resets,omitempty"` // each begins a period; the oldest first
 	Additions []addition  `json:"additions,omitempty"`
-	Past      []pastTerms `json:"past,omitempty"` // for invoices of past periods; the oldest first
+	Past      []pastTerms `json:"past,omitempty"` // the oldest first; the journal has all of them
 	Reached   reached     `json:"reached,omitzero"`
+	// Journaled is false in a quota that was set before historyFormat, whose past is known only from the fields above.
+	Journaled bool `json:"journaled,omitempty"`
 
 	id        string
 	stored    *fsm.Object // nil if the quota is not set yet
@@ -54,6 +56,7 @@ type quota struct {
 	owner     string      // whose traffic counts now
 	name      string      // of the VM
 	inherited bool        // the VM has just replaced another, and VMs is not stored yet
+	upgrading bool        // the upgrade to historyFormat is not final
 }
 
 // reached is what the leader has found and done in a period.
@@ -91,7 +94,7 @@ func load(view *fsm.View, id string) (*quota, bool) {
 }
 
 func (q *quota) identify(view *fsm.View, id string, stored *fsm.Object) {
-	q.id, q.stored, q.owner = id, stored, q.Account
+	q.id, q.stored, q.owner, q.upgrading = id, stored, q.Account, view.Format() < historyFormat
 	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
 		if q.vm = vm; !slices.Contains(q.VMs, vm) {
 			q.VMs, q.inherited = append(q.VMs, vm), true
@@ -153,33 +156,6 @@ func midnight(year int, month time.Month, day int, zone *time.Location) time.Tim
 	return t
 }
 
-// period is the half-open interval [start, end).
-type period struct{ start, end time.Time }
-
-func (p period) has(t time.Time) bool { return !t.Before(p.start) && t.Before(p.end) }
-
-// periodAt returns the period that a time is in.
-func (q *quota) periodAt(t time.Time) period {
-	zone := q.location()
-	year, month, _ := t.In(zone).Date()
-	begins := func(month time.Month) time.Time {
-		days := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
-		return midnight(year, month, min(cmp.Or(q.Day, 1), days), zone)
-	}
-	if t.Before(begins(month)) {
-		month--
-	}
-	p := period{begins(month), begins(month + 1)}
-	for _, reset := range q.Resets {
-		if p.has(reset) && reset.After(t) {
-			p.end = reset.In(zone)
-		} else if p.has(reset) {
-			p.start = reset.In(zone)
-		}
-	}
-	return p
-}
-
 func (q *quota) keyAt(t time.Time) sumKey {
 	return sumKey{q.periodAt(t).start.UnixMilli(), q.owner, q.Counts}
 }
@@ -195,35 +171,6 @@ func (q *quota) added(p period, owner string) (sum uint64) {
 		}
 	}
 	return sum
-}
-
-// setTerms replaces the terms. On invoices, the periods that have ended keep theirs.
-func (q *quota) setTerms(t quotaTerms, now time.Time) {
-	open, old := q.billedAt(now)
-	q.quotaTerms = t
-	until := later(open.start, q.periodAt(now).start)
-	if n := len(q.Past); n == 0 || q.Past[n-1].Until.Before(until) {
-		q.Past = last(append(q.Past, pastTerms{old, until}), keptPeriods)
-	}
-}
-
-// billedAt returns the period of the invoice that a time is in, and its terms. Unlike those of periodAt, these periods stay as they were
-// when the day or the zone changes, so no traffic is on two invoices.
-func (q *quota) billedAt(t time.Time) (period, quotaTerms) {
-	then, inForce := *q, period{end: t.Add(longestPeriod)}
-	for _, past := range q.Past {
-		if past.Until.After(t) {
-			then.quotaTerms, inForce.end = past.quotaTerms, past.Until
-			break
-		}
-		inForce.start = past.Until
-	}
-	p := then.periodAt(t)
-	p.start = later(inForce.start, p.start)
-	if inForce.end.Before(p.end) {
-		p.end = inForce.end
-	}
-	return p, then.quotaTerms
 }
 
 // traffic is an amount of bytes, seen from the VM.

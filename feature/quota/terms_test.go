@@ -59,7 +59,7 @@ func TestSizes(t *testing.T) {
 
 func TestNamesAreNoFormulas(t *testing.T) {
 	got := string(asCSV([]quotaPeriod{{Days: []quotaDay{{Day: "2027-01-01", VM: "vm1", Owner: `=HYPERLINK("x",1)`, In: 1, Out: 2}}}}))
-	if !strings.HasSuffix(got, `,2027-01-01,vm1,"'=HYPERLINK(""x"",1)",1,2,false`+"\n") {
+	if !strings.HasSuffix(got, `,2027-01-01,vm1,"'=HYPERLINK(""x"",1)",1,2,false,0,0`+"\n") {
 		t.Error(got)
 	}
 }

@@ -29,7 +29,22 @@ func (c Counting) Put() fsm.PutObject {
 // Wanted reports whether nodes count public traffic. They count it for all VMs or for none, so that a VM has its traffic from before it
 // got a quota, or before it was recognized as reinstalled.
 func Wanted(view *fsm.View) bool {
-	return shared.Quotas.Count(view) > 0 || HasCeilings(view) || CountingOf(view).Always
+	return shared.CountingBegun.Count(view) > 0 || needed(view) || CountingOf(view).Always
+}
+
+func needed(view *fsm.View) bool { return shared.Quotas.Count(view) > 0 || HasCeilings(view) }
+
+// KeepCounting returns the op, if one is due, that lets counting go on after the last quota or ceiling is deleted. It needs format 10.
+func KeepCounting(view *fsm.View) []fsm.Op {
+	if shared.CountingBegun.Count(view) > 0 || !needed(view) {
+		return nil
+	}
+	return []fsm.Op{shared.CountingBegun.Put(countingID, struct{}{}, nil)}
+}
+
+// StopCounting returns the op that undoes KeepCounting. ok is false if there is nothing to undo, or if counting is still needed.
+func StopCounting(view *fsm.View) (op fsm.Op, ok bool) {
+	return shared.CountingBegun.Delete(countingID, 0), shared.CountingBegun.Count(view) > 0 && !needed(view)
 }
 
 // HasCeilings reports whether any ceiling is set for the traffic of a day or a month.

@@ -1,0 +1,206 @@
+package quota
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/quota/internal/archive"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/reconcile"
+)
+
+const (
+	// closeAfter is the time from the end of a period to its statement. It is also the longest wait for a silent node.
+	closeAfter = time.Hour
+	closeEvery = time.Hour
+	// The pause between two calls to a silent node grows from firstRetry to lastRetry.
+	firstRetry, lastRetry = 5 * time.Second, 10 * time.Minute
+	// recentMonths are checked in each round. A period that has just ended began in one of them. Older ones are checked once a day.
+	recentMonths = 3
+	// maxBatchBytes keeps a file well within what one node can send to another.
+	maxBatchBytes = 2 << 20
+)
+
+// errNodeSilent postpones closing.
+var errNodeSilent = errors.New("a node does not answer")
+
+// closer closes ended periods into statements, and corrects these when late data arrives. It runs on the leader. A new leader needs nothing
+// from the old one.
+type closer struct {
+	node    feature.Node
+	archive *statementArchive
+	tenancy *tenancy.Reader
+
+	silent     map[string]silence  // by node
+	retry      time.Duration       // after errNodeSilent
+	checkedAll time.Time           // by the monotonic clock
+	checked    map[string][32]byte // by month: a hash of the ended lines when they last needed no statement
+}
+
+// silence says when a node first and last failed to answer, by the monotonic clock.
+type silence struct{ first, last time.Time }
+
+func (c *closer) reset() {
+	c.silent, c.checked, c.checkedAll = map[string]silence{}, map[string][32]byte{}, time.Time{}
+}
+
+// Run works until ctx ends.
+func (c *closer) Run(ctx context.Context) error {
+	c.reset()
+	return reconcile.Loop{Node: &c.node, Delay: firstRetry, Every: closeEvery, While: mayHaveStatements, Reconcile: c.round}.Run(ctx)
+}
+
+// mayHaveStatements reports whether the fleet has ever counted traffic. A restored state may have forgotten that.
+func mayHaveStatements(view *fsm.View) bool {
+	return view.Format() >= historyFormat && (kindProgress.Count(view) > 0 || archive.Epoch(view) > 1)
+}
+
+func (c *closer) round(ctx context.Context) (time.Duration, error) {
+	if !mayHaveStatements(c.node.View()) {
+		return reconcile.Idle, nil
+	}
+	began := time.Now()
+	err := c.closeAll(ctx)
+	if errors.Is(err, errNodeSilent) {
+		return c.retry, nil
+	}
+	maps.DeleteFunc(c.silent, func(_ string, s silence) bool { return s.last.Before(began) })
+	return reconcile.Idle, err
+}
+
+// await returns errNodeSilent until each of some nodes has been silent for closeAfter. Then periods are closed with a gap.
+func (c *closer) await(silent []wire.SilentNode) (err error) {
+	for _, n := range silent {
+		s := silence{first: cmp.Or(c.silent[n.Node].first, time.Now()), last: time.Now()}
+		c.silent[n.Node] = s
+		if waited := s.last.Sub(s.first); waited < closeAfter {
+			err, c.retry = errNodeSilent, min(max(waited, firstRetry), lastRetry)
+		}
+	}
+	return err
+}
+
+func (c *closer) commit(ctx context.Context) error {
+	silent, err := c.archive.Commit(ctx, func(b *statementBatch) error { return restoreJournals(ctx, &c.node, b.Journals) })
+	if err != nil {
+		return err
+	}
+	return c.await(silent)
+}
+
+func (c *closer) closeAll(ctx context.Context) (unavailable error) {
+	if err := c.commit(ctx); err != nil {
+		return err
+	}
+	now, months := c.node.Now().UTC().Truncate(time.Millisecond), recentMonths
+	if time.Since(c.checkedAll) >= 24*time.Hour {
+		months = keptPeriods
+	}
+	for back := months - 1; back >= 0; back-- {
+		month := time.Date(now.Year(), now.Month()-time.Month(back), 1, 0, 0, 0, 0, time.UTC).Format(monthLayout)
+		if err := c.closeMonth(ctx, selection{Month: month, Now: now}); errors.Is(err, archive.ErrUnavailable) {
+			unavailable = err
+		} else if err != nil {
+			return err
+		}
+	}
+	if months == keptPeriods {
+		c.checkedAll = time.Now()
+	}
+	return unavailable
+}
+
+// closeMonth issues the statements that the periods beginning in a month need.
+func (c *closer) closeMonth(ctx context.Context, chosen selection) (unavailable error) {
+	view := c.node.View()
+	p, _ := kindProgress.Get(view, progressID)
+	chosen.Writes = p.Writes
+	answers := stored.Ask(ctx, fanout.Members(view, c.node.Ask, slowTimeout), 0, askLines, chosen)
+	if err := cmp.Or(ctx.Err(), c.await(answers.Silent)); err != nil {
+		return err
+	}
+	index := newLineIndex(view, c.tenancy, chosen)
+	ended := slices.DeleteFunc(index.sumLines(answers), func(l invoiceLine) bool { return chosen.Now.Sub(l.End) < closeAfter })
+	hash := sha256.Sum256(encoded(ended))
+	if len(ended) == 0 || c.checked[chosen.Month] == hash {
+		return nil
+	}
+	closed := readClosed(ctx, c.archive, view, chosen)
+	due := slices.DeleteFunc(ended, func(l invoiceLine) bool {
+		err := closed.unknown(&l) // fail closed: a second first statement would bill the period twice
+		unavailable = cmp.Or(err, unavailable)
+		return err != nil || revise(&l, closed.byLine[l.key()]) == nil
+	})
+	if len(due) > 0 {
+		return cmp.Or(c.issue(ctx, index, due, closed), unavailable)
+	}
+	if unavailable == nil {
+		c.checked[chosen.Month] = hash
+	}
+	return unavailable
+}
+
+// issue writes and commits a statement for each line.
+func (c *closer) issue(ctx context.Context, index *lineIndex, due []invoiceLine, closed *closedLines) error {
+	writer := c.archive.Writer(index.view)
+	for lines := range slices.Chunk(due, ratedAtOnce) {
+		nodes := fanout.Members(index.view, c.node.Ask, slowTimeout)
+		wanted := nodesOf(lines)
+		nodes.IDs = slices.DeleteFunc(nodes.IDs, func(id string) bool { return !slices.Contains(wanted, id) })
+		rates := stored.Ask(ctx, nodes, 0, askRates, ratesQuestionFor(index.selection, lines))
+		if err := cmp.Or(ctx.Err(), c.await(rates.Silent)); err != nil {
+			return err
+		}
+		statements := make([]storedStatement, len(lines))
+		for i := range lines {
+			statements[i] = *revise(&lines[i], closed.byLine[lines[i].key()])
+			lines[i].Figures = statements[i].Figures
+		}
+		addPercentiles(lines, rates.Of, index.Now)
+		for i := range lines {
+			statements[i].Figures = lines[i].Figures
+		}
+		if err := writeDraft(writer, index, statements); err != nil {
+			return err
+		}
+	}
+	return c.commit(ctx)
+}
+
+// writeDraft numbers statements, and writes them with their journals into as few files as their size allows.
+func writeDraft(w *archive.Writer[statementBatch], index *lineIndex, statements []storedStatement) error {
+	content := &statementBatch{Statements: statements, Journals: map[string][]journalEntry{}}
+	for i := range statements {
+		s := &statements[i]
+		s.Number, s.ClosedAt = w.Next()+uint64(i), index.Now
+		ids := []string{s.key().quotaID()}
+		for _, vm := range index.recorded(ids[0]).inherited {
+			ids = append(ids, feature.OfVM+vm)
+		}
+		for _, id := range ids {
+			if j := index.recorded(id); j.stored > 0 {
+				content.Journals[id] = j.entries[:j.stored]
+			}
+		}
+	}
+	if half := len(statements) / 2; half > 0 && len(encoded(content)) > maxBatchBytes {
+		if err := writeDraft(w, index, statements[:half]); err != nil {
+			return err
+		}
+		return writeDraft(w, index, statements[half:])
+	}
+	return w.Write(archive.Batch{
+		Count: uint64(len(statements)), Month: index.Month, ClosedAt: index.Now,
+		FirstAccount: statements[0].Account, LastAccount: statements[len(statements)-1].Account,
+	}, content)
+}
