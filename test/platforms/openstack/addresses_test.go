@@ -14,6 +14,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/applicationcredentials"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/projects"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/extensions/layer3/floatingips"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/extensions/layer3/routers"
@@ -69,6 +70,11 @@ func (s *scene) connectNeutron(t *testing.T) {
 	check(t, err)
 	if err := networks.Create(t.Context(), neutron, networks.CreateOpts{}).Err; !gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
 		t.Errorf("a write with the read-only credential: %v", err)
+	}
+	identity, err := openstack.NewIdentityV3(provider, gophercloud.EndpointOpts{})
+	check(t, err)
+	if projects.Create(t.Context(), identity, projects.CreateOpts{Name: made.Name}).Err == nil {
+		t.Error("the read-only credential has created a project")
 	}
 }
 
