@@ -61,6 +61,11 @@ func benchmarkPacket(b *testing.B, interfaces int, kind *counted) {
 	plain, counted := newBridge(b, host, "plain", interfaces, kind.frame), newBridge(b, host, "counted", interfaces, kind.frame)
 	plain.next, counted.next = kind.source, kind.source
 	m.attach(counted.ports...)
+	for _, port := range counted.ports { // so that the broadcasts take the same path as frames to a NIC's own address
+		if err := m.SetMAC(port, [6]byte(counted.frames[0])); err != nil {
+			b.Fatal(err)
+		}
+	}
 	var without, with []float64
 	for b.Loop() {
 		without, with = append(without, plain.send()), append(with, counted.send())
