@@ -18,7 +18,7 @@ import (
 func TestJoinTokensAreShownOnceAndPinTheFleet(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
-	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{}`}, 404, wire.CodeNotFound)
+	refused(t, s, request{method: "POST", path: "/v1/join-tokens", body: `{}`}, 503, wire.CodeNotReady)
 	ca := f.Form()
 	made := decode[wire.NewJoinToken](t,
 		s.do(t, request{method: "POST", path: "/v1/join-tokens", body: `{"node":"n7","zone":"z2","ttl":"1h"}`}), 201)

@@ -65,7 +65,8 @@ func (s *Resource) createJoinToken(ctx context.Context, in *createJoinTokenInput
 func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 	f, ok := s.Opts.Backend.View().Fleet()
 	if !ok {
-		return pki.JoinToken{}, noFleet()
+		// Right after init, the leader has not stored the fleet yet. Clients retry this code.
+		return pki.JoinToken{}, api.Refuse(wire.CodeNotReady, "this node does not know of a fleet yet; try again")
 	}
 	ca, _ := f.CurrentCA()
 	cert, err := x509.ParseCertificate(ca.Certificate)
