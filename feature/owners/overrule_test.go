@@ -73,6 +73,20 @@ func TestTheHistoryHasAssignments(t *testing.T) {
 	}
 }
 
+func TestOneTenantCannotShortenTheHistory(t *testing.T) {
+	b := newBed(t)
+	b.sell("web", "bob")
+	for i := range 2 * keepOfVM {
+		b.assign("web", "neutron", fsm.UseTranslated, fmt.Sprintf("203.0.113.%d/32", i%2))
+	}
+	if err := b.lead(b.recorder("n1")); err != nil {
+		t.Fatal(err)
+	}
+	if keep, forgotten := kept(new(tenancy.Reader).Read(b.View()), b.View().Time()); len(keep) != keepOfVM+1 || !forgotten.IsZero() {
+		t.Errorf("%d changes are kept, and the history begins at %v", len(keep), forgotten)
+	}
+}
+
 func TestTheLargestChangeFitsIntoAnObject(t *testing.T) {
 	long := strings.Repeat("<", fsm.MaxNameBytes)
 	vm := &fsm.VM{ID: strings.Repeat("x", 128), Name: long, Owner: long}

@@ -45,6 +45,8 @@ func kept(h *tenancy.History, now time.Time) (keep map[change]bool, forgotten ti
 			switch {
 			case i == last && !changes[i].Gone:
 				keep[change{vm, changes[i].Index}] = true
+			case now.Sub(end) <= keepFor && i < last-keepOfVM && onlyFromPools(&changes[i]):
+				// A tenant who keeps moving a floating address must not shorten the history for all others.
 			case now.Sub(end) > keepFor, i < last-keepOfVM:
 				forget(end)
 			default:
@@ -63,6 +65,18 @@ func kept(h *tenancy.History, now time.Time) (keep map[change]bool, forgotten ti
 		}
 	}
 	return keep, forgotten
+}
+
+// onlyFromPools reports whether all addresses of a change are in a platform's networks. A report about one of them goes to a person even
+// if the history has forgotten its holder.
+func onlyFromPools(c *tenancy.Change) bool {
+	pooled := 0
+	for _, a := range c.Assigned {
+		if a.Source != fsm.SourceHypervisor {
+			pooled += len(a.Addresses)
+		}
+	}
+	return c.Account || pooled >= len(c.Addresses)
 }
 
 // tidy forgets what is too old, and joins small objects. Each second in which something changed has left a small object, and the number of
