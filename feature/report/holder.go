@@ -99,6 +99,8 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 		f.Result, f.Why = record.NotOurs, "no VM had the address at that time"
 	case lag > 0 && !periods[0].Includes(latest.last):
 		f.Result, f.Why = record.Unclear, "the address was released at about that time"+periodCandidates(periods)
+	case margin > 0 && r.contradicted(&periods[0], c.address):
+		f.Result, f.Why = record.Unclear, "the address was declared by hand, and the platform contradicts that now"+periodCandidates(periods)
 	case periods[0].Account:
 		f.Result, f.Owner = record.Unclear, periods[0].Owner
 		f.Why = fmt.Sprintf("the account %s had the address, but no single VM, as with NAT", f.Owner) + r.behindNAT(r.view.VMsOf(f.Owner), c)

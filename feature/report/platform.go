@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -89,4 +91,14 @@ func (r *registry) platformDoubt(c claim, margin time.Duration) (lag time.Durati
 		}
 	}
 	return lag, unread
+}
+
+// contradicted reports whether a period rests on a declaration that has proved stale. Nobody knows since when it was wrong.
+func (r *registry) contradicted(p *tenancy.Period, address netip.Addr) bool {
+	assigned := func(a tenancy.Assigned) bool { return slices.ContainsFunc(a.Addresses, single(address).Overlaps) }
+	if p.Until.IsZero() || p.Account || slices.ContainsFunc(p.Assigned, assigned) {
+		return false
+	}
+	vm, known := r.view.VM(p.VM)
+	return known && slices.ContainsFunc(vm.Overruled, func(o fsm.Overruled) bool { return o.Prefix.Contains(address) })
 }

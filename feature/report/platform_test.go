@@ -53,6 +53,13 @@ func TestReportsAboutAPolledPlatform(t *testing.T) {
 	})
 }
 
+func TestAStaleDeclarationAccusesNobody(t *testing.T) {
+	inBed(t, func(_ *testing.T, b *bed) {
+		b.Apply(fsm.OverruleAddresses{ID: "vm-3", Overruled: []fsm.Overruled{{Prefix: netip.MustParsePrefix("192.0.2.3/32"), Source: "neutron"}}})
+		b.expect("192.0.2.3", 2*time.Hour, "unclear : the address was declared by hand")
+	})
+}
+
 func TestOurAddressesWithoutAVMGoToAPerson(t *testing.T) {
 	inBed(t, func(_ *testing.T, b *bed) {
 		b.Apply(fsm.Network{Prefix: netip.MustParsePrefix("203.0.113.0/24"), Shared: true, Ours: true}.Put())
