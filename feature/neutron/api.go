@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -47,7 +48,8 @@ func routes() []httpapi.Route {
 			Summary: "Check and store the credential with which the leader reads Neutron",
 		}, put),
 		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
+			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: httpapi.ScopeAdmin,
+			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 			Summary: "Remove the credential, and the addresses that Neutron has assigned",
 		}, remove),
 	}
@@ -117,6 +119,20 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 }
 
 func remove(ctx context.Context, f httpapi.Fleet, in *struct{ httpapi.WriteInput }) (*struct{}, error) {
+	var declaring []string
+	for vm := range f.View().VMs("") {
+		stale := func(o fsm.Overruled) bool {
+			_, agreed := vm.Assigned(o.Prefix)
+			return o.Source == source && !agreed
+		}
+		if slices.ContainsFunc(vm.Overruled, stale) {
+			declaring = append(declaring, vm.ID)
+		}
+	}
+	if len(declaring) > 0 {
+		return nil, httpapi.Refuse(wire.CodeConflict, "declared addresses that Neutron contradicts would count again, and could cut off "+
+			"their real holders; first remove them with palisade vm set from: %s", text.FirstFew(declaring, 10, ", "))
+	}
 	_, err := f.Propose(ctx, in.WriteInput, connections.Delete(source, 0), nil)
 	return nil, err
 }

@@ -65,6 +65,6 @@ func (*rmCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err := t.Send(ctx, http.MethodDelete, route, nil, nil); err != nil {
 		return err
 	}
-	t.Note("Neutron is no longer read. Declared addresses that it has overruled count again, so check them.\n")
+	t.Note("Neutron is no longer read. Declared addresses count again.\n")
 	return nil
 }

@@ -27,6 +27,9 @@ func checkComplete(before *fsm.View, s *cloud.Snapshot) error {
 		listed[n.ID] = true
 	}
 	expected := expectedObjects(before, s)
+	if showsSeveralProjects(before, s) {
+		delete(expected, runningPorts) // a tenant can delete ports and keep their taps, which must not fail every round
+	}
 	for _, what := range slices.Sorted(maps.Keys(expected)) {
 		all := len(expected[what])
 		if missing := len(slices.DeleteFunc(expected[what], func(id string) bool { return listed[id] })); 2*missing >= all {
@@ -36,6 +39,22 @@ func checkComplete(before *fsm.View, s *cloud.Snapshot) error {
 	return nil
 }
 
+const runningPorts = "ports of running VMs"
+
+// showsSeveralProjects reports whether a snapshot has the ports of VMs from more than one project.
+func showsSeveralProjects(view *fsm.View, s *cloud.Snapshot) bool {
+	first := ""
+	for i := range s.Ports {
+		if port := &s.Ports[i]; port.Project != first && vmWith(view, port) != nil {
+			if first != "" {
+				return true
+			}
+			first = port.Project
+		}
+	}
+	return false
+}
+
 // expectedObjects returns the taps and ids that must exist, by their description.
 func expectedObjects(before *fsm.View, s *cloud.Snapshot) map[string][]string {
 	expected := map[string][]string{}
@@ -43,7 +62,7 @@ func expectedObjects(before *fsm.View, s *cloud.Snapshot) map[string][]string {
 	for vm := range before.VMs("") {
 		for _, n := range vm.NICs {
 			if vm.State == fsm.VMRunning && n.ManagedBy == platform.OpenStack && fsm.FixedTap(n.Tap) {
-				expect("ports of running VMs", n.Tap)
+				expect(runningPorts, n.Tap)
 			}
 		}
 	}

@@ -215,6 +215,35 @@ func TestTheTimeWithoutALeaderIsAGap(t *testing.T) {
 	}
 }
 
+func TestASlowRoundIsAGap(t *testing.T) {
+	f := newFleet(t)
+	f.expect()
+	f.now = f.now.Add(4 * time.Minute)
+	f.expect()
+	c, _ := shared.SourceCoverage.Get(f.View(), source)
+	if c.Delay != promisedDelay || !f.lastGap().Until.Equal(f.now) || !strings.Contains(f.poller.progress.problem(), "slowly") {
+		t.Errorf("%+v, and the problem is %q", c, f.poller.progress.problem())
+	}
+}
+
+func TestDeletedPortsDoNotStopTheSource(t *testing.T) {
+	f := newFleet(t)
+	for i, project := range []string{"ann", "bob", "cat", "cat", "cat"} {
+		f.addServer(fmt.Sprint("vm", i), project, "public", fmt.Sprint("203.0.113.", i))
+	}
+	f.cloud.Ports = f.cloud.Ports[:2]
+	f.expect("vm0 nic 203.0.113.0", "vm1 nic 203.0.113.1")
+}
+
+func TestRemovalRevivesNoStaleDeclaration(t *testing.T) {
+	f := newFleet(t)
+	f.Apply(fsm.DeclareVM{ID: "old"})
+	f.Apply(fsm.OverruleAddresses{ID: "old", Overruled: []fsm.Overruled{{Prefix: netip.MustParsePrefix("203.0.113.1/32"), Source: source}}})
+	if w := f.call(http.MethodDelete, ""); w.Code != http.StatusConflict {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
 func TestNoGapIsForgotten(t *testing.T) {
 	var c shared.Coverage
 	at := func(i int) time.Time { return time.Unix(int64(i*i*10+10), 123456789) }

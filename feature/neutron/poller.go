@@ -19,6 +19,7 @@ import (
 const (
 	interval      = 10 * time.Second // from the start of a round to the start of the next
 	promisedDelay = 30 * time.Second
+	maxDelay      = 90 * time.Second // a slower round is a gap, so that it casts doubt only on its own time
 	roundTimeout  = 5 * time.Minute
 	// opsPerCommit keeps a command below fsm.MaxCommandBytes, even if each op has its largest size.
 	opsPerCommit = 200
@@ -96,8 +97,14 @@ func (p *poller) refresh(ctx context.Context, stored *fsm.Object, previous time.
 	}
 	now := p.node.Now()
 	err = p.updateCoverage(ctx, func(c *shared.Coverage) {
-		if !closeGap(c, now) {
-			delay = now.Sub(previous)
+		if closeGap(c, now) {
+			return
+		}
+		delay = now.Sub(previous)
+		if delay >= maxDelay {
+			openGap(c, previous)
+			closeGap(c, now)
+		} else {
 			c.Delay = max(c.Delay, delay.Truncate(promisedDelay)+promisedDelay) // in steps, so that it is rarely written
 		}
 	})
