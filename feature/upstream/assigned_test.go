@@ -4,10 +4,12 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 func TestAFloatingAddressIsAnnouncedForAnAttackButNotForItsVM(t *testing.T) {
@@ -23,5 +25,9 @@ func TestAFloatingAddressIsAnnouncedForAnAttackButNotForItsVM(t *testing.T) {
 	}
 	if got := addressesOf(f.View(), fsm.Target{VM: "web"}); len(got) != 0 {
 		t.Errorf("a block of the VM announces %v, which may be another tenant's by now", got)
+	}
+	f.Apply(shared.SourceCoverage.Put("neutron", shared.Coverage{Gaps: []shared.CoverageGap{{From: time.Now()}}}, nil))
+	if got := attacked(f.View(), "i1", "web"); len(got) != 0 {
+		t.Errorf("%v is announced while Neutron can't be read", got)
 	}
 }

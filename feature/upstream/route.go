@@ -147,7 +147,7 @@ func platformAddresses(view *fsm.View, id string) (onNIC, translated []netip.Add
 	}
 	for _, a := range vm.Assignments {
 		switch {
-		case a.Source == fsm.SourceHypervisor || view.Private(a.Prefix):
+		case a.Source == fsm.SourceHypervisor || view.Private(a.Prefix), unread(view, a.Source):
 		case a.Use == fsm.UseOnNIC:
 			onNIC = append(onNIC, addressesOf(view, fsm.Target{Prefix: a.Prefix})...)
 		case a.Use == fsm.UseTranslated:
@@ -155,4 +155,10 @@ func platformAddresses(view *fsm.View, id string) (onNIC, translated []netip.Add
 		}
 	}
 	return onNIC, translated
+}
+
+// unread reports whether a source can't be read now, so that its addresses may have other holders.
+func unread(view *fsm.View, source string) bool {
+	c, _ := shared.SourceCoverage.Get(view, source)
+	return len(c.Gaps) > 0 && c.Gaps[len(c.Gaps)-1].Until.IsZero()
 }
