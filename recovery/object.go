@@ -55,7 +55,7 @@ func vmLacks(old, restored *fsm.VM, byOwner bool) (lacks []string) {
 		lacks = append(lacks, "does not belong to account "+old.Owner)
 	}
 	addresses := restored.AllAddresses()
-	for _, p := range old.AllAddresses() {
+	for _, p := range old.UnassignedAddresses() { // no block needs an assignment, and its source repeats it
 		if !slices.ContainsFunc(addresses, func(h netip.Prefix) bool { return h.Bits() <= p.Bits() && h.Overlaps(p) }) {
 			lacks = append(lacks, "lacks the address "+p.String())
 		}
