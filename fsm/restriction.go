@@ -21,6 +21,8 @@ type Restriction struct {
 	Effects []Effect // one for each block that View.Holding returns; none for a protected VM
 
 	free []netip.Prefix // the addresses that are not protected
+	// translated are those that NAT turns into one of the others. They need no block of their own for the VM to be cut off.
+	translated []netip.Prefix
 }
 
 // Effect is the effect of one block on a VM.
@@ -51,6 +53,11 @@ func (v *View) RestrictionAfter(vm *VM, lifted []*Block) Restriction {
 		return r
 	}
 	r.free = v.freeAddresses(vm)
+	for _, a := range vm.Assignments {
+		if a.Use == UseTranslated {
+			r.translated = append(r.translated, a.Prefix)
+		}
+	}
 	for _, b := range blocks {
 		r.Effects = append(r.Effects, Effect{Block: b, Addresses: v.treated(vm, r.free, b)})
 	}
@@ -87,7 +94,8 @@ func (r *Restriction) Everywhere(d Direction, test func(*Block) bool) bool {
 			covered = append(covered, e.Addresses...)
 		}
 	}
-	return len(r.free) > 0 && !slices.ContainsFunc(r.free, func(p netip.Prefix) bool { return !slices.Contains(covered, p) })
+	onNICs := slices.DeleteFunc(slices.Clone(r.free), func(p netip.Prefix) bool { return slices.Contains(r.translated, p) })
+	return len(onNICs) > 0 && !slices.ContainsFunc(onNICs, func(p netip.Prefix) bool { return !slices.Contains(covered, p) })
 }
 
 // treated returns the VM's addresses that a block covers completely, nil if it covers all packets of the VM.

@@ -91,6 +91,9 @@ func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm
 		out.NotLifted = s.Tracker.NotLifted(q.View, vm, q.Members)
 	}
 	out.WhyCode = receipts.WhyCode(cmp.Or(out.NotLifted, out.NotInForce))
+	if out.NotInForce == "" && r.Level != fsm.CutOff {
+		out.NotInForce = behindNAT(vm, r)
+	}
 	node := receipts.ReplyOf(q.Members, vm.Node)
 	running := vm.State == fsm.VMRunning || vm.State == fsm.VMMigrating
 	nodeDown := node != nil && !node.Live()
@@ -101,6 +104,19 @@ func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm
 	case away && r.Level != fsm.CutOff:
 		out.Node, out.WhyCode = vm.Node, wire.WhyAgentSilent
 	}
+}
+
+// behindNAT explains why a block on a translated address may drop nothing. The hypervisor's own NAT is on the VM's node, which sees the
+// address.
+func behindNAT(vm *fsm.VM, r *fsm.Restriction) string {
+	for _, e := range r.Effects {
+		for _, p := range e.Addresses {
+			if a, _ := vm.Assigned(p); a.Use == fsm.UseTranslated && a.Source != fsm.SourceHypervisor {
+				return "the platform may translate " + PrefixText(p) + " before its packets reach a node; block the VM to be sure"
+			}
+		}
+	}
+	return ""
 }
 
 // BlockedBy names a block and its reason.

@@ -54,8 +54,10 @@ func (n *syncNames) meanings(line string) (all []fsm.Target) {
 	prefix, held := n.prefix(line), false
 	if n.addresses && prefix.IsSingleIP() {
 		for vm := range n.view.VMsWithin(prefix) {
-			// A platform can reassign an address, so a file that is synced again would cut off whichever VM has it then.
-			if vm.State != fsm.VMGone && slices.ContainsFunc(vm.UnassignedAddresses(), prefix.Overlaps) {
+			// An upgrade begins to read the hypervisor's assignments, and must not turn a line's block on an address into one on a VM.
+			a, _ := vm.Assigned(prefix)
+			staysPrefix := n.prefixes && a.Source == fsm.SourceHypervisor && !slices.ContainsFunc(vm.UnassignedAddresses(), prefix.Overlaps)
+			if vm.State != fsm.VMGone && !staysPrefix {
 				held = true
 				add(fsm.Target{VM: vm.ID})
 			}
