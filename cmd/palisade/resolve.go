@@ -12,7 +12,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -162,7 +161,7 @@ func trustedAddresses(vm *client.VM) []string {
 		trusted = append(trusted, nic.Addresses...)
 	}
 	for _, a := range vm.Assignments {
-		if a.Use != string(fsm.UseAllowed) {
+		if a.Use != "allowed" {
 			trusted = append(trusted, a.Address)
 		}
 	}
