@@ -16,7 +16,8 @@ common="$qemu runc curl chromium fonts-dejavu-core: iptables mariadb-server:mari
 tests="$common crun e2fsprogs:mkfs.ext4 jq netcat-openbsd:nc conntrack ca-certificates: git protobuf-compiler:protoc gcc libc6-dev:
   debootstrap systemd-container:systemd-nspawn systemd:systemctl man-db:man openvswitch-switch:ovs-vsctl apparmor:apparmor_parser
   prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix gammu-smsd python3 rpm php-cli:php php-curl: php-sqlite3:
-  php-mysql: frr:vtysh bird2:bird wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz liblzo2-2:"
+  php-mysql: frr:vtysh bird2:bird wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz liblzo2-2:
+  rrdtool"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
 command -v npm > /dev/null || tests="$tests nodejs:node npm"
 bench="$common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset"

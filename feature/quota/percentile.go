@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -55,12 +56,24 @@ func percentilesOf(sum series, p period, service []period, now time.Time) percen
 		}
 	}
 	return percentiles{
-		Total95:        new(percentile95(total, len(samples))), // the other samples are zero
-		ServiceIn95:    new(percentile95(in, len(in))),
-		ServiceOut95:   new(percentile95(out, len(out))),
-		ServiceTotal95: new(percentile95(total, len(total))),
+		Total95:        new(rrdPercentile95(total, len(samples))), // the other samples are zero
+		ServiceIn95:    new(rrdPercentile95(in, len(in))),
+		ServiceOut95:   new(rrdPercentile95(out, len(out))),
+		ServiceTotal95: new(rrdPercentile95(total, len(total))),
 	}
 }
+
+// rrdPercentile95 returns what rrdtool's PERCENTNAN does for count samples, of which those beyond slots are zero, in bit/s. It rounds the
+// rank, so it takes the next lower sample than percentile95 if count%20 is 12 or more.
+func rrdPercentile95(slots []uint64, count int) uint64 {
+	sorted := make([]uint64, max(count, 1))
+	copy(sorted, slots)
+	slices.Sort(sorted)
+	return bitRate(sorted[(95*(len(sorted)-1)+50)/100])
+}
+
+// bitRate returns the average rate of a slot with so many bytes, in bit/s.
+func bitRate(bytes uint64) uint64 { return bytes * 8 / uint64(slotTime.Seconds()) }
 
 // cells returns the values of percentileColumns.
 func (p percentiles) cells() (cells []string) {

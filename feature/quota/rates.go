@@ -95,5 +95,5 @@ func percentile95(slots []uint64, count int) uint64 {
 	sorted := make([]uint64, max(count, 1))
 	copy(sorted, slots)
 	slices.Sort(sorted)
-	return sorted[len(sorted)-1-len(sorted)/20] * 8 / uint64(slotTime.Seconds())
+	return bitRate(sorted[len(sorted)-1-len(sorted)/20])
 }
