@@ -172,6 +172,11 @@ func TestABlockNeedsNoRoomForItsNote(t *testing.T) {
 	}
 }
 
+// forgetChecksums makes a page's directory look like one from a backup, in which nothing says that newer pages are missing.
+func forgetChecksums(page string) error {
+	return os.RemoveAll(filepath.Join(filepath.Dir(page), ".checksums"))
+}
+
 // The node loses its newest pages, and books their traffic again from the kernel's counters. Then a copy brings them back.
 func TestPagesThatComeBackDoNotCountTwice(t *testing.T) {
 	b := newBed(t)
@@ -185,7 +190,7 @@ func TestPagesThatComeBackDoNotCountTwice(t *testing.T) {
 		}
 	})
 	pages, _ := filepath.Glob(filepath.Join(b.nodes["n1"].dir, "public-traffic", "*.json"))
-	if err := errors.Join(os.Rename(pages[2], pages[2]+".lost"), os.Remove(pages[3])); err != nil {
+	if err := errors.Join(os.Rename(pages[2], pages[2]+".lost"), os.Remove(pages[3]), forgetChecksums(pages[3])); err != nil {
 		t.Fatal(err)
 	}
 	b.start("n1")
@@ -208,7 +213,7 @@ func TestAnOldLedgerOverwritesNothingAfterABoot(t *testing.T) {
 	b.pass(time.Hour)
 	pages, _ := filepath.Glob(filepath.Join(b.nodes["n1"].dir, "public-traffic", "*.json"))
 	old, err := os.ReadFile(pages[0])
-	if err = errors.Join(err, os.Remove(pages[1])); err != nil {
+	if err = errors.Join(err, os.Remove(pages[1]), forgetChecksums(pages[1])); err != nil {
 		t.Fatal(err)
 	}
 	b.Host.NS.Run("nft", "flush", "ruleset")

@@ -42,6 +42,7 @@ type meter struct {
 	unbooked    map[string]bool // the cards that the kernel has counted since following became false
 	uncounted   uncountedLinks
 	read, saved time.Time
+	damageSeen  time.Time // see resumeLedger
 }
 
 func newMeter(n feature.Node) *meter {
@@ -60,7 +61,7 @@ func (m *meter) load() error {
 	}
 	own, err := m.store.Own()
 	if err == nil {
-		m.ledger, err = openLedger(own)
+		m.ledger, err = m.resumeLedger(own)
 	}
 	if err == nil {
 		m.ledger.attacks = &m.attacks

@@ -1,0 +1,45 @@
+package quota
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/palisade/palisade/internal/filestore"
+)
+
+// replicaWait is how long a starting agent waits for a replica of its newest page, if that is damaged. The kernel counts on meanwhile.
+const replicaWait = 30 * time.Second
+
+// resumeLedger opens this node's ledger for writing. The caller holds mu.
+//
+// If the newest page stays damaged, the readings of the page before it must not be used: the counters may have been reset since, or the
+// VM sold. Their difference would also supersede the damaged page, so that its day would be lost even after a repair.
+func (m *meter) resumeLedger(dir *filestore.Dir) (*ledger, error) {
+	l, err := openLedger(dir)
+	if err != nil {
+		return nil, err
+	}
+	pages, err := pageFiles(dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(pages) == 0 || pages[len(pages)-1].Name == l.name {
+		return l, nil
+	}
+	damaged, now := pages[len(pages)-1], m.node.Now()
+	if m.damageSeen.IsZero() {
+		m.damageSeen = now
+	}
+	if now.Sub(m.damageSeen).Abs() < replicaWait {
+		return nil, fmt.Errorf("wait for a replica of %s: %w", damaged.Name, filestore.ErrDamaged)
+	}
+	readings := l.open.Readings
+	l.open.Readings, l.open.Unbooked = nil, nil // the damaged page has booked the waiting traffic
+	l.name, l.changed = damaged.Name, true
+	l.open.UniqueNames = l.open.UniqueNames || damaged.Name != dayOfFile(damaged.Name)+pageSuffix
+	l.openNext(now)
+	for _, r := range readings {
+		l.markGap(r.Row, r.At, now, "the file with its last counter readings was damaged")
+	}
+	return l, nil
+}

@@ -1,0 +1,51 @@
+package quota
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// The counters were reset on the day of the damaged page, so they can't replace it.
+func TestADamagedNewestPageCountsOnceItIsRepaired(t *testing.T) {
+	for _, repairAfter := range []time.Duration{replicaWait / 2, 2 * replicaWait} {
+		b := newBed(t)
+		b.fleet.Apply(fsm.FinishUpgrade{Format: durableFormat})
+		b.Blocked.Echoes(t, 80)
+		b.change("vm:web", func(q *quota) { q.quotaTerms = quotaTerms{Bytes: 1e12, Counts: countBoth, Then: thenBill} })
+		b.run("web", "n1", "ann", bridged())
+		b.pass(day)
+		var own traffic
+		visit := func() {
+			own = own.plus(b.during(b.Blocked, func() { b.visit(b.Outside, b.Blocked.V4) }))
+			b.pass(time.Minute)
+		}
+		visit()
+		b.Host.NS.Run("nft", "flush", "ruleset")
+		b.start("n1")
+		visit()
+		pages, _ := filepath.Glob(filepath.Join(b.nodes["n1"].dir, "public-traffic", "*.json"))
+		newest := pages[len(pages)-1]
+		intact, err := os.ReadFile(newest)
+		if err = errors.Join(err, os.Truncate(newest, 100)); err != nil {
+			t.Fatal(err)
+		}
+		b.start("n1")
+		b.pass(repairAfter)
+		if err := os.WriteFile(newest, intact, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		b.pass(time.Minute)
+		visit()
+		got := b.periods("vm:web")[0]
+		agrees(t, "with a repair after "+repairAfter.String(), got, own)
+		if marked := strings.Contains(strings.Join(got.Incomplete, " "), "damaged"); marked != (repairAfter > replicaWait) {
+			t.Errorf("with a repair after %v, it is incomplete because %q", repairAfter, got.Incomplete)
+		}
+	}
+}
