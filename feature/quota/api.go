@@ -65,12 +65,13 @@ type trafficQuota struct {
 	Refused string      `json:"refused,omitempty" hide:"quotes" doc:"Why its limit or block could not be made"`
 
 	Revision uint64 `json:"revision" doc:"For If-Match"`
+	Tag      string `json:"tag" required:"false" doc:"What this caller gave as tag when it set the terms; empty for other callers"`
 }
 
-func (q *quota) show(p quotaPeriod) trafficQuota {
+func (q *quota) show(caller string, p quotaPeriod) trafficQuota {
 	p.Days = nil
 	out := trafficQuota{ID: q.id, VM: q.vm, Name: q.name, Account: q.Account, Terms: q.quotaTerms, Period: p, Refused: q.Reached.Refused}
-	out.Revision = q.revision()
+	out.Revision, out.Tag = q.revision(), q.Tag.shownTo(caller)
 	if q.vm == "" {
 		out.ID = ofAccount + q.Account
 	}
@@ -84,7 +85,7 @@ func (q *trafficQuota) percent() float64 {
 type output = feature.Output[trafficQuota]
 
 func (a *api) present(ctx context.Context, f httpapi.Fleet, q *quota) *output {
-	return &output{Body: q.show(a.history(ctx, f, q, 1)[0])}
+	return &output{Body: q.show(f.Caller(ctx), a.history(ctx, f, q, 1)[0])}
 }
 
 type quotaList struct {
@@ -103,7 +104,7 @@ func (a *api) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*featur
 	view, now, out := f.View(), a.now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
 	for _, q := range loadAll(view) {
 		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
-			out.Items = append(out.Items, q.show(quotaPeriod{
+			out.Items = append(out.Items, q.show(f.Caller(ctx), quotaPeriod{
 				Start: p.start, End: p.end, Used: q.used(sums, now), Allowed: q.allowed(p), Incomplete: []string{},
 			}))
 		}

@@ -70,6 +70,7 @@ type putInput struct {
 	httpapi.WriteInput
 	httpapi.MatchInput
 	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
+	Tag  string    `query:"tag" maxLength:"64" doc:"Marks the quota as this caller's, until the terms are changed without it"`
 	Body quotaTerms
 }
 
@@ -87,11 +88,16 @@ func (a *api) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, 
 			uint64(fsm.MaxRateBits))
 	}
 	return a.change(ctx, f, changeInput{in.WriteInput, in.ID}, true, func(q *quota, now time.Time) error {
-		if q.quotaTerms == t {
+		tag := newTag(f.Caller(ctx), in.Tag)
+		if q.quotaTerms == t && (in.Tag == "" || q.Tag == tag) {
 			return errSoAlready
 		}
 		if _, err := q.checkRevision(in.MatchInput); err != nil {
 			return err
+		}
+		q.Tag = tag
+		if q.quotaTerms == t {
+			return nil
 		}
 		q.setTerms(t, now)
 		if q.stored == nil && !q.upgrading { // its first period must not reach back into one that has ended

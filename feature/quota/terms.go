@@ -47,6 +47,7 @@ type quota struct {
 	Additions []addition  `json:"additions,omitempty"`
 	Past      []pastTerms `json:"past,omitempty"` // the oldest first; the journal has all of them
 	Reached   reached     `json:"reached,omitzero"`
+	Tag       callerTag   `json:"tag,omitzero"`
 	// Journaled is false in a quota that was set before historyFormat, whose past is known only from the fields above.
 	Journaled bool `json:"journaled,omitempty"`
 

@@ -54,7 +54,7 @@ var Quotas = objects.Declare(objects.Spec[Quota]{
 		Changes: quotaChanges,
 		// "reached" records the leader's block and incident, so it has to match the restored ones. With the newer value, the leader would
 		// not lift the restored block of a customer who has bought traffic since.
-		Rules: objects.RestoreRules{Ignored: []string{"vms", "past", "journaled"}, FromBackup: []string{"reached"}},
+		Rules: objects.RestoreRules{Ignored: []string{"vms", "tag", "past", "journaled"}, FromBackup: []string{"reached"}},
 	},
 })
 
