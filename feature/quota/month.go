@@ -58,13 +58,45 @@ type trafficOfVM struct {
 	Out        uint64 `json:"bytes_out"`
 	WaivedIn   uint64 `json:"waived_in" doc:"Bytes that are not billed, such as those of attacks. They are not part of bytes_in"`
 	WaivedOut  uint64 `json:"waived_out"`
+	Added      uint64 `json:"added,omitempty" doc:"Bytes that the account has bought in the month for the VM's quota. Each purchase is in one item"`
+	Successor  string `json:"successor,omitempty" doc:"The VM that has replaced this one, as in a reinstallation"`
 	Incomplete string `json:"incomplete,omitempty" doc:"Why some of its traffic is missing"`
 }
 
 func (a *api) monthUsage(ctx context.Context, f httpapi.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
 	month := cmp.Or(in.Month, a.now().UTC().Format(monthLayout))
 	begin, _ := time.Parse(monthLayout, month) // the pattern has checked it
-	return &feature.Output[trafficOfMonth]{Body: sumMonth(f.View(), begin, a.now(), stored.Ask(ctx, f, slowTimeout, askMonth, begin))}, nil
+	view := f.View()
+	out := sumMonth(view, begin, a.now(), stored.Ask(ctx, f, slowTimeout, askMonth, begin))
+	addSuccessors(out.Items, view)
+	addPurchases(out.Items, newJournals(view, a.tenancy, a.now()), period{begin, begin.AddDate(0, 1, 0)})
+	return &feature.Output[trafficOfMonth]{Body: out}, nil
+}
+
+func addSuccessors(items []trafficOfVM, view *fsm.View) {
+	heirs := heirsOf(view)
+	for i, item := range items {
+		if present := feature.Successor(view, cmp.Or(heirs[item.VM], item.VM)); present != item.VM {
+			items[i].Successor = present
+		}
+	}
+}
+
+// addPurchases sets Added. The journal of a successor repeats the purchases of the VMs before it, so only that one is read, and only once.
+func addPurchases(items []trafficOfVM, js *journals, month period) {
+	done := map[rowKey]bool{}
+	for i, item := range items {
+		present := rowKey{VM: cmp.Or(item.Successor, item.VM), Owner: item.Account}
+		if done[present] {
+			continue
+		}
+		done[present] = true
+		for _, bought := range js.upToDate(feature.OfVM + present.VM).purchases {
+			if bought.Owner == item.Account && month.has(bought.At) {
+				items[i].Added += bought.Bytes
+			}
+		}
+	}
 }
 
 // sumMonth adds up the answers to askMonth.
