@@ -28,6 +28,7 @@ type quotaCmd struct {
 	Reset   resetCmd   `cmd:"" several:"" help:"Begin a new period now."`
 	History historyCmd `cmd:"" list:"end" help:"Show the last 13 periods; by day as JSON or CSV."`
 	Changes changesCmd `cmd:"" list:"at" help:"Show the history of terms, owners and purchases, also of a removed quota or a deleted VM."`
+	Samples samplesCmd `cmd:"" help:"Print the five-minute samples behind a customer's invoice, as CSV."`
 	Rm      removeCmd  `cmd:"" several:"" help:"Remove a quota, and the block that it has made."`
 	Count   countCmd   `cmd:"" help:"Count the public traffic of all VMs also while there is no quota."`
 

@@ -157,15 +157,11 @@ func ratesQuestionFor(chosen selection, lines []invoiceLine) ratesQuestion {
 // addPercentiles gives lines their percentiles, from the answers to askRates for these lines.
 func addPercentiles(lines []invoiceLine, answers map[string]*[]rates, now time.Time) {
 	for i := range lines {
-		line, sum := &lines[i], series{}
+		line := &lines[i]
 		if line.Statement > 0 {
 			continue
 		}
-		for _, a := range answers {
-			if i < len(*a) {
-				sum = sum.plus((*a)[i], 0)
-			}
-		}
+		sum := sumRates(answers, i)
 		if rated := sum.total(); rated.In < line.In || rated.Out < line.Out { // an earlier release has counted, or a node has failed since
 			continue
 		}

@@ -60,7 +60,7 @@ func (c *components) parts() feature.Parts {
 		},
 		Answers:  answers,
 		Reported: nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: index.keys},
-		Routes:   slices.Concat(c.api.routes(), c.api.invoiceRoutes(), c.api.statementRoutes()),
+		Routes:   slices.Concat(c.api.routes(), c.api.invoiceRoutes(), c.api.statementRoutes(), c.api.sampleRoutes()),
 		VMDetail: httpapi.Detail(c.api.detail),
 	}
 }

@@ -1,0 +1,126 @@
+package quota
+
+import (
+	"context"
+	"encoding/csv"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/quota/internal/bill"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
+)
+
+const (
+	samplesPath   = "/v1/traffic-samples"
+	sampleColumns = "account vm period_start start bytes_in bytes_out in_service incomplete"
+	// maxSampledLines limits an export to about 50 MB.
+	maxSampledLines = 50
+	// accountLine, as the VM, chooses only the lines for an account's VMs together.
+	accountLine = "-"
+)
+
+func (a *api) sampleRoutes() []httpapi.Route {
+	return []httpapi.Route{httpapi.Stream(httpapi.Streaming{
+		Operation: httpapi.Operation{
+			Method: http.MethodGet, Path: samplesPath + ".csv", ID: "traffic-samples-csv", Scope: httpapi.ScopeViewer, Billing: true,
+			Summary: "Get the five-minute samples behind a customer's invoice as CSV", Codes: []wire.Code{wire.CodeNotFound},
+		},
+		Response:     httpapi.Body{Description: "The samples", Types: map[string]any{"text/csv": nil}},
+		WriteTimeout: time.Hour,
+	}, a.samplesCSV)}
+}
+
+type samplesInput struct {
+	Month   string `query:"month" pattern:"^[0-9]{4}-(0[1-9]|1[0-2])$" example:"2026-11" doc:"The periods that begin in it; the present periods if empty"`
+	Account string `query:"account" maxLength:"255" doc:"The lines of this account"`
+	VM      string `query:"vm" maxLength:"255" doc:"The lines with this VM's id or name; - for those without a VM"`
+}
+
+func (in *samplesInput) excludes(l invoiceLine) bool {
+	if in.VM == accountLine {
+		return l.VM != ""
+	}
+	return in.VM != "" && in.VM != l.VM && in.VM != l.Name
+}
+
+func (a *api) samplesCSV(ctx context.Context, f httpapi.Fleet, in *samplesInput, w http.ResponseWriter, _ *http.Request) error {
+	if in.Account == "" && in.VM == "" {
+		return httpapi.RefuseField("query.account", "", "give an account, a vm or both")
+	}
+	chosen := selection{Month: in.Month, Account: in.Account, Now: a.now()}
+	lines := slices.DeleteFunc(a.askForLines(ctx, f, chosen), in.excludes)
+	ofAnotherAccount := func(l invoiceLine) bool { return l.Account != "" && l.Account != lines[len(lines)-1].Account }
+	switch {
+	case len(lines) == 0:
+		return httpapi.Refuse(wire.CodeNotFound, "the invoice has no such line; a VM without its own quota is in the line of its account")
+	case slices.ContainsFunc(lines, ofAnotherAccount): // the file is meant for one customer
+		return httpapi.RefuseField("query.account", "", "several accounts have such a line; give the account too")
+	case len(lines) > maxSampledLines:
+		return httpapi.RefuseField("query.vm", in.VM, "%d lines match, and the limit is %d; give a vm", len(lines), maxSampledLines)
+	}
+	answers := stored.Ask(ctx, f.Only(nodesOf(lines)), slowTimeout, askRates, ratesQuestionFor(chosen, lines))
+	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	out := csv.NewWriter(w)
+	_ = out.Write(strings.Fields(sampleColumns)) // the next write fails too
+	for i := range lines {
+		if out.WriteAll(sampleRows(&lines[i], sumRates(answers.Of, i), chosen.Now)) != nil {
+			break // the caller has gone
+		}
+	}
+	return nil
+}
+
+// sumRates adds up the nodes' answers to askRates for one line.
+func sumRates(answers map[string]*[]rates, line int) (sum series) {
+	for _, a := range answers {
+		if line < len(*a) {
+			sum = sum.plus((*a)[line], 0)
+		}
+	}
+	return sum
+}
+
+// sampleRows returns the cells of sampleColumns. If the samples add up to less than the line, any of them may be incomplete.
+func sampleRows(l *invoiceLine, sum series, now time.Time) (rows [][]string) {
+	line := []string{text.SpreadsheetCell(l.Account), text.SpreadsheetCell(l.VM), l.Start.Format(time.RFC3339)}
+	total := sum.total()
+	tooLow := total.In < l.In || total.Out < l.Out
+	for _, s := range samplesOf(sum, period{l.Start, l.End}, l.service(), now) {
+		inGap := slices.ContainsFunc(l.Gaps, func(g bill.TrafficGap) bool {
+			return g.Start.Before(s.start.Add(slotTime)) && g.End.After(s.start)
+		})
+		rows = append(rows, slices.Concat(line, []string{
+			s.start.Format(time.RFC3339), strconv.FormatUint(s.in, 10), strconv.FormatUint(s.out, 10),
+			strconv.FormatBool(s.inService), strconv.FormatBool(tooLow || inGap),
+		}))
+	}
+	return rows
+}
+
+type samplesCmd struct {
+	Month   string `placeholder:"2026-11" help:"The periods that begin in this month. By default, the present periods."`
+	Account string `help:"The invoice lines of this account."`
+	VM      string `name:"vm" help:"The invoice lines with this VM's id or name; - for those without a VM."`
+}
+
+func (c *samplesCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if c.Account == "" && c.VM == "" {
+		return errors.New("give --account, --vm or both")
+	}
+	query, err := linesQuery(c.Month, c.Account)
+	if err != nil {
+		return err
+	}
+	if c.VM != "" {
+		query.Set("vm", c.VM)
+	}
+	return printCSV(ctx, t, samplesPath, query)
+}

@@ -1,0 +1,95 @@
+package quota
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+)
+
+// A customer disputes a statement a year later, and feeds the exported samples to rrdtool.
+func TestSamplesReproduceAStatement(t *testing.T) {
+	testenv.NeedPrograms(t, "rrdtool")
+	var statement trafficStatement
+	var file []byte
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		random := rand.New(rand.NewPCG(1, 2))
+		for _, n := range h.nodes[1:] {
+			h.write(n, func(l *ledger, now time.Time) {
+				key := rowOf(h.View(), "web", now)
+				for at := now; at.Sub(now) < 11*time.Hour; at = at.Add(slotTime) {
+					l.add(key, traffic{In: random.Uint64N(1e9), Out: random.Uint64N(1e9)}, at, at.Add(slotTime))
+				}
+				l.markGap(key, now, now.Add(slotTime), "a power cut")
+			})
+		}
+		h.goTo("2027-03-28")
+		h.sell("web", "bob")
+		h.send("web", 5)
+		h.goTo("2027-04-02")
+		h.closePeriods()
+		statement = h.statements()[0]
+		h.goTo("2028-04-02")
+		h.nodes[1].stop()
+		const march = samplesPath + ".csv?month=2027-03"
+		file = h.call(http.MethodGet, march+"&account=ann", nil)
+		for query, want := range map[string]string{"": "give an account", "&vm=web": "several accounts", "&account=ann&vm=-": "no such line"} {
+			if w := h.request(http.MethodGet, march+query, nil); !strings.Contains(w.Body.String(), want) {
+				h.t.Errorf("%q: %d %.200s", query, w.Code, w.Body)
+			}
+		}
+	})
+	rows, err := csv.NewReader(bytes.NewReader(file)).ReadAll()
+	if err != nil || len(rows) == 0 {
+		t.Fatal(len(rows), err)
+	}
+	var sum traffic
+	var updates []string
+	for _, row := range rows[1:] {
+		in, _ := strconv.ParseUint(row[4], 10, 64)
+		out, _ := strconv.ParseUint(row[5], 10, 64)
+		sum = sum.plus(traffic{In: in, Out: out})
+		if row[6] == "false" {
+			row[4], row[5] = "U", "U"
+		}
+		updates = append(updates, row[4]+":"+row[5])
+	}
+	if marked := bytes.Count(file, []byte("true\n")); sum != (traffic{In: statement.In, Out: statement.Out}) || marked != 2 {
+		t.Errorf("the samples have %+v, and %d are incomplete; the statement is %s", sum, marked, encoded(statement))
+	}
+	got, want := percentiles(statement.Percentiles).cells(), askRRDTool(t, statement.Start, updates)[:4]
+	if !slices.Equal(got, want) || slices.Contains(got[1:], "0") {
+		t.Errorf("the statement has the percentiles %v, and rrdtool says %v", got, want)
+	}
+}
+
+func TestMonthlyUsageFollowsAReinstallation(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		h.buy("vm:web", 4)
+		h.destroy("web")
+		h.create("heir", "")
+		h.replace("web", "heir")
+		h.send("heir", 2)
+		h.buy("vm:heir", 3)
+		for _, change := range []func(){func() {}, func() { h.forget("web") }, func() { h.removeQuota("vm:heir") }} {
+			h.idle()
+			change()
+			var got trafficOfMonth
+			h.must(json.Unmarshal(h.call(http.MethodGet, "/v1/traffic-usage", nil), &got))
+			if len(got.Items) != 2 || got.Items[0].Added+got.Items[1].Added != 7 || got.Items[1].Successor != "heir" {
+				h.t.Errorf("the usage is %+v", got.Items)
+			}
+		}
+	})
+}
