@@ -154,14 +154,7 @@ final class Palisade
      */
     public function vms(): iterable
     {
-        $query = ['consistency' => 'strong', 'limit' => 1000];
-        do {
-            $page = $this->call($this->deadline(), 'GET', '/v1/vms', $query);
-            foreach ($page['items'] as $vm) {
-                yield $vm;
-            }
-            $query['cursor'] = $page['next'] ?? null;
-        } while ($query['cursor'] !== null);
+        return $this->each('/v1/vms', ['consistency' => 'strong', 'limit' => 1000]);
     }
 
     /**
@@ -196,7 +189,9 @@ final class Palisade
      * Sets the traffic quota of a VM, or with "account" of an account. What is used stays.
      *
      * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/quotas.md
-     * @param array{by?: string, owner?: string, account?: bool, key?: string} $options as for suspend()
+     * @param array{by?: string, owner?: string, account?: bool, key?: string, tag?: string, revision?: int} $options as for suspend(), and:
+     *     tag: your own mark. The quota shows it to this token, until somebody else changes the terms.
+     *     revision: if the quota has another one, the error has the status 412.
      *
      * @return array the quota. Its "period" has "used" and "allowed" in bytes, and "incomplete" with the reasons why traffic may be missing
      */
@@ -229,7 +224,7 @@ final class Palisade
         return $this->onQuota('POST', $vm, '/reset', null, $options);
     }
 
-    /** Removes a quota, and the block that it has made. */
+    /** Removes a quota, and the block that it has made. The option "revision" is as for setQuota(). */
     public function removeQuota(string $vm, array $options = []): array
     {
         return $this->onQuota('DELETE', $vm, '', null, $options);
@@ -239,6 +234,47 @@ final class Palisade
     public function periods(string $vm, array $options = []): array
     {
         return $this->onQuota('GET', $vm, '/periods', null, $options)['items'];
+    }
+
+    /**
+     * Returns the traffic of a calendar month (UTC), such as "2026-11"; by default that of the present one.
+     *
+     * @return array "items" has "bytes_in" and "bytes_out" for each "vm" and "account". "incomplete" says why traffic may be missing
+     */
+    public function usage(?string $month = null): array
+    {
+        return $this->call($this->deadline(), 'GET', '/v1/traffic-usage', $month === null ? [] : ['month' => $month]);
+    }
+
+    /**
+     * Yields the lines of the invoice, with "allowance", "used", "excess" and percentiles. Those of open periods still change.
+     *
+     * @param array{month?: string, account?: string} $filter month: the periods that begin in it; by default the present periods
+     *
+     * @return iterable<array>
+     */
+    public function invoice(array $filter = []): iterable
+    {
+        return $this->each('/v1/traffic-invoice', $filter + ['limit' => 200]);
+    }
+
+    /**
+     * Yields the statements of closed periods and their corrections, by "number". To bill everything once, charge each "excess_change",
+     * store the last number, and pass it as "after" the next time.
+     *
+     * @param array{after?: int, month?: string, account?: string} $filter
+     *
+     * @return iterable<array>
+     */
+    public function statements(array $filter = []): iterable
+    {
+        return $this->each('/v1/traffic-statements', $filter + ['limit' => 200]);
+    }
+
+    /** Returns the statement with a number. */
+    public function statement(int $number): array
+    {
+        return $this->call($this->deadline(), 'GET', "/v1/traffic-statements/$number");
     }
 
     /**
@@ -269,8 +305,10 @@ final class Palisade
         $target = $this->target($name, $options, $end);
         $path = '/v1/quotas/' . key($target) . ':' . rawurlencode(current($target)) . $below;
         $json = $body === null ? null : json_encode($body, JSON_INVALID_UTF8_SUBSTITUTE);
+        $query = $method === 'PUT' ? array_intersect_key($options, ['tag' => true]) : [];
+        $headers = isset($options['revision']) ? ['If-Match' => "\"{$options['revision']}\""] : [];
 
-        return $this->call($end, $method, $path, [], $json, $options['key'] ?? null);
+        return $this->call($end, $method, $path, $query, $json, $options['key'] ?? null, $headers);
     }
 
     /** Returns when a call that begins now must end. */
@@ -364,6 +402,18 @@ final class Palisade
         }
 
         return false;
+    }
+
+    /** Yields the items of a list. Each page has its own timeout. */
+    private function each(string $path, array $query): iterable
+    {
+        do {
+            $page = $this->call($this->deadline(), 'GET', $path, $query);
+            foreach ($page['items'] as $item) {
+                yield $item;
+            }
+            $query['cursor'] = $page['next'] ?? null;
+        } while ($query['cursor'] !== null);
     }
 
     /** Returns the items of all pages of a list. */

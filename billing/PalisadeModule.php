@@ -2,6 +2,7 @@
 
 require_once __DIR__ . '/Palisade.php';
 require_once __DIR__ . '/PalisadeOwners.php';
+require_once __DIR__ . '/PalisadeQuotas.php';
 
 /** The services of a billing system whose products are VMs. */
 interface PalisadeServices
@@ -32,7 +33,7 @@ final class PalisadeModule
     public function __construct(array $config, PalisadeServices $system, callable $log)
     {
         $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
-        $this->config += ['set_owners' => false, 'address_fields' => [], 'address_token' => ''];
+        $this->config += ['set_owners' => false, 'address_fields' => [], 'address_token' => '', 'usage' => false];
         $this->system = $system;
         $this->log = $log;
     }
@@ -79,7 +80,7 @@ final class PalisadeModule
     /** Sends all suspended services, which repairs what was missed. */
     public function sync(): void
     {
-        $this->attempt('to compare the suspended services', function (): void {
+        $synced = $this->attempt('to compare the suspended services', function (): void {
             $done = $this->send($this->withVM($this->suspended($this->services(null))), false);
             foreach (array_column($done['results'], 'problem') as $problem) {
                 $this->say($problem['detail']);
@@ -89,8 +90,8 @@ final class PalisadeModule
             }
             $this->sayStillBlocked($done['still_blocked'] ?? []);
         });
-        if ($this->config['quotas'] !== []) {
-            $this->attempt('to compare the traffic quotas', fn () => $this->sendQuotas());
+        if ($synced || $this->config['quotas'] !== []) { // without quotas in config.php, there may still be some to remove
+            $this->syncQuotas(null);
         }
         if ($this->config['set_owners']) {
             $this->attempt('to set the owners of VMs', fn () => $this->owners()->apply(fn (string $text) => $this->say($text)));
@@ -137,29 +138,46 @@ final class PalisadeModule
         }
     }
 
-    /** Gives each VM the quota of its product. The VMs of other products keep what they have. */
-    private function sendQuotas(): void
+    /** Sets or removes the quota of one service, or with null those of all. */
+    public function syncQuotas(?int $id): void
     {
-        $palisade = new Palisade($this->config);
-        $set = $palisade->quotas();
-        foreach ($this->withVM($this->services(null), false) as $service) {
+        $this->attempt('to compare the traffic quotas', function () use ($id): void {
+            $services = $this->withTerms($this->services($id));
+            if ($id === null || $services !== []) {
+                (new PalisadeQuotas($this->config, fn (string $text) => $this->say($text)))->sync($services, $id === null);
+            }
+        });
+    }
+
+    /**
+     * Has the billing system store the usage of all services, if config.php asks for that.
+     *
+     * @param callable(array, array): string[] $write gets the config and the services, and returns warnings
+     * @param bool $daily log the warnings and wait longer for the fleet, which would be too much every five minutes
+     */
+    public function writeUsage(callable $write, bool $daily): void
+    {
+        if (!$this->config['usage']) {
+            return;
+        }
+        $this->attempt('to write the usage', function () use ($write, $daily): void {
+            // The fleet waits up to 20 s for a node that hangs, and the client gives one attempt a quarter of its time.
+            $warnings = $write($this->config + ($daily ? ['timeout' => 90] : []), $this->withTerms($this->services(null)));
+            foreach ($daily ? $warnings : [] as $warning) {
+                $this->say($warning);
+            }
+        });
+    }
+
+    /** Adds to each service its "owner", and the "terms" of its product's quota or null. */
+    private function withTerms(array $services): array
+    {
+        return array_map(function (array $service): array {
             $terms = $this->config['quotas'][$service['product']] ?? null;
             $terms = $terms instanceof Closure ? $terms($service['id']) : $terms;
-            if ($terms === null) {
-                continue;
-            }
-            try {
-                $id = $this->config['by'] === 'id' ? $service['vm'] : $palisade->vm($service['vm'], $this->exactly($service))['id'];
-                if ($terms + ['counts' => 'both', 'day' => 1, 'zone' => 'UTC', 'then' => 'bill'] != ($set["vm:$id"]['terms'] ?? [])) {
-                    $palisade->setQuota($id, $terms, ['by' => 'id'] + $this->exactly($service));
-                }
-            } catch (PalisadeError $e) {
-                if ($e->again) {
-                    throw $e;
-                }
-                $this->say("service {$service['id']} does not have the quota of its product: " . $e->getMessage());
-            }
-        }
+
+            return $service + ['owner' => $this->exactly($service)['owner'], 'terms' => $terms];
+        }, $services);
     }
 
     /**
@@ -280,16 +298,21 @@ final class PalisadeModule
         ]);
     }
 
-    private function attempt(string $what, callable $do): void
+    /** Logs a failure, and returns whether there was none. */
+    private function attempt(string $what, callable $do): bool
     {
         try {
             $do();
+
+            return true;
         } catch (PalisadeSetupError $e) {
             $this->say($e->getMessage());
         } catch (Throwable $e) {
             $blocked = $e instanceof PalisadeError && $e->problem === 'not_cut_off';
             $this->say(($blocked ? '' : "$what failed, and the next cron job repeats it: ") . $e->getMessage());
         }
+
+        return false;
     }
 
     private function sayStillBlocked(array $vms): void

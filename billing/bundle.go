@@ -29,6 +29,7 @@ func Bundles() map[string]Bundle {
 			"includes/palisade/Palisade.php": "Palisade.php", "includes/palisade/config.php": "config.php",
 			"includes/palisade/PalisadeModule.php": "PalisadeModule.php", "includes/palisade/WhmcsServices.php": "whmcs/WhmcsServices.php",
 			"includes/palisade/check.php": "whmcs/check.php", "includes/palisade/PalisadeOwners.php": "PalisadeOwners.php",
+			"includes/palisade/PalisadeQuotas.php": "PalisadeQuotas.php", "includes/palisade/WhmcsUsage.php": "whmcs/WhmcsUsage.php",
 		},
 		"fossbilling": {
 			"modules/Palisade/Service.php": "fossbilling/Service.php", "modules/Palisade/manifest.json": "fossbilling/manifest.json",
@@ -36,6 +37,7 @@ func Bundles() map[string]Bundle {
 			"modules/Palisade/PalisadeModule.php": "PalisadeModule.php", "modules/Palisade/check.php": "fossbilling/check.php",
 			"modules/Palisade/FossBillingOrders.php": "fossbilling/FossBillingOrders.php",
 			"modules/Palisade/PalisadeOwners.php":    "PalisadeOwners.php",
+			"modules/Palisade/PalisadeQuotas.php":    "PalisadeQuotas.php",
 		},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/billing/whmcstest"
 	"github.com/palisade/palisade/feature"
@@ -25,7 +26,7 @@ func newSeller(t *testing.T) (*apitest.Fleet, string) {
 	f.RunVM("vm-1", "web", "n1")
 	f.RunVM("vm-2", "mail", "n1")
 	f.Apply(fsm.CreateToken{Name: "billing", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: append(quota.New().New(feature.Node{}).Routes,
+	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: append(quota.New().New(feature.Node{Now: time.Now}).Routes,
 		allvms.New().New(feature.Node{}).Routes...)})
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +59,12 @@ func TestBillingSellsTrafficAndExceptions(t *testing.T) {
 		{"resetQuota", []any{"web"}, `"allowed":1000`},
 		{"periods", []any{"web"}, `"allowed":1500`},
 		{"setQuota", []any{"Müller & Söhne/2", values{"bytes": 7}, values{"account": true}}, `"allowed":7`},
+		{"invoice", nil, `"allowance":7`},
+		{"invoice", []any{values{"account": "nobody"}}, `[]`},
+		{"usage", []any{"2026-11"}, `"month":"2026-11"`},
+		{"statements", []any{values{"after": 3, "month": "2026-11"}}, `[]`},
+		{"statement", []any{4}, `there is no statement 4`},
+		{"removeQuota", []any{"web", values{"revision": 99999}}, `"status":412`},
 		{"removeQuota", []any{"web"}, `"vm":"vm-1"`},
 		{"quotas", nil, `{"account:M\u00fcller & S\u00f6hne\/2":`},
 		{"addException", []any{"b1", "web"}, `"problem":"forbidden"`},

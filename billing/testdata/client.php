@@ -7,7 +7,8 @@
 require __DIR__ . '/../Palisade.php';
 [, $config, $method, $arguments] = $argv;
 try {
-    echo json_encode((new Palisade(json_decode($config, true)))->$method(...json_decode($arguments, true)));
+    $result = (new Palisade(json_decode($config, true)))->$method(...json_decode($arguments, true));
+    echo json_encode($result instanceof Traversable ? iterator_to_array($result) : $result);
 } catch (PalisadeError $e) {
     echo json_encode(['status' => $e->status, 'problem' => $e->problem, 'again' => $e->again, 'message' => $e->getMessage()]);
 }

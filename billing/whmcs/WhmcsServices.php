@@ -1,6 +1,7 @@
 <?php
 
 require_once __DIR__ . '/PalisadeModule.php';
+require_once __DIR__ . '/WhmcsUsage.php';
 
 /** The services in the database of WHMCS. Add-ons are in other tables, and are never taken for a VM. */
 final class PalisadeWhmcsServices implements PalisadeServices

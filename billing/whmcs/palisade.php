@@ -20,7 +20,7 @@ if (!defined('WHMCS')) {
             }
             try {
                 require_once __DIR__ . '/../palisade/WhmcsServices.php';
-                $do(PalisadeWhmcsServices::module(), (int) ($params['serviceid'] ?? 0), $params);
+                $do(PalisadeWhmcsServices::module(), (int) ($params['serviceid'] ?? 0), $params, $vars);
             } catch (Throwable $e) {
                 logActivity('Palisade: its files in includes/palisade have an error: ' . $e->getMessage());
             }
@@ -35,5 +35,18 @@ if (!defined('WHMCS')) {
     foreach (['AfterModuleTerminate', 'AfterModuleCreate'] as $hook) {
         $after($hook, static fn (PalisadeModule $module, int $service) => $module->unblock($service, false));
     }
-    $after('AfterCronJob', static fn (PalisadeModule $module) => $module->sync());
+    $after('AfterModuleChangePackage', static fn (PalisadeModule $module, int $service) => $module->syncQuotas($service));
+
+    $writeUsage = static fn (array $config, array $services): array => (new PalisadeWhmcsUsage($config))->write($services);
+    $after('AfterCronJob', static function (PalisadeModule $module) use ($writeUsage): void {
+        $module->sync();
+        $module->writeUsage($writeUsage, false);
+    });
+    $after('DailyCronJob', static fn (PalisadeModule $module) => $module->writeUsage($writeUsage, true));
+    // The panel's module may write its own figures in the task just before overage billing.
+    $after('PreAutomationTask', static function (PalisadeModule $module, int $service, array $params, array $vars) use ($writeUsage): void {
+        if (($vars['task'] ?? null) instanceof WHMCS\Cron\Task\OverageBilling) {
+            $module->writeUsage($writeUsage, true);
+        }
+    });
 })();

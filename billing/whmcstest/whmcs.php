@@ -3,11 +3,34 @@
 // A stand-in for WHMCS: it calls the module of the panel and the hooks in the order that its documentation gives, and keeps services in
 // tables with the documented columns. It prints what goes to the activity log.
 //
-//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|status|cron [SERVICE [NAME=VALUE ...]]
+//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|changePackage|status|usage|cron|daily [SERVICE [NAME=VALUE ...]]
 //
 // SERVICE is the domain that the customer has typed. With create, the options are client, product, server, ip, ips, and vmid for the custom field,
 // which has the domain by default. Product 1 has that field for admins only, 2 on the order form, and 3 does not have it. With the other
 // actions, addon=1 acts on an add-on of the service. Without an action, the file only does what init.php does.
+//
+// changePackage takes the option product. usage prints a service's bandwidth usage, after setting its date to the option lastupdate. daily
+// is the daily cron job on a month's last day: the panel's module writes its own usage, and overage billing prints what it finds.
+
+namespace WHMCS\Cron\Task {
+    final class UpdateServerUsage
+    {
+        public function run(\PDO $pdo): void
+        {
+            $pdo->prepare('UPDATE tblhosting SET bwusage = 777, lastupdate = ?')->execute([date('Y-m-d H:i:s')]);
+        }
+    }
+
+    final class OverageBilling
+    {
+        public function run(\PDO $pdo): void
+        {
+            foreach ($pdo->query("SELECT domain, bwusage FROM tblhosting WHERE domainstatus IN ('Active', 'Suspended')") as $service) {
+                echo "{$service['domain']} is billed for {$service['bwusage']} MB\n";
+            }
+        }
+    }
+}
 
 namespace WHMCS\Database {
     final class Capsule
@@ -62,7 +85,7 @@ namespace {
     Capsule::$pdo = $pdo = new PDO('sqlite:' . $database, null, null, [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION, PDO::ATTR_TIMEOUT => 10]);
     $pdo->exec('CREATE TABLE IF NOT EXISTS tblproducts (id INTEGER PRIMARY KEY, servertype TEXT);
         CREATE TABLE IF NOT EXISTS tblhosting (id INTEGER PRIMARY KEY, userid INTEGER, packageid INTEGER, domain TEXT, dedicatedip TEXT,
-            assignedips TEXT, domainstatus TEXT, server INTEGER);
+            assignedips TEXT, domainstatus TEXT, server INTEGER, bwusage INTEGER DEFAULT 0, lastupdate TEXT);
         CREATE TABLE IF NOT EXISTS tblcustomfields (id INTEGER PRIMARY KEY, type TEXT, relid INTEGER, fieldname TEXT, adminonly TEXT, showorder TEXT);
         CREATE TABLE IF NOT EXISTS tblcustomfieldsvalues (id INTEGER PRIMARY KEY, fieldid INTEGER, relid INTEGER, value TEXT)');
     require $installation . '/includes/hooks/palisade.php';
@@ -71,6 +94,14 @@ namespace {
     }
     if ($action === 'cron') {
         run_hooks('AfterCronJob', []);
+        exit;
+    }
+    if ($action === 'daily') {
+        foreach ([new WHMCS\Cron\Task\UpdateServerUsage(), new WHMCS\Cron\Task\OverageBilling()] as $task) {
+            run_hooks('PreAutomationTask', ['task' => $task]);
+            $task->run($pdo);
+        }
+        run_hooks('DailyCronJob', []);
         exit;
     }
     $domain = $argv[4];
@@ -92,6 +123,15 @@ namespace {
     if ($action === 'status') {
         exit($service['domainstatus']);
     }
+    if ($action === 'usage') {
+        $pdo->prepare('UPDATE tblhosting SET lastupdate = ? WHERE id = ?')
+            ->execute([$options['lastupdate'] ?? $service['lastupdate'], $service['id']]);
+        exit((string) $service['bwusage']);
+    }
+    if ($action === 'changePackage') {
+        $service['packageid'] = $options['product'];
+        $pdo->prepare('UPDATE tblhosting SET packageid = ? WHERE id = ?')->execute([$service['packageid'], $service['id']]);
+    }
     $params = [
         'serviceid' => $service['id'], 'userid' => $service['userid'], 'moduletype' => 'panel', 'domain' => $domain,
         'pid' => $service['packageid'], 'addonId' => (int) $options['addon'], 'customfields' => ['vmid' => ''], // WHMCS gives empty ones, too
@@ -102,8 +142,8 @@ namespace {
         echo $result, "\n";
         exit(1); // neither the status nor the hook follows
     }
-    $status = ['create' => 'Active', 'suspend' => 'Suspended', 'unsuspend' => 'Active', 'terminate' => 'Terminated'][$action];
-    if (!$options['addon']) {
+    $status = ['create' => 'Active', 'suspend' => 'Suspended', 'unsuspend' => 'Active', 'terminate' => 'Terminated'][$action] ?? null;
+    if ($status !== null && !$options['addon']) {
         $pdo->prepare('UPDATE tblhosting SET domainstatus = ? WHERE id = ?')->execute([$status, $service['id']]);
     }
     run_hooks('AfterModule' . ucfirst($action), ['params' => $params]);

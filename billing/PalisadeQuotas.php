@@ -1,0 +1,140 @@
+<?php
+
+require_once __DIR__ . '/Palisade.php';
+
+/**
+ * Gives each VM the quota of its product, and removes the quotas that it has set and that no service wants any more. It knows them by
+ * their tags, which the fleet shows only to the token that has set them. Quotas of staff and of other billing systems have none.
+ */
+final class PalisadeQuotas
+{
+    private const TAG = 'module-service-';
+    private const DEFAULTS = ['counts' => 'both', 'day' => 1, 'zone' => 'UTC', 'then' => 'bill'];
+
+    private array $config;
+    private Palisade $palisade;
+    /** @var callable(string): void */
+    private $say;
+
+    public function __construct(array $config, callable $say)
+    {
+        $this->config = $config;
+        $this->palisade = new Palisade($config);
+        $this->say = $say;
+    }
+
+    /**
+     * @param array<array{id: int, vm: string, owner: string, terms: ?array}> $services
+     * @param bool $complete these are all services, so the quotas of any others are removed
+     */
+    public function sync(array $services, bool $complete): void
+    {
+        try {
+            $quotas = $this->palisade->quotas();
+        } catch (PalisadeError $e) {
+            if ($e->status === 404 && $this->config['quotas'] === []) { // a release without quotas
+                return;
+            }
+            throw $e;
+        }
+        $tagged = array_filter($quotas, static fn (array $quota): bool => strpos($quota['tag'] ?? '', self::TAG) === 0);
+        $unused = $tagged;
+        $byTag = $wantedOn = [];
+        foreach ($services as $service) {
+            $tag = self::TAG . $service['id'];
+            $byTag[$tag] = $service;
+            $vm = $service['terms'] === null || $service['vm'] === '' ? null : $this->set($service, $tag, $quotas);
+            if ($vm !== null) {
+                $wantedOn[$tag] = $vm;
+                unset($unused["vm:$vm"]);
+            }
+        }
+        $ended = [];
+        foreach ($unused as $quota) {
+            $service = $byTag[$quota['tag']] ?? null;
+            if ($service === null) {
+                $ended[] = $quota;
+            } elseif ($service['terms'] === null || isset($wantedOn[$quota['tag']]) && $this->runs($quota['vm'])) {
+                $this->remove($quota);
+            }
+        }
+        if ($complete) {
+            $this->removeEnded($ended, count($tagged));
+        }
+    }
+
+    /** Returns the id of the VM that has the service's quota, or null after a refusal. */
+    private function set(array $service, string $tag, array $quotas): ?string
+    {
+        $options = ['by' => $this->config['by'], 'owner' => $service['owner']];
+        try {
+            $vm = $options['by'] === 'id' ? $service['vm'] : $this->palisade->vm($service['vm'], $options)['id'];
+            $quota = $quotas["vm:$vm"] ?? [];
+            // A release without tags leaves the field out, and must not get the same request in each run.
+            if ($service['terms'] + self::DEFAULTS != ($quota['terms'] ?? []) || ($quota['tag'] ?? $tag) !== $tag) {
+                $this->put($vm, $service['terms'], $tag, ['by' => 'id'] + $options);
+            }
+
+            return $vm;
+        } catch (PalisadeError $e) {
+            $this->report($e, "service {$service['id']} does not have the quota of its product");
+
+            return null;
+        }
+    }
+
+    private function put(string $vm, array $terms, string $tag, array $options): void
+    {
+        try {
+            $this->palisade->setQuota($vm, $terms, ['tag' => $tag] + $options);
+        } catch (PalisadeError $e) {
+            if ($e->status !== 422 || strpos($e->getMessage(), 'query.tag') === false) {
+                throw $e;
+            }
+            $this->palisade->setQuota($vm, $terms, $options); // the first run after the node's upgrade adds the tag
+        }
+    }
+
+    /** A service's former VM that does not run may have been reinstalled. Its successor then needs the quota's usage and purchases. */
+    private function runs(string $vm): bool
+    {
+        try {
+            return $this->palisade->vm($vm, ['by' => 'id'])['state'] === 'running';
+        } catch (PalisadeError $e) {
+            $this->report($e, "the quota of $vm was not removed");
+
+            return false;
+        }
+    }
+
+    private function removeEnded(array $ended, int $tagged): void
+    {
+        if (count($ended) > max($this->config['allow_lifting'], $tagged / 2)) {
+            ($this->say)(count($ended) . " of $tagged quotas have no service any more, and are kept because the database may be incomplete. "
+                . 'To remove them, raise "allow_lifting" in config.php');
+
+            return;
+        }
+        foreach ($ended as $quota) {
+            $this->remove($quota);
+        }
+    }
+
+    private function remove(array $quota): void
+    {
+        try {
+            $this->palisade->removeQuota($quota['vm'], ['by' => 'id', 'revision' => $quota['revision']]);
+        } catch (PalisadeError $e) {
+            $this->report($e, "the quota of {$quota['vm']} was not removed");
+        }
+    }
+
+    /** Logs a refusal. An outage ends the run instead, because each further request would wait as long. */
+    private function report(PalisadeError $e, string $what): void
+    {
+        if ($e->again) {
+            throw $e;
+        }
+        ($this->say)("$what: " . $e->getMessage());
+    }
+}
