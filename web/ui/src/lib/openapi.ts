@@ -32,6 +32,7 @@ export interface components {
             blocks: string[];
             do_not_block_until?: string;
             id: string;
+            label?: string;
             note: string;
             other_reasons?: boolean;
             restriction?: components["schemas"]["Restriction"];
@@ -64,6 +65,12 @@ export interface components {
         AddedStep: {
             help: string;
             kind: string;
+        };
+        Addition: {
+            at: string;
+            bytes: number;
+            owner?: string;
+            reference?: string;
         };
         AdditionRequest: {
             bytes: number;
@@ -232,6 +239,11 @@ export interface components {
             replaced?: string;
             reused?: boolean;
             size: number;
+        };
+        AssignedAddress: {
+            address: string;
+            source: string;
+            use: string;
         };
         Assignment: {
             address: string;
@@ -1022,6 +1034,10 @@ export interface components {
             items: components["schemas"]["Listed"][];
             total: number;
         };
+        Interval: {
+            end: string;
+            start: string;
+        };
         Invitation: {
             address?: string;
             owner?: string;
@@ -1040,17 +1056,28 @@ export interface components {
             also_in_account?: boolean;
             bytes_in: number;
             bytes_out: number;
+            corrected_by?: number[];
             /** @enum {string} */
             counts: "out" | "in" | "both" | "larger";
             end: string;
             excess: number;
+            gaps?: components["schemas"]["TrafficGap"][];
             incomplete: string[];
             name?: string;
             p95_in?: number;
             p95_out?: number;
+            p95_service_in?: number;
+            p95_service_out?: number;
+            p95_service_total?: number;
+            p95_total?: number;
+            purchases?: components["schemas"]["Addition"][];
+            service?: components["schemas"]["Interval"][];
             start: string;
+            statement?: number;
             used: number;
             vm?: string;
+            waived_in: number;
+            waived_out: number;
         };
         JoinAnswer: {
             fronts?: string[] | null;
@@ -1088,6 +1115,17 @@ export interface components {
             ttl?: string;
             uses?: number;
             zone?: string;
+        };
+        JournalEntry: {
+            account?: string;
+            at: string;
+            event: string;
+            gone_at?: string;
+            name?: string;
+            purchase?: components["schemas"]["Addition"];
+            since?: string;
+            sources?: components["schemas"]["TrafficSource"][];
+            terms?: components["schemas"]["QuotaTerms"];
         };
         KeptVolumeList: {
             items: components["schemas"]["KeptVolumeStatus"][];
@@ -1289,6 +1327,7 @@ export interface components {
         };
         ListedNetwork: {
             actor: string;
+            ours?: boolean;
             prefix: string;
             shared: boolean;
             since: string;
@@ -1479,6 +1518,7 @@ export interface components {
         };
         Network: {
             force?: boolean;
+            ours?: boolean;
             prefix: string;
             shared: boolean;
         };
@@ -1491,6 +1531,37 @@ export interface components {
         };
         Networks: {
             items: components["schemas"]["ListedNetwork"][];
+        };
+        NeutronRequest: {
+            application_credential_id?: string;
+            application_credential_name?: string;
+            application_credential_secret?: string;
+            auth_url: string;
+            ca?: string;
+            /** @enum {string} */
+            interface?: "public" | "internal" | "admin";
+            networks?: string[] | null;
+            password?: string;
+            project_domain_id?: string;
+            project_domain_name?: string;
+            project_id?: string;
+            project_name?: string;
+            region_name?: string;
+            system_scope?: boolean;
+            user_domain_id?: string;
+            user_domain_name?: string;
+            user_id?: string;
+            username?: string;
+        };
+        NeutronStatus: {
+            accounts: number;
+            auth_url?: string;
+            connected: boolean;
+            error?: string;
+            networks?: string[];
+            prefixes: string[];
+            read_at?: string;
+            vms: number;
         };
         NewAccountToken: {
             id: string;
@@ -1756,6 +1827,10 @@ export interface components {
             items: components["schemas"]["Token"][];
             next: string | null;
         };
+        PageTrafficStatement: {
+            items: components["schemas"]["TrafficStatement"][];
+            next: string | null;
+        };
         PageUser: {
             items: components["schemas"]["User"][];
             next: string | null;
@@ -1864,12 +1939,17 @@ export interface components {
             title: string;
             type: string;
         };
+        QuotaChanges: {
+            items: components["schemas"]["JournalEntry"][];
+        };
         QuotaDay: {
             bytes_in: number;
             bytes_out: number;
             day: string;
             owner?: string;
             vm: string;
+            waived_in: number;
+            waived_out: number;
         };
         QuotaList: {
             items: components["schemas"]["TrafficQuota"][];
@@ -1884,6 +1964,8 @@ export interface components {
             incomplete: string[];
             start: string;
             used: number;
+            waived_in: number;
+            waived_out: number;
         };
         QuotaTerms: {
             bits_per_second?: number;
@@ -2299,6 +2381,7 @@ export interface components {
         };
         Tenancy: {
             addresses: string[];
+            assignments?: components["schemas"]["AssignedAddress"][];
             earlier?: boolean;
             from: string;
             name?: string;
@@ -2358,6 +2441,12 @@ export interface components {
             always: boolean;
             counting: boolean;
         };
+        TrafficGap: {
+            end: string;
+            start: string;
+            vm?: string;
+            why: string;
+        };
         TrafficOfMonth: {
             counting: boolean;
             incomplete: string[];
@@ -2366,11 +2455,15 @@ export interface components {
         };
         TrafficOfVM: {
             account?: string;
+            added?: number;
             bytes_in: number;
             bytes_out: number;
             incomplete?: string;
             name?: string;
+            successor?: string;
             vm: string;
+            waived_in: number;
+            waived_out: number;
         };
         TrafficQuota: {
             account?: string;
@@ -2379,8 +2472,48 @@ export interface components {
             period: components["schemas"]["QuotaPeriod"];
             refused?: string;
             revision: number;
+            tag?: string;
             terms: components["schemas"]["QuotaTerms"];
             vm?: string;
+        };
+        TrafficSource: {
+            from?: string;
+            owner?: string;
+            until?: string;
+            vm: string;
+        };
+        TrafficStatement: {
+            account?: string;
+            added: number;
+            allowance: number;
+            also_in_account?: boolean;
+            bytes_in: number;
+            bytes_out: number;
+            closed_at: string;
+            corrects?: number;
+            /** @enum {string} */
+            counts: "out" | "in" | "both" | "larger";
+            end: string;
+            excess: number;
+            excess_change: number;
+            gaps?: components["schemas"]["TrafficGap"][];
+            incomplete: string[];
+            name?: string;
+            number: number;
+            p95_in?: number;
+            p95_out?: number;
+            p95_service_in?: number;
+            p95_service_out?: number;
+            p95_service_total?: number;
+            p95_total?: number;
+            purchases?: components["schemas"]["Addition"][];
+            service?: components["schemas"]["Interval"][];
+            start: string;
+            used: number;
+            used_change: number;
+            vm?: string;
+            waived_in: number;
+            waived_out: number;
         };
         TrafficSums: {
             day: number;
@@ -2494,6 +2627,7 @@ export interface components {
         VM: {
             absent?: boolean;
             addresses: string[];
+            assignments?: components["schemas"]["AssignedAddress"][];
             blocked: boolean;
             blocks: string[];
             declared: string[];
@@ -2506,12 +2640,15 @@ export interface components {
             guarded_source?: components["schemas"]["SourceGuard"];
             id: string;
             kind: string;
+            label?: string;
             migration?: components["schemas"]["Migration"];
             name: string;
             nics: components["schemas"]["NIC"][];
             node: string;
             other_reasons?: boolean;
+            overruled?: string[];
             owner: string;
+            owner_label?: string;
             restriction: components["schemas"]["Restriction"];
             revision: number;
             sighting?: components["schemas"]["Sighting"];
@@ -2527,6 +2664,7 @@ export interface components {
         VMDetail: {
             absent?: boolean;
             addresses: string[];
+            assignments?: components["schemas"]["AssignedAddress"][];
             blocked: boolean;
             blocks: string[];
             declared: string[];
@@ -2542,12 +2680,15 @@ export interface components {
             holds: components["schemas"]["Block"][];
             id: string;
             kind: string;
+            label?: string;
             migration?: components["schemas"]["Migration"];
             name: string;
             nics: components["schemas"]["NIC"][];
             node: string;
             other_reasons?: boolean;
+            overruled?: string[];
             owner: string;
+            owner_label?: string;
             pending: components["schemas"]["Block"][];
             restriction: components["schemas"]["Restriction"];
             revision: number;
@@ -2782,6 +2923,7 @@ export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<component
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
 export const namedRecipientChannelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["channel"]> = ["email", "sms", "webhook", "chat"];
 export const namedRecipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["language"]> = ["en", "ru"];
+export const neutronRequestInterfaceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NeutronRequest"]["interface"]> = ["public", "internal", "admin"];
 export const newJoinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewJoinToken"]["state"]> = ["open", "used", "expired"];
 export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const nodeRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["role"]> = ["leader", "voter", "follower"];
@@ -2821,6 +2963,7 @@ export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
 export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const trafficStatementCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficStatement"]["counts"]> = ["out", "in", "both", "larger"];
 export const unblockingActionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Unblocking"]["action"]> = ["lifted", "scheduled", "paused", "excepted"];
 export const upgradeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Upgrade"]["state"]> = ["final", "rolling", "waiting"];
 export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
@@ -2845,6 +2988,7 @@ export type AccountService = components["schemas"]["AccountService"];
 export type AccountToken = components["schemas"]["AccountToken"];
 export type AccountTokens = components["schemas"]["AccountTokens"];
 export type AddedStep = components["schemas"]["AddedStep"];
+export type Addition = components["schemas"]["Addition"];
 export type AdditionRequest = components["schemas"]["AdditionRequest"];
 export type AddressAt = components["schemas"]["AddressAt"];
 export type Answers = components["schemas"]["Answers"];
@@ -2864,6 +3008,7 @@ export type AppTransfer = components["schemas"]["AppTransfer"];
 export type AppUsage = components["schemas"]["AppUsage"];
 export type AppVersion = components["schemas"]["AppVersion"];
 export type AppVolume = components["schemas"]["AppVolume"];
+export type AssignedAddress = components["schemas"]["AssignedAddress"];
 export type Assignment = components["schemas"]["Assignment"];
 export type Assignments = components["schemas"]["Assignments"];
 export type Attachment = components["schemas"]["Attachment"];
@@ -2961,6 +3106,7 @@ export type Image = components["schemas"]["Image"];
 export type Impact = components["schemas"]["Impact"];
 export type Incident = components["schemas"]["Incident"];
 export type Incidents = components["schemas"]["Incidents"];
+export type Interval = components["schemas"]["Interval"];
 export type Invitation = components["schemas"]["Invitation"];
 export type Invited = components["schemas"]["Invited"];
 export type InvoiceLine = components["schemas"]["InvoiceLine"];
@@ -2968,6 +3114,7 @@ export type JoinAnswer = components["schemas"]["JoinAnswer"];
 export type JoinRequest = components["schemas"]["JoinRequest"];
 export type JoinToken = components["schemas"]["JoinToken"];
 export type JoinTokenRequest = components["schemas"]["JoinTokenRequest"];
+export type JournalEntry = components["schemas"]["JournalEntry"];
 export type KeptVolumeList = components["schemas"]["KeptVolumeList"];
 export type KeptVolumeStatus = components["schemas"]["KeptVolumeStatus"];
 export type KnownDrops = components["schemas"]["KnownDrops"];
@@ -3011,6 +3158,8 @@ export type NamedThing = components["schemas"]["NamedThing"];
 export type Network = components["schemas"]["Network"];
 export type NetworkCard = components["schemas"]["NetworkCard"];
 export type Networks = components["schemas"]["Networks"];
+export type NeutronRequest = components["schemas"]["NeutronRequest"];
+export type NeutronStatus = components["schemas"]["NeutronStatus"];
 export type NewAccountToken = components["schemas"]["NewAccountToken"];
 export type NewJoinToken = components["schemas"]["NewJoinToken"];
 export type NewToken = components["schemas"]["NewToken"];
@@ -3043,6 +3192,7 @@ export type PageList = components["schemas"]["PageList"];
 export type PageNode = components["schemas"]["PageNode"];
 export type PageSession = components["schemas"]["PageSession"];
 export type PageToken = components["schemas"]["PageToken"];
+export type PageTrafficStatement = components["schemas"]["PageTrafficStatement"];
 export type PageUser = components["schemas"]["PageUser"];
 export type ParsedTime = components["schemas"]["ParsedTime"];
 export type PasswordRequest = components["schemas"]["PasswordRequest"];
@@ -3058,6 +3208,7 @@ export type Port = components["schemas"]["Port"];
 export type Pressure = components["schemas"]["Pressure"];
 export type Preview = components["schemas"]["Preview"];
 export type Problem = components["schemas"]["Problem"];
+export type QuotaChanges = components["schemas"]["QuotaChanges"];
 export type QuotaDay = components["schemas"]["QuotaDay"];
 export type QuotaList = components["schemas"]["QuotaList"];
 export type QuotaPeriod = components["schemas"]["QuotaPeriod"];
@@ -3124,9 +3275,12 @@ export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];
 export type Traffic = components["schemas"]["Traffic"];
 export type TrafficCounting = components["schemas"]["TrafficCounting"];
+export type TrafficGap = components["schemas"]["TrafficGap"];
 export type TrafficOfMonth = components["schemas"]["TrafficOfMonth"];
 export type TrafficOfVM = components["schemas"]["TrafficOfVM"];
 export type TrafficQuota = components["schemas"]["TrafficQuota"];
+export type TrafficSource = components["schemas"]["TrafficSource"];
+export type TrafficStatement = components["schemas"]["TrafficStatement"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
 export type UnblockRequest = components["schemas"]["UnblockRequest"];
 export type Unblocking = components["schemas"]["Unblocking"];
