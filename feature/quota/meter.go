@@ -277,16 +277,19 @@ func (m *meter) take(counters map[string]map[class]uint64, view *fsm.View) {
 
 const uncountedDevices = "traffic through devices other than NICs, such as proxies, is not counted"
 
-// noteUnseen advances the time of the last reading, and marks the time since as a gap for each VM that has a device without counters. The
+// noteUnseen advances the time of the last reading, and marks the time since as a gap for each VM with uncounted traffic. The
 // reason may pass, or be known only to this node. It reports whether there is such a VM.
 func (m *meter) noteUnseen(view *fsm.View) (found bool) {
 	p, now := m.tables.Plan(), m.node.Now()
 	from := cmp.Or(m.read, now)
 	m.read = now
 	vms, _ := counted(p)
+	passive, dormant := view.Passive(m.node.ID)
 	for _, id := range vms {
 		var why string
 		switch g := p.Guests[id]; {
+		case dormant && g.Here:
+			why = "it was not counted: " + passive.Why()
 		case g.Unseen != "" && slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return n.OnDevice() || !n.Enforceable() }):
 			why = "it was not counted: " + g.Unseen
 		case slices.ContainsFunc(g.Devices, func(d fsm.Device) bool { return !d.Idle }):

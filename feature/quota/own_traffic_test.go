@@ -10,6 +10,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
@@ -198,6 +199,16 @@ func TestTrafficBeforeTheCountersIsAGap(t *testing.T) {
 	b.visitBothFamilies()
 	b.run("web", "n1", "ann", bridged())
 	wantGap("after an arrival that was noticed late", 2, b.now)
+}
+
+func TestWatchOnlyTimeIsAGap(t *testing.T) {
+	b := countingBed(t)
+	b.run("web", "n1", "ann", bridged())
+	b.fleet.Apply(feature.PutObject(fsm.ObjectPassive, fsm.PassiveNode("n1"), fsm.Passive{}, 0))
+	b.pass(time.Hour)
+	if gaps := b.nodes["n1"].ledger.open.Gaps; len(gaps) != 1 || gaps[0].Until.Sub(gaps[0].From).Round(time.Second) != time.Hour {
+		t.Errorf("after an hour with dormant tables, the gaps are %+v", gaps)
+	}
 }
 
 // A busy agent may read the counters of a new NIC long after it has created them.
