@@ -115,6 +115,60 @@ func TestASellerKeepsTheirOwnPlan(t *testing.T) {
 	})
 }
 
+func TestASellerDoesNotPayForTheBuyerWhileTheAgentIsStopped(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		stopped := &reading{Row: rowOf(h.View(), "web", h.now()), At: h.now()}
+		h.goTo("2027-03-26")
+		h.sell("web", "bob")
+		h.goTo("2027-03-28")
+		h.write(h.nodes[1], func(l *ledger, now time.Time) {
+			l.open.Readings["web"] = stopped
+			l.take(map[string]map[class]uint64{"web": {sent: 500}}, h.View(), now)
+		})
+		h.wantInvoice("2027-03", marchOfWeb, "bob/web 03-01..04-01 0 of 20+0")
+		if got := h.invoice("2027-03"); got[0].WaivedOut != 500 || len(got[0].Gaps) != 1 || len(got[1].Gaps) != 1 {
+			h.t.Errorf("the invoice has %s", encoded(got))
+		}
+	})
+}
+
+func TestAPeriodThatBeganWhileTheAgentWasStoppedHasAGap(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		stopped := &reading{Row: rowOf(h.View(), "web", h.now()), At: h.now()}
+		h.goTo("2027-04-02")
+		h.write(h.nodes[1], func(l *ledger, now time.Time) {
+			l.open.Readings["web"] = stopped
+			l.take(map[string]map[class]uint64{"web": {sent: 5}}, h.View(), now)
+		})
+		h.wantInvoice("2027-03", "ann/web 03-01..04-01 35 of 20+0")
+		if april := h.invoice("2027-04")[0]; len(april.Gaps) != 1 || !april.Gaps[0].Start.Equal(april.Start) {
+			h.t.Errorf("April has %s", encoded(april))
+		}
+	})
+}
+
+// The history needs several commands, and the statements several files.
+func TestManyQuotasAreAdoptedAndClosed(t *testing.T) {
+	withHoster(t, historyFormat-1, func(h *hoster) {
+		const count = max(opsPerCommit, ratedAtOnce) + 10
+		for i := range count {
+			vm := fmt.Sprint("vm", i)
+			h.create(vm, fmt.Sprint("c", i/3))
+			h.setQuota("vm:"+vm, quotaTerms{Bytes: 20})
+		}
+		h.Apply(fsm.FinishUpgrade{Format: historyFormat})
+		h.goTo("2027-04-03")
+		h.closePeriods()
+		lines := getAll[invoiceLine](h, invoicePath+"?month=2027-03")
+		got := []int{kindJournal.Count(h.View()), len(h.statements()), len(lines), int(lines[len(lines)-1].Statement)}
+		if slices.Min(got) != count || slices.Max(got) != count {
+			h.t.Errorf("journals, statements, lines and the last number are %d", got)
+		}
+	})
+}
+
 func TestANewBillingDayCountsNothingTwice(t *testing.T) {
 	for _, removeFirst := range []bool{false, true} {
 		withHoster(t, fsm.Format, func(h *hoster) {
