@@ -53,6 +53,9 @@ func (c *changesCmd) Run(ctx context.Context, t feature.Terminal) error {
 		var rows [][]string
 		for _, e := range changes.Items {
 			since := ""
+			if e.Purchase != nil {
+				e.Since = e.Purchase.At
+			}
 			if !e.Since.IsZero() {
 				since = e.Since.Format(time.RFC3339)
 			}
