@@ -182,9 +182,37 @@ func (a releaseAnswers) compareRetained(t *testing.T, api fixtureAPI) {
 		"/v1/quotas/vm:vm101/periods": {"items.start", "items.end", "items.allowed", "items.incomplete", "items.bytes_in", "items.bytes_out"},
 		"/v1/app-volumes":             {"items"},
 	})
+	a.compareInvoices(t, api)
 	for path, want := range a.Originals {
 		if got := fmt.Sprintf("%x", sha256.Sum256(api.get(t, path))); got != want {
 			t.Errorf("%s has the SHA-256 %s, the release had %s", path, got, want)
+		}
+	}
+}
+
+// compareInvoices checks that the invoices have each period in which the release has counted traffic for a quota.
+func (a releaseAnswers) compareInvoices(t *testing.T, api fixtureAPI) {
+	t.Helper()
+	var billed []string
+	for month := a.Time.Month() - 2; month <= a.Time.Month()+1; month++ {
+		var invoice struct {
+			Items []struct {
+				VM, End                string
+				Used, Allowance, Added float64
+			}
+		}
+		path := "/v1/traffic-invoice?month=" + time.Date(a.Time.Year(), month, 1, 0, 0, 0, 0, time.UTC).Format("2006-01")
+		if err := json.Unmarshal(api.get(t, path), &invoice); err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		for _, l := range invoice.Items {
+			billed = append(billed, fmt.Sprintln(l.VM, l.End, l.Used, l.Allowance+l.Added))
+		}
+	}
+	for _, p := range jsonField(a.Answers["/v1/quotas/vm:vm101/periods"], "items").([]any) {
+		want := fmt.Sprintln("vm101", jsonField(p, "end"), jsonField(p, "used"), jsonField(p, "allowed"))
+		if jsonField(p, "used") != nil && !slices.Contains(billed, want) {
+			t.Errorf("the invoices have %q, but not %q", billed, want)
 		}
 	}
 }
