@@ -87,6 +87,11 @@
       <header>
         <h2>{texts.traffic}</h2>
         <a class="btn" href="/v1/traffic-invoice.csv?{search}" download="traffic-{month || 'now'}.csv"><Icon name="down" />{t().common.csv}</a>
+        {#if used.invoice.items.some((line) => line.statement)}
+          <a class="btn" href="/v1/traffic-statements.csv?{search}" download="statements-{month}.csv">
+            <Icon name="down" />{texts.statements}
+          </a>
+        {/if}
       </header>
       {#if used.invoice.items.length}<Invoice lines={used.invoice.items} />
       {:else if used.counting}<p class="body muted">{texts.noTraffic}</p>{/if}

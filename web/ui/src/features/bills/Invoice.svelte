@@ -17,7 +17,9 @@
   <thead>
     <tr>
       <th>{texts.customer}</th><th>{texts.period}</th>
-      {#each [texts.allowance, texts.added, texts.used, texts.excess, texts.percentile] as name (name)}<th class="right">{name}</th>{/each}
+      {#each [texts.allowance, texts.added, texts.used, texts.excess, texts.waived, texts.percentile] as name (name)}
+        <th class="right">{name}</th>
+      {/each}
     </tr>
   </thead>
   <tbody>
@@ -27,6 +29,8 @@
         <td data-label={texts.period}>
           <div>
             <span class="num">{day(line.start)} – {day(line.end)}</span>
+            {#if line.statement}<div class="small muted">{texts.statement(line.statement)}</div>{/if}
+            {#if line.corrected_by}<div class="small warn">{texts.corrected(line.corrected_by.join(', '))}</div>{/if}
             {#if line.also_in_account}<div class="small muted">{texts.alsoInAccount}</div>{/if}
             {#if line.incomplete.length}
               <details class="small"><summary class="warn">{texts.incomplete}</summary><Name text={line.incomplete.join('; ')} max={300} /></details>
@@ -37,6 +41,7 @@
         <td data-label={texts.added} class="right num">{unlessZero(line.added)}</td>
         <td data-label={texts.used} class="right num">{bytes(line.used)}</td>
         <td data-label={texts.excess} class="right num" class:warn={line.excess > 0}>{unlessZero(line.excess)}</td>
+        <td data-label={texts.waived} class="right num">{unlessZero(line.waived_in + line.waived_out)}</td>
         <td data-label={texts.percentile} class="right num">{megabits(line.p95_in)} / {megabits(line.p95_out)}</td>
       </tr>
     {/each}

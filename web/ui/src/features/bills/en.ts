@@ -6,5 +6,7 @@ export const en = {
   customer: 'Account or VM', period: 'Period', allowance: 'Allowance', added: 'Added', used: 'Used', excess: 'Excess', percentile: '95th percentile in / out, Mbit/s',
   alsoInAccount: 'also counted in the line of its account', near: 'Near their quota', share: 'Share', all: (n: number) => `Show all ${n}`,
   incomplete: 'incomplete', apps: 'Apps', noApps: 'No app ran in this month.', coreHours: 'Core-hours', memoryHours: 'GiB-hours of memory', sent: 'Sent',
+  waived: 'Waived', statements: 'Statements', statement: (n: number) => `statement ${n}`,
+  corrected: (numbers: string) => `corrected by ${numbers}`,
   more: 'There are more lines. The CSV file has all.',
 };
