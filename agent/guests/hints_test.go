@@ -78,6 +78,9 @@ func (b *hintBed) settle(observers ...*Observer) {
 func (b *hintBed) event(vm *fsm.VM) {
 	for _, o := range []*Observer{b.n1, b.n2} {
 		o.touch(o.concernedBy(&fsm.Event{VM: vm})...)
+		if o.review.outdatedBy(&fsm.Event{VM: vm}) {
+			o.overlay()
+		}
 		if o.concerns(vm) {
 			o.touch(vm.ID)
 		}

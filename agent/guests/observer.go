@@ -49,6 +49,7 @@ type Observer struct {
 	missing     map[string]time.Time // since when the hypervisor does not have these VMs any more
 	reused      map[string]uint64    // log index at which a VM came back with other network cards
 	removedNICs map[string][]fsm.NIC // network cards of VMs that this node reported as removed; the state does not keep them
+	review      addressReview        // of vms
 	hints
 	arrivals
 }
@@ -167,7 +168,8 @@ func (o *Observer) take(r inventory.Report) {
 // overlay combines the report with the arrivals. It passes the result to this node's kernel first, so that a blocked guest that arrives is
 // cut off here before the fleet agrees on where it is. The caller holds mu.
 func (o *Observer) overlay() {
-	vms := o.over(o.report.VMs)
+	vms, review := reviewAddresses(o.store.View(), o.over(o.report.VMs))
+	o.review = review
 	nics := make(map[string][]fsm.NIC, len(vms))
 	for _, vm := range vms {
 		if bound := boundHere(vm); len(bound) > 0 {

@@ -45,6 +45,9 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 		if own := (fsm.DeclareVM{ID: id, Owner: vm.Owner, OwnerOnly: true}); o.ownerDiffers(known, vm, reports) && view.Readable(own) == nil {
 			ops = append(ops, own)
 		}
+		if assign, due := o.decideAssignments(view, known, vm, reports); due {
+			ops = append(ops, assign)
+		}
 	}
 	return ops
 }

@@ -23,6 +23,10 @@ func (o *Observer) followView(ctx context.Context, w *fsm.Watcher) {
 			o.dirty = nil
 		}
 		ours := err != nil
+		if o.known && (err != nil || slices.ContainsFunc(events, o.review.outdatedBy)) {
+			o.overlay()
+			ours = true
+		}
 		for _, e := range events {
 			if e.Type == fsm.EventFleetUpgraded { // the new format may store more of each VM
 				o.dirty, ours = nil, true
