@@ -17,11 +17,13 @@ import (
 	"github.com/palisade/palisade/inventory/output"
 )
 
-// The only requests that the driver makes.
+// The only requests that the driver makes of a relay.
 const (
 	serverPath    = "/1.0"
 	instancesPath = "/1.0/instances?recursion=1&all-projects=true"
 	eventsPath    = "/1.0/events?type=lifecycle&all-projects=true"
+	networksPath  = "/palisade/networks" // see readNetworks
+	leasesPath    = "/palisade/leases"   // see readLeases
 )
 
 const timeout = 30 * time.Second
@@ -38,6 +40,7 @@ type server struct {
 		Name      string `json:"server_name"`
 		Clustered bool   `json:"server_clustered"`
 	} `json:"environment"`
+	Relayed bool `json:"palisade_relayed,omitempty"`
 }
 
 func (s *server) isOtherMember(location string) bool {
@@ -117,5 +120,5 @@ func (e *event) changesList(remote bool) bool {
 		}
 		return verb != "exec" && verb != "console" && !strings.Contains(verb, "-")
 	}
-	return subject == "profile" || subject == "project" || subject == "cluster"
+	return subject == "profile" || subject == "project" || subject == "cluster" || subject == "network"
 }

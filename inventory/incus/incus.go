@@ -35,6 +35,7 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	if err := (output.Source{Socket: d.socket}).Validate(); err != nil {
 		return nil, fmt.Errorf("incus inventory: %w", err)
 	}
+	d.addresses.changed = make(chan struct{}, 1)
 	var err error
 	if d.Driver, err = poll.New(poll.Options{Name: "incus", Look: d.look, Follow: d.follow, Node: n}); err != nil {
 		return nil, err
@@ -56,14 +57,25 @@ type driver struct {
 	waiting  atomic.Bool          // the last look left out an instance whose id is not certain
 	complete atomic.Bool          // a listing was delivered, and the last one left out nothing
 
-	reserved atomic.Pointer[reservations] // of the last look
+	reserved  atomic.Pointer[reservations] // of the last look
+	addresses addressReader
+}
+
+// Run implements inventory.Driver.
+func (d *driver) Run(ctx context.Context, report func(inventory.Report)) error {
+	var group sync.WaitGroup
+	defer group.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	group.Go(func() { d.addresses.run(ctx, d.socket) })
+	return d.Driver.Run(ctx, report)
 }
 
 // Incomplete reports whether instances may be missing from the last report, because their ids are not certain yet.
 func (d *driver) Incomplete() bool { return !d.complete.Load() }
 
 // follow adds hints to the daemon's events while an id depends on the registry, of whose changes the daemon knows nothing, and when
-// a program has taken a reserved port.
+// a program has taken a reserved port or addresses have changed.
 func (d *driver) follow(ctx context.Context, hint func()) error {
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -76,6 +88,8 @@ func (d *driver) follow(ctx context.Context, hint func()) error {
 				return
 			case <-caughtUp:
 				caughtUp = nil
+			case <-d.addresses.changed:
+				hint()
 			case <-time.After(recheck):
 			}
 			if d.waiting.Load() || d.reservations().anyTaken() {
@@ -83,7 +97,10 @@ func (d *driver) follow(ctx context.Context, hint func()) error {
 			}
 		}
 	})
-	return follow(ctx, d.socket, hint)
+	return follow(ctx, d.socket, func() {
+		d.addresses.outdated.Store(true)
+		hint()
+	})
 }
 
 func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error {
@@ -134,6 +151,10 @@ func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listi
 	d.waiting.Store(waiting)
 	local := slices.DeleteFunc(all, func(in instance) bool { return in.id == "" || in.remote })
 	d.reserved.Store(new(d.reservations().renew(local, known, tcpListeners)))
+	book := d.addresses.current()
+	for i := range local {
+		book.assign(&local[i])
+	}
 	l := listing(local, known)
 	l.Odd = append(odd, l.Odd...)
 	return l

@@ -42,6 +42,9 @@ type instance struct {
 	projectOwner string  // with a named id: the registry's owner, unless that was declared
 	remote       bool    // it is on another member of the cluster
 	registered   *fsm.VM // stands in for Devices if the daemon can't read the instance
+
+	assignments  []fsm.Assignment // see addressBook.assign
+	addressError string
 }
 
 type device struct {
@@ -58,6 +61,12 @@ type device struct {
 	Connect  string `json:"connect,omitempty"`
 	Bind     string `json:"bind,omitempty"`
 	NAT      string `json:"nat,omitempty"`
+	Parent   string `json:"parent,omitempty"`
+
+	IPv4Routes         string `json:"ipv4.routes,omitempty"`
+	IPv6Routes         string `json:"ipv6.routes,omitempty"`
+	IPv4ExternalRoutes string `json:"ipv4.routes.external,omitempty"`
+	IPv6ExternalRoutes string `json:"ipv6.routes.external,omitempty"`
 
 	Proxy    proxyState `json:"palisade_proxy,omitempty"` // see inspect
 	reserved bool       // see reservation
@@ -69,7 +78,7 @@ var reservedTap = regexp.MustCompile(`^((veth|tap)[0-9a-f]{8}$|incus-)`)
 
 // owner is "" in the default project, where instances of many customers can be.
 func (in *instance) owner() string {
-	if in.Project == "default" || inventory.CheckOwner(in.Project) != nil {
+	if in.Project == defaultProject || inventory.CheckOwner(in.Project) != nil {
 		return ""
 	}
 	return in.Project
@@ -173,6 +182,7 @@ func listing(local []instance, known knownVMs) (l poll.Listing) {
 		vm := shown[0].seen(registered)
 		for _, in := range shown {
 			vm.Devices = append(vm.Devices, in.otherDevices()...)
+			vm.Assignments, vm.AddressError = append(vm.Assignments, in.assignments...), cmp.Or(vm.AddressError, in.addressError)
 			nics, odd := in.nics(tapUsers)
 			vm.NICs, l.Odd = append(vm.NICs, nics...), append(l.Odd, odd...)
 		}

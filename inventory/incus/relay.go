@@ -50,7 +50,16 @@ func relay(daemon func() (string, error)) http.HandlerFunc {
 		switch r.Method + " " + r.RequestURI {
 		case "GET " + serverPath:
 			s, err := get[server](ctx, socket, serverPath)
+			if err == nil {
+				s.Relayed = true
+			}
 			reply(w, s, err)
+		case "GET " + networksPath:
+			all, err := readNetworks(ctx, socket)
+			reply(w, all, err)
+		case "GET " + leasesPath:
+			all, err := readLeases(dataDir(socket))
+			reply(w, all, err)
 		case "GET " + instancesPath:
 			all, err := get[[]instance](ctx, socket, instancesPath)
 			if err == nil {
@@ -61,7 +70,7 @@ func relay(daemon func() (string, error)) http.HandlerFunc {
 		case "GET " + eventsPath:
 			relayEvents(w, r, socket)
 		default:
-			http.Error(w, "this socket only lists instances", http.StatusForbidden)
+			http.Error(w, "this socket only lists instances and their addresses", http.StatusForbidden)
 		}
 	}
 }
