@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,21 +12,30 @@ import (
 	"slices"
 	"strings"
 
+	"go4.org/netipx"
+
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/inventory"
 )
 
 // maxHostBits is the limit for prefixes in IP sets. An interface can't have prefixes, so it gets the addresses of a prefix one by one: 16
-// for a prefix with 4 host bits. Larger prefixes only confirm addresses that are known from elsewhere.
+// for a prefix with 4 host bits. Larger prefixes become assignments.
 const maxHostBits = 4
+
+// The largest prefixes that count as a guest's own. A larger one is more likely the network that the guest shares with others.
+const (
+	largestOwnIPv4 = 25
+	largestOwnIPv6 = 48
+)
 
 // assigned has the addresses that the hoster has assigned to guests outside of their config files.
 type assigned struct {
-	node    node
-	aliases map[string]netip.Prefix // of the cluster's firewall
-	ipam    map[fsm.MAC][]netip.Addr
-	sdn     sdnConfig
-	odd     []string
+	node       node
+	aliases    map[string]netip.Prefix // of the cluster's firewall
+	ipam       map[fsm.MAC][]netip.Addr
+	sdn        sdnConfig
+	odd        []string
+	unreadable string // why a shared file with addresses is left out
 }
 
 // assigned reads the files that all guests of the cluster share.
@@ -43,11 +53,12 @@ func (n node) assigned() (*assigned, error) {
 	if a.ipam, err = parseIPAM(ipam); err != nil {
 		a.odd = append(a.odd, "sdn/pve-ipam-state.json: "+err.Error())
 	}
+	a.unreadable = strings.Join(a.odd, "; ")
 	return a, a.readSDN()
 }
 
 // read returns a file below the cluster's directory, nil if it does not exist. A file that the agent may not read is reported in odd and
-// left out: guests are then known with fewer addresses.
+// left out.
 func (a *assigned) read(path ...string) ([]byte, error) {
 	name := filepath.Join(path...)
 	data, err := inventory.ReadFile(filepath.Join(a.node.dir, name), maxShared)
@@ -64,10 +75,12 @@ func (a *assigned) read(path ...string) ([]byte, error) {
 // complete adds to a guest's interfaces the addresses that the hoster assigned to them. c.hint keeps only other addresses, which the
 // customer may have invented. If the hoster has limited an interface to some addresses, others are not even hints.
 func (a *assigned) complete(vmid string, c *conf) (odd []string, err error) {
+	reported := len(a.odd)
 	data, err := a.read("firewall", vmid+".fw")
 	if err != nil {
 		return nil, err
 	}
+	c.unreadable = cmp.Or(a.unreadable, strings.Join(a.odd[reported:], "; "))
 	firewall := parseFirewall(string(data))
 	var hints []inventory.Hint
 	for i := range c.nics {
@@ -96,9 +109,7 @@ func (a *assigned) complete(vmid string, c *conf) (odd []string, err error) {
 				continue // such addresses are not unique
 			}
 			if p.Addr().BitLen()-p.Bits() > maxHostBits {
-				if !slices.ContainsFunc(nic.Addresses, p.Contains) {
-					odd = append(odd, fmt.Sprintf("[IPSET %s]: %s has more than %d addresses; declare it for the VM", name, p, 1<<maxHostBits))
-				}
+				c.assignments = append(c.assignments, set.assignments(p, limited)...)
 				continue
 			}
 			for address := p.Addr(); p.Contains(address); address = address.Next() {
@@ -164,6 +175,24 @@ type ipset struct{ in, out []netip.Prefix }
 func (s ipset) contains(a netip.Addr) bool {
 	has := func(p netip.Prefix) bool { return p.Contains(a) }
 	return slices.ContainsFunc(s.in, has) && !slices.ContainsFunc(s.out, has)
+}
+
+// assignments returns the parts of a prefix that the set does not exclude. complete is false if an exclusion may be missing.
+func (s ipset) assignments(p netip.Prefix, complete bool) (list []fsm.Assignment) {
+	use := fsm.UseOnNIC
+	if !complete || p.Bits() < largestOwnIPv4 || p.Addr().Is6() && p.Bits() < largestOwnIPv6 {
+		use = fsm.UseAllowed
+	}
+	var builder netipx.IPSetBuilder
+	builder.AddPrefix(p)
+	for _, excluded := range s.out {
+		builder.RemovePrefix(excluded)
+	}
+	rest, _ := builder.IPSet() // it only fails for invalid prefixes
+	for _, part := range rest.Prefixes() {
+		list = append(list, fsm.Assignment{Prefix: part, Use: use})
+	}
+	return list
 }
 
 // set reads an IP set. Its entries are addresses, prefixes, or aliases: "guest/NAME", "dc/NAME", or NAME, for which an alias of the guest

@@ -25,7 +25,10 @@ type conf struct {
 	pci  []string         // values of hostpci0 and so on: devices that the guest is given
 	hint []inventory.Hint // addresses of ipconfigN, which the role PVEVMUser may write
 
-	bridges []string // by index in nics
+	bridges     []string // by index in nics
+	template    bool
+	assignments []fsm.Assignment
+	unreadable  string // why addresses may be missing
 }
 
 // line matches "key: value". Sections ([PENDING], snapshots) come after all lines that are in force.
@@ -53,6 +56,8 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 		switch key {
 		case "lock":
 			c.lock = value
+		case "template":
+			c.template = value == "1"
 		case "smbios1":
 			for param := range strings.SplitSeq(value, ",") {
 				if uuid, ok := strings.CutPrefix(param, "uuid="); ok {

@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,7 +20,8 @@ type node struct {
 	dir, sockets, prefix, devices string
 	interfaces                    string // the directory in which the kernel shows network interfaces
 
-	ownerTag string // precedes the account in a tag; "": tags name no owner
+	ownerTag  string // precedes the account in a tag; "": tags name no owner
+	ownerPool string // Config.OwnerPool
 }
 
 const (
@@ -60,6 +62,10 @@ func (n node) once() (poll.Listing, error) {
 	if err != nil {
 		return poll.Listing{}, err
 	}
+	pools, err := n.poolOwners()
+	if err != nil {
+		return poll.Listing{}, err
+	}
 	l := poll.Listing{Odd: shared.odd}
 	shared.odd = nil
 	for _, g := range guests {
@@ -75,8 +81,9 @@ func (n node) once() (poll.Listing, error) {
 			odd = append(odd, "tags: "+err.Error())
 		}
 		seen := inventory.Seen{VM: inventory.VM{
-			ID: n.prefix + id, Name: c.name, Owner: owner, Kind: map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind],
+			ID: n.prefix + id, Name: c.name, Owner: cmp.Or(pools[id], owner), Kind: map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind],
 			NICs: c.nics, Devices: otherDevices(g.conf), Hints: c.hint, Phase: fsm.PhaseStopped, Fingerprint: idscope.Fingerprint(c.uuid),
+			Assignments: c.assignments, AddressError: c.unreadable, ClonesInherit: true,
 		}}
 		for _, value := range c.pci {
 			if !runs || len(seen.NICs) == fsm.MaxNICs {
@@ -97,6 +104,9 @@ func (n node) once() (poll.Listing, error) {
 		case runs:
 			seen.Phase = fsm.PhaseRunning
 			seen.Moving = c.lock == "migrate"
+		}
+		if c.template && !seen.Here() { // a running guest must not escape its blocks by this flag
+			continue
 		}
 		l.VMs = append(l.VMs, seen)
 		for _, o := range odd {

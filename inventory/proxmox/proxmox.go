@@ -36,10 +36,14 @@ type Config struct {
 	// migrations that Palisade asks for. Default of API: DefaultAPI.
 	API       string `toml:"api"`
 	TokenFile string `toml:"token_file"`
+	// OwnerPool selects the pools that name the owner of their guests. It ends in a star, which stands for the account: "*" or "clients/*".
+	// A pool outranks a tag. By default, no pool names an owner.
+	OwnerPool string `toml:"owner_pool"`
 }
 
 var (
 	prefixForm = regexp.MustCompile(`^[A-Za-z0-9._:-]{0,64}$`)
+	poolForm   = regexp.MustCompile(`^([A-Za-z0-9._/-]*\*)?$`)
 	tagForm    = regexp.MustCompile(`^([A-Za-z0-9_][A-Za-z0-9_.+-]*)?$`)
 )
 
@@ -47,7 +51,7 @@ var (
 func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	files := node{
 		dir: cmp.Or(c.Dir, DefaultDir), sockets: "/proc/self/net/unix", prefix: cmp.Or(c.Prefix, DefaultPrefix),
-		devices: inventory.PCIDevices, interfaces: "/sys/class/net", ownerTag: c.OwnerTag,
+		devices: inventory.PCIDevices, interfaces: "/sys/class/net", ownerTag: c.OwnerTag, ownerPool: c.OwnerPool,
 	}
 	if !filepath.IsAbs(files.dir) {
 		return nil, fmt.Errorf("proxmox inventory: dir: %q is not an absolute path", files.dir)
@@ -57,6 +61,9 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	}
 	if !tagForm.MatchString(c.OwnerTag) {
 		return nil, fmt.Errorf(`proxmox inventory: owner_tag: %q can't begin a tag of Proxmox VE; want for example "owner-"`, c.OwnerTag)
+	}
+	if !poolForm.MatchString(c.OwnerPool) {
+		return nil, fmt.Errorf(`proxmox inventory: owner_pool: %q must end in one star for the account, as in "*" or "clients/*"`, c.OwnerPool)
 	}
 	d, err := poll.New(poll.Options{Name: "proxmox", Look: files.look, Interval: c.Interval.Duration, Node: n})
 	if err != nil {

@@ -148,7 +148,7 @@ func TestWhoseAddress(t *testing.T) {
 		"a contradiction":              {"[ipset IPFILTER-NET0]\n198.51.100.1\n", "", "", "[198.51.100.1]", "", ""},
 		"a prefix around it": {"[IPSET ipfilter-net0]\n192.0.2.7\n2001:db8::/64\nfe80::/10\n", "", "",
 			"[192.0.2.7 2001:db8::7]", "", ""},
-		"a prefix without a hint": {"[IPSET ipfilter-net0]\n192.0.2.7\n2001:db8:1::/64\n", "", "", "[192.0.2.7]", "", "declare it"},
+		"a prefix without a hint": {"[IPSET ipfilter-net0]\n192.0.2.7\n2001:db8:1::/64\n", "", "", "[192.0.2.7]", "", ""},
 		"a small prefix, but one": {"[IPSET ipfilter-net0]\n198.51.100.4/30\n!198.51.100.5\n", "", "",
 			"[198.51.100.4 198.51.100.6 198.51.100.7]", "", ""},
 		"aliases": {
