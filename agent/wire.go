@@ -179,6 +179,7 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	w.plan.add(stageKernel, "taps", binder.Run)
 	w.plan.add(stageFleet, "inventory", o.Run)
 	w.vitals.InventoryFailing, w.vitals.ReusedIDs, w.vitals.Unprepared = o.Unreadable, o.ReusedIDs, o.Unprepared
+	w.vitals.AddressesFailing = o.UnreadableAddresses
 	w.vitals.RunningTwice = o.RunningTwice
 	w.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_inventory_running_vms",
 		Help: "Number of running VMs that this node's hypervisor lists; NaN while the agent has no complete list."}, o.RunningVMs))

@@ -63,6 +63,7 @@ type Vitals struct {
 	Unenforced       func() string                            // on which VMs or interfaces blocks can't be enforced
 	ReusedIDs        func() string                            // which VMs may be blocked because of an earlier VM with their id
 	InventoryFailing func() string                            // why the hypervisor can't be read
+	AddressesFailing func() string                            // why some of its addresses can't be read
 	Unprepared       func() string                            // for which guests that migrated here a feature is not ready
 	RunningTwice     func() string                            // which VMs also run on another node
 	SharedAddress    func(now time.Time) string               // which VMs share an address
@@ -109,6 +110,9 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "inventory_failing", Severity: fsm.Critical, After: inventoryPatience,
 			Look:   func(time.Time) string { return v.inventoryFailing() },
 			Advice: "VMs that have started here since then are not known, so blocks of their accounts do not apply to them. Earlier blocks stay in force. Make sure that the hypervisor runs and that the agent may read it (docs/hypervisors.md)."},
+		{Code: "vm_addresses_unread", Severity: fsm.Warning, After: inventoryPatience,
+			Look:   func(time.Time) string { return v.AddressesFailing() },
+			Advice: "VMs keep their known addresses, so a report may reach an earlier holder, and anti-spoofing drops new addresses. Repair the named file or service (docs/hypervisors.md)."},
 		{Code: "inventory_off", Severity: fsm.Warning, Look: v.inventoryOff,
 			Advice: "The VMs of this node are not known, so blocks of VMs and accounts may miss them. Set inventory.driver (docs/hypervisors.md)."},
 		{Code: "guest_not_ready", Severity: fsm.Critical, After: guestPatience, Look: func(time.Time) string { return v.Unprepared() },
@@ -119,7 +123,7 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 			Advice: "The VM's definition was copied with its id, so both copies share their blocks, owner and addresses, and the registry shows only one of them. Stop the copy that should not run, or give it an id of its own (libvirt: virsh define without the line uuid)."},
 		{Code: "vm_address_shared", Severity: fsm.Warning, After: sharedPatience,
 			Look:   func(now time.Time) string { return v.SharedAddress(now) },
-			Advice: "Kernels drop packets by address, so a block of one VM also cuts off the other. Find out which VM should have the address, give the other VM another one, and declare the addresses of both (palisade vm set)."},
+			Advice: "Kernels drop packets by address, so a block of one VM can also cut off the other. Find out which VM should have the address, give the other VM another one, and declare the addresses of both (palisade vm set)."},
 		{Code: "store_slow", Severity: fsm.Warning, Look: v.storeSlow, Advice: "If a call takes 5 s, the agent ends itself. Look at the disk of data_dir."},
 		{Code: "clock_offset", Severity: fsm.Warning, After: 10 * time.Second, Look: v.clockOffset,
 			Advice: "Set the clock by NTP (chronyc tracking, timedatectl). Without a leader, this node would start pending blocks at the wrong time."},

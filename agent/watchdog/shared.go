@@ -43,12 +43,12 @@ func sharedOn(view *fsm.View, node string) (found []string) {
 		}
 	}
 	for vm := range view.VMsOn(node) {
-		for _, p := range vm.AllAddresses() {
+		for _, p := range untranslated(vm) {
 			if !p.Addr().IsGlobalUnicast() || !view.Exclusive(vm, p) {
 				continue // link-local, private and failover addresses are not meant to be unique
 			}
 			for other := range view.VMsWithin(p) {
-				if other.ID != vm.ID {
+				if other.ID != vm.ID && collides(vm, other, p) {
 					tell(vm.ID, other.ID, shared(p, other))
 					break
 				}
@@ -68,6 +68,24 @@ func sharedOn(view *fsm.View, node string) (found []string) {
 	}
 	slices.Sort(found)
 	return found
+}
+
+// untranslated returns the addresses of a VM without those behind NAT, whose ports may lead to different VMs.
+func untranslated(vm *fsm.VM) []netip.Prefix {
+	list := vm.UnassignedAddresses()
+	for _, a := range vm.Assignments {
+		if a.Use == fsm.UseOnNIC {
+			list = append(list, a.Prefix)
+		}
+	}
+	return list
+}
+
+// collides is false if a platform has assigned an address to two VMs of one account, as for a failover.
+func collides(vm, other *fsm.VM, p netip.Prefix) bool {
+	_, assigned := vm.Assigned(p)
+	_, assignedToOther := other.Assigned(p)
+	return vm.Owner == "" || vm.Owner != other.Owner || !assigned && !assignedToOther
 }
 
 // shared returns the part of the prefix that belongs to the VM, too.

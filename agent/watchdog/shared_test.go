@@ -20,6 +20,13 @@ func TestPrivateAndFailoverAddressesAreNotReported(t *testing.T) {
 		f.RunVM(vm[0], vm[0], "n1", vm[2])
 		f.Apply(fsm.DeclareVM{ID: vm[0], Owner: vm[1]})
 	}
+	assign := func(prefix string, use fsm.AddressUse, ids ...string) {
+		for _, id := range ids {
+			f.Apply(fsm.AssignAddresses{ID: id, Source: "neutron", Assignments: []fsm.Assignment{{Prefix: netip.MustParsePrefix(prefix), Use: use}}})
+		}
+	}
+	assign("203.0.113.1/32", fsm.UseTranslated, "a1", "b1")
+	assign("203.0.113.2/32", fsm.UseOnNIC, "c1", "c2")
 	if got := sharedOn(f.View(), "n1"); !slices.Equal(got, []string{"VM d1 and VM e1 both have 203.0.113.7"}) {
 		t.Errorf("reported are %q", got)
 	}

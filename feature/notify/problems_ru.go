@@ -75,6 +75,7 @@ func russianProblems() map[string]string {
 		"uplink_full":           "внешний канал заполнен",
 		"upstream_failing":      "внешний маршрутизатор не отбрасывает то, что должен",
 		"vm_address_shared":     "у двух ВМ один адрес",
+		"vm_addresses_unread":   "адреса ВМ не читаются",
 		"vm_id_reused":          "ВМ с прежним id вернулась с другими сетевыми картами",
 		"vm_not_connected":      "ВМ из другой подсети не подключена",
 		"managed_nic_tunneled":  "ВМ подключена через туннель, хотя её сетью управляет платформа",
