@@ -65,10 +65,10 @@
       {#if results}
         <p class="notice {failed.length ? 'warn' : 'ok'}">{t().blocks.bulkResult(results.length - failed.length, failed.length)}</p>
         {#if still.length}<StillBlocked vms={still} onclose={() => { open = false; ondone(); }} />{/if}
-        <ul class="stack">{#each failed as r (r.index)}{@const b = sent[r.index]}<li>{#if b}<TargetName target={b.target} name={b.vm_name} />{/if} {#if r.problem}<Said text={refusal(r.problem)} max={300} />{/if}</li>{/each}</ul>
+        <ul class="stack">{#each failed as r (r.index)}{@const b = sent[r.index]}<li>{#if b}<TargetName target={b.target} name={b.vm_name} label={b.target_label} />{/if} {#if r.problem}<Said text={refusal(r.problem)} max={300} />{/if}</li>{/each}</ul>
       {:else}
         <p>{t().blocks.bulkAsk}</p>
-        <ul>{#each sent.slice(0, 12) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} /> <span class="muted">{t().reasons[b.reason] ?? b.reason}, {effectOf(b)}</span></li>{/each}</ul>
+        <ul>{#each sent.slice(0, 12) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} label={b.target_label} /> <span class="muted">{t().reasons[b.reason] ?? b.reason}, {effectOf(b)}</span></li>{/each}</ul>
         {#if sent.length > 12}<p class="muted">{t().impact.more(String(sent.length - 12))}</p>{/if}
       {/if}
       {#if returning}<p class="notice warn" data-reblock>{t().unblock.reblockSome(returning)}</p>{/if}

@@ -8,7 +8,7 @@
   import { Live } from '../lib/live.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { num, visible } from '../lib/text';
+  import { num, visible, vmTitle } from '../lib/text';
   import type { Overview, Traffic, VMOverview } from '../lib/types';
   const height = 300;
   /** The names of the groups are to the right of the cells. */
@@ -83,7 +83,7 @@
     <ul class="row small muted legend" aria-label={t().map.legend}>
       {#each Object.entries(t().cells.legend[colour]) as [name, text] (name)}<li><span class="key {name}"></span>{text}</li>{/each}
     </ul>
-    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(under.name || under.id, 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
+    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(vmTitle(under), 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
   </div>
 </section>
 

@@ -7,7 +7,7 @@
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { stopped } from '../lib/restriction';
-  import { num, visible, waitsFor } from '../lib/text';
+  import { num, visible, vmTitle, waitsFor } from '../lib/text';
   import { span } from '../lib/time';
   import type { Block, Page, VM } from '../lib/types';
   import Icon from './Icon.svelte';
@@ -67,13 +67,13 @@
     if (v.blocked) w.push(v.restriction.level === 'partial' ? [t().restriction.partial, ...stopped(v.restriction).slice(0, 3)].join(': ') : t().restriction.full);
     else if (pendingVMs.has(v.id)) w.push(t().vms.pendingHold);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
-    return `${visible(v.name || v.id, 60)}: ${w.join(', ')}`;
+    return `${visible(vmTitle(v), 60)}: ${w.join(', ')}`;
   }
 </script>
 
 {#snippet vm(v: VM, ghost: boolean)}
   <a class="vm {look(v)}" class:named class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id}>
-    <span class="dot"></span>{#if named}<Name text={v.name || v.id} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}{/if}
+    <span class="dot"></span>{#if named}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}{/if}
   </a>
 {/snippet}
 
@@ -100,7 +100,7 @@
           {@const late = waiting(n.id)}
           {#if late.length}
             <ul class="small waits" data-waits={late.length}>
-              {#each late.slice(0, mostWaiting) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} />: <a class="warn" href={href('blacklist', b.id)}>{b.state === 'active' ? t().flight.notBlocked : t().flight.notLifted}</a></li>{/each}
+              {#each late.slice(0, mostWaiting) as b (b.id)}<li><TargetName target={b.target} name={b.vm_name} label={b.target_label} />: <a class="warn" href={href('blacklist', b.id)}>{b.state === 'active' ? t().flight.notBlocked : t().flight.notLifted}</a></li>{/each}
               {#if late.length > mostWaiting}<li>+{num(late.length - mostWaiting, language.lang)}</li>{/if}
             </ul>
           {/if}

@@ -16,7 +16,7 @@
       {@const missing = fleet.missing(f.block)}
       <div class="flight">
         <span class="badge {f.block.state === 'active' ? 'blocked' : 'ok'}">{f.block.state === 'active' ? t().flight.block : t().flight.lift}</span>
-        <TargetName target={f.block.target} name={f.block.vm_name} />
+        <TargetName target={f.block.target} name={f.block.vm_name} label={f.block.target_label} />
         <a class="muted small" href={href('blacklist', f.block.id)}>{f.block.id}</a>
         <span class="grow"></span>
         {#if missing.length === 0}<span class="ok"><Icon name="check" /> {t().flight.all(live.length)}</span>

@@ -94,7 +94,7 @@
 <Dialog title={t().blocks.liftTitle} {onclose}>
   <div class="stack">
     {#if block}
-      <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} gone={block.target_gone} /></strong></p>
+      <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} label={block.target_label} gone={block.target_gone} /></strong></p>
     {/if}
     {#if done && plain}
       <ReceiptList block={done} {began} />

@@ -40,7 +40,7 @@
         if (!ctl.signal.aborted && looksLikePrefix(text)) hits = [typedPrefix(text)];
       }
       if (ctl.signal.aborted) return;
-      at = 0;
+      at = hits[0]?.byLabel ? -1 : 0;
       busy = false;
     }, 100);
     return () => {

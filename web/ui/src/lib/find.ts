@@ -1,7 +1,7 @@
 import { get } from './api';
 import { hitsIn } from './choices';
 import { language, t } from './i18n.svelte';
-import { looksLikePrefix, nameOf, short } from './text';
+import { labelled, looksLikePrefix, nameOf, short, vmTitle } from './text';
 import { local, timeZone, withWeekday } from './time';
 import { timeProblem } from './typedTime.svelte';
 import type { AddressAt, SearchResult, Target, Tenancy, VM } from './types';
@@ -17,6 +17,8 @@ export interface Hit {
   name: string;
   hint: string;
   held: boolean;
+  /** Only a label matches. Customers choose labels, so such a hit is never preselected as a target. */
+  byLabel?: boolean;
   /** Of a VM. */
   addresses?: string[];
   /** The kind of a service. */
@@ -31,10 +33,17 @@ export interface Hits {
   note?: { text: string; bad: boolean };
 }
 
-function vmHit(v: VM): Hit {
+/** Whether a word of a search is in one of the labels, and in none of the other texts. */
+function needsLabel(q: string, labels: (string | undefined)[], texts: string[]): boolean {
+  const has = (list: (string | undefined)[], word: string) => list.some((text) => text?.toLowerCase().includes(word));
+  return q.toLowerCase().split(/\s+/).some((word) => has(labels, word) && !has(texts, word));
+}
+
+function vmHit(v: VM, q: string): Hit {
   const gone = v.state === 'gone' ? t().vmStates.gone : '';
-  const hint = [gone, v.addresses.slice(0, 2).map(short).join(', '), v.owner].filter(Boolean).join(' · ');
-  return { kind: 'vm', id: v.id, name: v.name || v.id, hint, held: v.blocked, addresses: v.addresses };
+  const hint = [gone, v.addresses.slice(0, 2).map(short).join(', '), labelled(v.owner, v.owner_label)].filter(Boolean).join(' · ');
+  const byLabel = needsLabel(q, [v.label, v.owner_label], [v.id, v.name, v.owner, ...v.addresses]);
+  return { kind: 'vm', id: v.id, name: vmTitle(v), hint, byLabel, held: v.blocked, addresses: v.addresses };
 }
 
 function pastHit(had: Tenancy): Hit {
@@ -72,10 +81,13 @@ export async function isAddressAt(pasted: string): Promise<boolean> {
 export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
   const r = await search(q, signal);
   const hits = [
-    ...r.vms.map(vmHit),
+    ...r.vms.map((v) => vmHit(v, q)),
     ...r.addresses.map((a): Hit => ({ kind: 'prefix', id: a.prefix, name: short(a.prefix), hint: a.vms.join(', '), held: a.blocks.length > 0 })),
     ...r.addresses.flatMap((a) => (a.had ?? []).map(pastHit)),
-    ...r.accounts.map((a): Hit => ({ kind: 'account', id: a.id, name: a.id, hint: t().map.vms(String(a.vms)), held: false })),
+    ...r.accounts.map((a): Hit => ({
+      kind: 'account', id: a.id, name: labelled(a.id, a.label), hint: t().map.vms(String(a.vms)), held: false,
+      byLabel: needsLabel(q, [a.label], [a.id]),
+    })),
     ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), held: false })),
     ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', held: false })),
     ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', held: false })),
@@ -118,7 +130,7 @@ export function typedPrefix(q: string): Hit {
 export async function findTargets(q: string, signal?: AbortSignal): Promise<Hits> {
   const found = await find(q, signal);
   if (found.note) return found;
-  const hits = found.hits.filter((h) => h.kind !== 'past' && asTarget(h));
+  const hits = found.hits.filter((h) => h.kind !== 'past' && asTarget(h)).sort((a, b) => Number(!!a.byLabel) - Number(!!b.byLabel));
   if (!looksLikePrefix(q)) return { hits };
   const typed = hits.find((h) => h.kind === 'prefix') ?? typedPrefix(q); // in the answer of the API, the prefix that was searched for comes first
   const has = (h: Hit) => h.kind === 'vm' && (!short(typed.id).includes('/') || !!h.addresses?.includes(typed.id));

@@ -22,10 +22,20 @@ export function oneLine(note: string): string {
   return note.replace(/\n/g, ' ');
 }
 
+/** Adds a platform's label to a name. A customer has chosen it, so it is quoted, and never replaces the name. */
+export function labelled(name: string, label: string | undefined): string {
+  return label ? `“${visible(label, 30)}” ${name}` : name;
+}
+
+/** Returns the name of a VM with its label. */
+export function vmTitle(vm: { id: string; name?: string; label?: string }): string {
+  return labelled(vm.name || vm.id, vm.label);
+}
+
 /** Returns the name of a block's VM, or its target. */
-export function nameOf(b: Pick<Block, 'target' | 'vm_name'>): string {
+export function nameOf(b: Pick<Block, 'target' | 'vm_name' | 'target_label'>): string {
   if (b.target.all_vms) return t().allVMs.name;
-  return b.vm_name || short(targetOf(b.target).id);
+  return labelled(b.vm_name || short(targetOf(b.target).id), b.target_label);
 }
 
 /** Nodes whose kernels may lack the last change of a block. */

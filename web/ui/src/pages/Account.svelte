@@ -24,6 +24,7 @@
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { TypedTime } from '../lib/typedTime.svelte';
+  import { labelled, vmTitle } from '../lib/text';
   import type { Account } from '../lib/types';
   import { pageIsAbout } from '../lib/ui.svelte';
   import { causeText } from '../lib/verdict';
@@ -53,7 +54,7 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1><Icon name="user" /><Name text={id} /></h1>
+  <div class="title"><h1><Icon name="user" /><Name text={labelled(id, a?.label)} max={80} /></h1>
     <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do></div>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
@@ -73,7 +74,7 @@
     {/if}
     {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
-      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={v.name || v.id} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
+      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={vmTitle(v)} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
       {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
     {#if a?.services?.length}
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>

@@ -12,7 +12,7 @@
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { oneLine } from '../lib/text';
+  import { labelled, oneLine } from '../lib/text';
   import type { Account } from '../lib/types';
   const list = new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks);
   const search = $derived(router.query.get('search') ?? '');
@@ -46,7 +46,7 @@
         <tbody>
           {#each list.items as a (a.id)}
             <tr data-account={a.id}>
-              <td data-label={t().vms.owner}><a href={href('accounts', a.id)}><strong><Name text={a.id} /></strong></a></td>
+              <td data-label={t().vms.owner}><a href={href('accounts', a.id)}><strong><Name text={labelled(a.id, a.label)} max={80} /></strong></a></td>
               <td data-label={t().vms.columns.holds}><span>{#if a.restriction}<Restriction of={a.restriction} brief={a.restriction.level === 'partial'} />{/if}</span></td>
               <td data-label={t().nav.vms} class="right num">{a.vms}</td>
               <td data-label={t().accounts.services} class="right num">{a.services?.length ?? 0}</td>

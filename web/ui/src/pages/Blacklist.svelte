@@ -118,7 +118,7 @@
                     <td class="tick">{#if isOpen}<input type="checkbox" checked={chosen.has(b.id)} aria-label={t().blocks.choose(b.id)} onchange={() => (chosen.has(b.id) ? chosen.delete(b.id) : chosen.add(b.id))} />{/if}</td>
                     <td data-label={t().blocks.target}>
                       <span>
-                        <TargetName target={b.target} name={b.vm_name} gone={b.target_gone} />
+                        <TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} />
                         <a class="small muted" href={href('blacklist', b.id)}>{b.id}</a>
                         {#if state === 'all' || b.state === 'pending' || (isOpen && b.confirm_by)}<BlockState block={b} />{/if}
                         {#if isOpen && b.exceptions?.length}

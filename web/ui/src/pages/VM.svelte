@@ -2,6 +2,7 @@
   // One VM: where it runs, which blocks apply to it and why, and where it was before.
   import Later from '../components/Later.svelte';
   import Ask from '../components/Ask.svelte';
+  import AssignedAddresses from '../components/AssignedAddresses.svelte';
   import Do from '../components/Do.svelte';
   import DropsPanel from '../components/DropsPanel.svelte';
   import IncidentsPanel from '../components/IncidentsPanel.svelte';
@@ -25,7 +26,7 @@
   import { reasonOf } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { bytes, portText, short, visible } from '../lib/text';
+  import { bytes, labelled, portText, short, visible, vmTitle } from '../lib/text';
   import type { Exception, Explanation, VM } from '../lib/types';
   import { pageIsAbout, ui } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
@@ -37,7 +38,7 @@
   });
   const vm = $derived(live.value);
   const why = $derived(explained.value);
-  pageIsAbout(() => vm && { target: { vm: vm.id }, label: vm.name || vm.id });
+  pageIsAbout(() => vm && { target: { vm: vm.id }, label: vmTitle(vm) });
   const code = $derived(vm?.restriction.why_code ? { why_code: vm.restriction.why_code } : {});
   const error = $derived(live.error ?? explained.error);
   const forAll = $derived(vm?.details?.allvms?.blocks ?? []);
@@ -64,7 +65,7 @@
   {#if !vm}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="vms" /><Name text={vm.name || vm.id} /> <span class="badge {look}">{t().vmStates[vm.state]}</span>{#if vm.restriction.level !== 'none' || vm.restriction.not_lifted}<Restriction of={vm.restriction} />{/if}</h1>
+      <h1><Icon name="vms" /><Name text={vmTitle(vm)} /> <span class="badge {look}">{t().vmStates[vm.state]}</span>{#if vm.restriction.level !== 'none' || vm.restriction.not_lifted}<Restriction of={vm.restriction} />{/if}</h1>
       {#if fleet.sees('viewer')}<a class="btn" href="/explain?src={encodeURIComponent(short(vm.addresses[0] ?? ''))}"><Icon name="route" />{t().explain.open}</a>{/if}
       <Do scope={fleet.blockScope} onclick={() => (edit = true)}><Icon name="edit" />{t().common.edit}</Do>
       {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
@@ -89,11 +90,12 @@
             <dl class="facts">
               <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
               <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
-              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={vm.owner} /></a>{:else}–{/if}</dd>
+              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={labelled(vm.owner, vm.owner_label)} max={80} /></a>{:else}–{/if}</dd>
               {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
               {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
               <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>
               <dt>{t().vms.columns.addresses}</dt><dd class="mono">{vm.addresses.slice(0, 40).map(short).join(', ') || '–'}{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
+              <AssignedAddresses {vm} />
               {#if vm.source_guard !== 'inherit' || vm.guarded_source}
                 <dt>{t().source.title}</dt>
                 <dd>
@@ -180,7 +182,7 @@
         {#if technical && fleet.sees('viewer')}<IncidentsPanel vm={vm.id} /><DropsPanel path={path('vms', vm.id, 'drops')} />{/if}
       </div>
     </details>
-    {#if forget}<Ask title={t().vms.forgetTitle(visible(vm.name || vm.id, 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.holds?.length}<p>{t().vms.forgetBlocks} {#each vm.holds.slice(0, 8) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)}>{reasonOf(b.reason)}</a>{/each}.</p>{/if}</Ask>{/if}
+    {#if forget}<Ask title={t().vms.forgetTitle(visible(vmTitle(vm), 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.holds?.length}<p>{t().vms.forgetBlocks} {#each vm.holds.slice(0, 8) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)}>{reasonOf(b.reason)}</a>{/each}.</p>{/if}</Ask>{/if}
     {#if move}<Later load={later.moveVM} {vm} onclose={() => (move = false)} />{/if}
     {#if edit}<Later load={later.editVM} {vm} onclose={() => (edit = false)} ondone={() => { live.soon(); edit = false; }} />{/if}
   {/if}

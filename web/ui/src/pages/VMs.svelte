@@ -16,7 +16,7 @@
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { num, short } from '../lib/text';
+  import { labelled, num, short, vmTitle } from '../lib/text';
   import type { VM, VMState } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
 
@@ -24,7 +24,7 @@
   /** The selected VMs, also those that the present filters hide. */
   const chosen = new SvelteMap<string, Choice>();
   function tick(v: VM) {
-    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: v.name || v.id, hint: v.owner, held: v.blocked, on: true });
+    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: vmTitle(v), hint: v.owner, held: v.blocked, on: true });
   }
   const all = $derived(list.items.length > 0 && list.items.every((v) => chosen.has(v.id)));
   function tickAll() {
@@ -154,14 +154,14 @@
         <svg class="pad" width="1" height={from * rowH} aria-hidden="true"></svg>
         {#each rows as v, i (v.id)}
           <div role="row" class="r" class:at={from + i === at} aria-rowindex={from + i + 2}>
-            {#if fleet.sees(fleet.blockScope)}<div role="cell" class="c-tick"><input type="checkbox" checked={chosen.has(v.id)} aria-label={t().blocks.choose(v.name || v.id)} onchange={() => tick(v)} /></div>{/if}
-            <div role="cell" class="c-name"><a href={href('vms', v.id)}><Name text={v.name || v.id} /></a>{#if v.name && v.name !== v.id}{' '}<span class="muted small"><Name text={v.id} max={24} /></span>{/if}</div>
+            {#if fleet.sees(fleet.blockScope)}<div role="cell" class="c-tick"><input type="checkbox" checked={chosen.has(v.id)} aria-label={t().blocks.choose(vmTitle(v))} onchange={() => tick(v)} /></div>{/if}
+            <div role="cell" class="c-name"><a href={href('vms', v.id)}><Name text={vmTitle(v)} /></a>{#if v.name && v.name !== v.id}{' '}<span class="muted small"><Name text={v.id} max={24} /></span>{/if}</div>
             <div role="cell" class="c-addr mono">{v.addresses.slice(0, 2).map(short).join(', ')}{#if v.addresses.length > 2}{' '}<span class="muted">+{v.addresses.length - 2}</span>{/if}</div>
             <div role="cell" class="c-state">{#if v.blocked}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && v.state === 'running'}>{t().vmStates[v.state]}</span></div>
             <div role="cell" class="c-node"><Name text={v.node} max={24} />{#if v.destination}{' '}<span class="move">→ <Name text={v.destination} max={20} /></span>{/if}</div>
-            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><Name text={v.owner} max={28} /></a>{/if}</div>
+            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><Name text={labelled(v.owner, v.owner_label)} max={28} /></a>{/if}</div>
             <div role="cell" class="c-holds"><Restriction of={v.restriction} /></div>
-            <div role="cell" class="c-act"><Do look="small quiet" scope={fleet.blockScope} label={t().vms.blockOne(v.name || v.id)} onclick={() => ui.openBlock({ vm: v.id }, v.name || v.id)}><Icon name="ban" />{t().block.open}</Do></div>
+            <div role="cell" class="c-act"><Do look="small quiet" scope={fleet.blockScope} label={t().vms.blockOne(vmTitle(v))} onclick={() => ui.openBlock({ vm: v.id }, vmTitle(v))}><Icon name="ban" />{t().block.open}</Do></div>
           </div>
         {/each}
         <svg class="pad" width="1" height={Math.max(0, list.items.length - to) * rowH} aria-hidden="true"></svg>

@@ -187,6 +187,11 @@ export const en = {
     technical: 'Interfaces, incidents and dropped packets', history: 'Moves', noHistory: 'This node has no record of its moves.',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
     goneMore: 'Its hypervisor no longer has it, and its addresses are free for other VMs. Blocks on it stay, and apply again if it comes back. Gone',
+    assigned: {
+      title: 'Assigned', overruled: 'Overruled', overruledWhy: 'set by hand, but the platform decides who has it',
+      uses: { nic: 'on its NIC', translated: 'through NAT', allowed: 'only passes anti-spoofing' } as Record<string, string>,
+      sources: { hypervisor: 'hypervisor', neutron: 'Neutron' } as Record<string, string>,
+    },
     forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'It is blocked', forgotten: (name: string) => `${name} is forgotten.`,
     editTitle: 'Declare the VM', declared: 'Addresses and prefixes routed to it', declaredHint: 'One on each line. Addresses that nodes observe need not be here.',
   },
