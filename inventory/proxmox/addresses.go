@@ -109,7 +109,8 @@ func (a *assigned) complete(vmid string, c *conf) (odd []string, err error) {
 				continue // such addresses are not unique
 			}
 			if p.Addr().BitLen()-p.Bits() > maxHostBits {
-				c.assignments = append(c.assignments, set.assignments(p, limited)...)
+				onLink := p.Addr().Is4() && slices.ContainsFunc(nic.Addresses, p.Contains) // probably the subnet of its neighbours, too
+				c.assignments = append(c.assignments, set.assignments(p, limited && !onLink)...)
 				continue
 			}
 			for address := p.Addr(); p.Contains(address); address = address.Next() {
@@ -177,10 +178,10 @@ func (s ipset) contains(a netip.Addr) bool {
 	return slices.ContainsFunc(s.in, has) && !slices.ContainsFunc(s.out, has)
 }
 
-// assignments returns the parts of a prefix that the set does not exclude. complete is false if an exclusion may be missing.
-func (s ipset) assignments(p netip.Prefix, complete bool) (list []fsm.Assignment) {
+// assignments returns the parts of a prefix that the set does not exclude. Without mayHold, they are only allowed.
+func (s ipset) assignments(p netip.Prefix, mayHold bool) (list []fsm.Assignment) {
 	use := fsm.UseOnNIC
-	if !complete || p.Bits() < largestOwnIPv4 || p.Addr().Is6() && p.Bits() < largestOwnIPv6 {
+	if !mayHold || p.Bits() < largestOwnIPv4 || p.Addr().Is6() && p.Bits() < largestOwnIPv6 {
 		use = fsm.UseAllowed
 	}
 	var builder netipx.IPSetBuilder

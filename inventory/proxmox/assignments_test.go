@@ -45,6 +45,13 @@ func TestPrefixesOfIPFilter(t *testing.T) {
 	}
 }
 
+func TestAGuestDoesNotHoldItsIPv4Subnet(t *testing.T) {
+	vm := copied(t, "pve1").listWith(t, bridgedGuest+"ipconfig0: ip=192.0.2.7/26\n", "firewall/100.fw", "[IPSET ipfilter-net0]\n192.0.2.0/26")[0]
+	if len(vm.Assignments) != 1 || vm.Assignments[0].Held() {
+		t.Errorf("assigned: %v", vm.Assignments)
+	}
+}
+
 func TestADamagedIPAMIsReported(t *testing.T) {
 	vm := copied(t, "pve1").listWith(t, bridgedGuest, "sdn/pve-ipam-state.json", `{"zones":`)[0]
 	if !strings.Contains(vm.AddressError, "pve-ipam-state.json") {
