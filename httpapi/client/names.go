@@ -144,6 +144,11 @@ func (c *Client) Accounts(ctx context.Context) iter.Seq2[Account, error] {
 	return all[Account](ctx, c, "/v1/accounts", url.Values{})
 }
 
+// AllAccounts is like Accounts, but includes those that only own VMs or services.
+func (c *Client) AllAccounts(ctx context.Context) iter.Seq2[Account, error] {
+	return all[Account](ctx, c, "/v1/accounts", url.Values{"all": {"true"}})
+}
+
 // Account returns an account that owns a VM, is blocked, or has something set.
 func (c *Client) Account(ctx context.Context, id string) (Account, error) {
 	return get[Account](ctx, c, path("accounts", id), nil)

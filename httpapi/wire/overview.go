@@ -33,6 +33,7 @@ type Overview struct {
 type VMOverview struct {
 	ID    string `json:"id"`
 	Name  string `json:"name,omitempty"`
+	Label string `json:"label,omitempty"`
 	Node  string `json:"node,omitempty"`
 	Owner string `json:"owner,omitempty"`
 	State string `json:"state"`
@@ -87,6 +88,7 @@ type FoundList struct {
 // FoundAccount is an account.
 type FoundAccount struct {
 	ID     string   `json:"id"`
+	Label  string   `json:"label,omitempty"`
 	VMs    int      `json:"vms"`
 	Blocks []string `json:"blocks" nullable:"false" doc:"Ids of the active blocks on it"`
 }

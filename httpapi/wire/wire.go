@@ -53,6 +53,7 @@ type Block struct {
 	ID          string        `json:"id" example:"b17"`
 	Target      Target        `json:"target"`
 	VMName      string        `json:"vm_name,omitempty" doc:"Name of the target VM, if it has one"`
+	TargetLabel string        `json:"target_label,omitempty" doc:"Label of the target VM or account, if it has one"`
 	Reason      string        `json:"reason"`
 	Note        string        `json:"note" hide:"viewer"`
 	PublicNote  string        `json:"public_note,omitempty" doc:"What the customer reads on his page"`

@@ -55,8 +55,9 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 		}
 		out.Exceptions = append(out.Exceptions, shown)
 	}
+	out.TargetLabel = AccountLabel(v, b.Target.Account)
 	if vm, ok := v.VM(b.Target.VM); ok {
-		out.VMName = vm.Name
+		out.VMName, out.TargetLabel = vm.Name, vm.Label
 	}
 	out.TargetGone = TargetGone(v, b)
 	if b.Rate != (fsm.Rate{}) {
@@ -179,6 +180,7 @@ func ShowList(v *fsm.View, l *fsm.List) wire.List {
 func WireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
 	out := wire.Account{
 		ID: a.ID, DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note, Actor: a.Actor, Revision: a.Revision, Blocks: []string{},
+		Label: AccountLabel(v, a.ID),
 	}
 	for range v.VMsOf(a.ID) {
 		out.VMs++

@@ -166,7 +166,7 @@ func (x *Index) put(vm *fsm.VM) {
 // write appends the record. A space, which no word has, follows each text, so that no word matches across two texts.
 func (x *Index) write(vm *fsm.VM) {
 	const end = ' '
-	for _, s := range [...]string{vm.ID, vm.Name, vm.Owner} {
+	for _, s := range [...]string{vm.ID, vm.Name, vm.Owner, vm.Label, vm.OwnerLabel} {
 		x.text = append(append(x.text, strings.ToLower(s)...), end)
 	}
 	for i := range vm.NICs {

@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// VMSearch is the text that a person typed: words that must all match, each anywhere in the id, the name, the owner, a MAC or an address,
-// regardless of case. A complete address or prefix matches the VMs that have it, declared or observed.
+// VMSearch is the text that a person typed: words that must all match, each anywhere in the id, name, owner, labels, a MAC or an address,
+// regardless of case. A complete address or prefix matches the VMs that have it, declared or observed, and never a label.
 type VMSearch struct {
 	words []searchWord
 	Plain bool // hardware addresses do not match: the caller may not read them
@@ -60,7 +60,7 @@ func Prefix(w string) netip.Prefix {
 // plainly reports whether all words match something of the VM other than a hardware address.
 func (s *VMSearch) plainly(vm *fsm.VM) bool {
 	return !slices.ContainsFunc(s.words, func(w searchWord) bool {
-		return !w.prefix.IsValid() && !named(vm, w.text) &&
+		return !w.prefix.IsValid() && !named(vm, w.text) && !api.ContainsFold(vm.Label, w.text) && !api.ContainsFold(vm.OwnerLabel, w.text) &&
 			!slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool { return strings.Contains(api.PrefixText(p), w.text) })
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -17,7 +18,7 @@ type listAccountsInput struct {
 	api.ReadInput
 	api.PageInput
 	All    bool   `query:"all" doc:"Also those for which nothing is set, if they own a VM or a service"`
-	Search string `query:"search" maxLength:"255" doc:"Only those whose id contains this text, in any case"`
+	Search string `query:"search" maxLength:"255" doc:"Only those whose id or label contains this text, in any case"`
 }
 
 // listAccounts lists the accounts for which something is set, or all.
@@ -41,7 +42,7 @@ func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*ap
 func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) (ids []string) {
 	search, taken := strings.ToLower(text.Trim(in.Search)), 0
 	take := func(id string) (more bool) {
-		if id > after && strings.Contains(strings.ToLower(id), search) {
+		if id > after && accountMatches(v, id, search) {
 			ids, taken = append(ids, id), taken+1
 		}
 		return taken <= in.Limit
@@ -61,6 +62,11 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) 
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// accountMatches reports whether an account's id or label contains a text in lower case. A label can't pose as an address.
+func accountMatches(v *fsm.View, id, search string) bool {
+	return api.ContainsFold(id, search) || api.ContainsFold(api.AccountLabel(v, id), search) && !lookup.Prefix(search).IsValid()
 }
 
 // wireAccount converts an account for the caller, with its services.

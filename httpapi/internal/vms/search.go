@@ -80,21 +80,23 @@ func (s *Resource) findBlocks(ctx context.Context, v *fsm.View, text string, lim
 	return api.Each(found[:min(len(found), limit)], func(b *fsm.Block) wire.Block { return api.WireBlock(v, b) })
 }
 
-// bestVMs sorts exact matches first, then VMs whose name or id begins with the text. VMs that are gone come last, because another one may
-// have the name now.
+// bestVMs sorts exact matches first, then VMs whose name, id or label begins with the text. VMs that are gone come last, because another
+// one may have the name now.
 func (s *Resource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, text string, limit int) []wire.VM {
 	prefix := lookup.Prefix(text)
 	rank := func(vm *fsm.VM) int {
 		id, name := strings.ToLower(vm.ID), strings.ToLower(vm.Name)
 		switch {
 		case vm.State == fsm.VMGone && id != text:
-			return 3
+			return 4
 		case id == text, name == text, prefix.IsValid() && slices.Contains(vm.AllAddresses(), prefix):
 			return 0
 		case strings.HasPrefix(name, text), strings.HasPrefix(id, text):
 			return 1
+		case strings.HasPrefix(strings.ToLower(vm.Label), text):
+			return 2
 		}
-		return 2
+		return 3
 	}
 	p := vmPage{order: &vmOrder{by: "name", rank: rank}, limit: limit}
 	for _, vm := range found {
@@ -114,8 +116,8 @@ func ownersOf(vms []*fsm.VM, services []wire.AccountService) []string {
 func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string, limit int) []wire.FoundAccount {
 	ids := map[string]bool{}
 	take := func(id string) {
-		if id != "" && api.ContainsFold(id, text) {
-			ids[id] = true
+		if _, seen := ids[id]; !seen {
+			ids[id] = id != "" && accountMatches(v, id, text)
 		}
 	}
 	for _, owner := range owners {
@@ -124,11 +126,12 @@ func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string
 	for a := range v.Accounts("") {
 		take(a.ID)
 	}
+	maps.DeleteFunc(ids, func(_ string, matches bool) bool { return !matches })
 	sorted := slices.SortedFunc(maps.Keys(ids), func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
 	out := []wire.FoundAccount{}
 	for _, id := range sorted[:min(len(sorted), limit)] {
 		a := api.WireAccount(v, &fsm.Account{ID: id}, api.CallerOf(ctx).Scope)
-		out = append(out, wire.FoundAccount{ID: id, VMs: a.VMs, Blocks: a.Blocks})
+		out = append(out, wire.FoundAccount{ID: id, Label: a.Label, VMs: a.VMs, Blocks: a.Blocks})
 	}
 	return out
 }
