@@ -14,7 +14,7 @@ import (
 
 // AccountCmd has the commands for accounts.
 type AccountCmd struct {
-	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have a note, or are protected from blocks for the reason unpaid."`
+	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have VMs, services, a note, or protection from blocks for the reason unpaid."`
 	Show AccountShowCmd `cmd:"" several:"" help:"Show an account."`
 	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's note, or until when it is not blocked for the reason unpaid."`
 
@@ -26,9 +26,9 @@ type AccountLsCmd struct{}
 
 func (c *AccountLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE"}
-	items := recent(list.since, api.Accounts(ctx))
+	items := recent(list.since, api.AllAccounts(ctx))
 	return printList(t, items, head, func(a client.Account) []string {
-		return []string{a.ID, strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
+		return []string{list.labelled(a.ID, a.Label), strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
 	})
 }
 
@@ -49,7 +49,7 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 	if t.JSON() {
 		return t.PrintJSON(a)
 	}
-	printf(t, "%s  %s\n", cell(a.ID), count(a.VMs, "VM"))
+	printf(t, "%s  %s\n", cell(labelled(a.ID, a.Label)), count(a.VMs, "VM"))
 	if len(a.Services) > 0 {
 		printf(t, "  also     %s\n", cell(servicesText(a.Services)))
 	}

@@ -417,13 +417,13 @@ func targetText(b *client.Block) string {
 	t := b.Target
 	switch {
 	case t.Account != "":
-		return "account " + t.Account
+		return "account " + labelled(t.Account, b.TargetLabel)
 	case t.List != "":
 		return "list " + t.List
 	case b.TargetGone:
-		return t.VM + " (gone)"
+		return labelled(t.VM, b.TargetLabel) + " (gone)"
 	case t.VM != "" && cmp.Or(b.VMName, t.VM) != t.VM:
-		return t.VM + " (" + b.VMName + ")"
+		return t.VM + " (" + labelled(b.VMName, b.TargetLabel) + ")"
 	}
 	return t.String()
 }

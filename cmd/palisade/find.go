@@ -52,7 +52,7 @@ func (c *cli) find(ctx context.Context, parser *kong.Kong, args []string, mistak
 	return nil, usagef("%s can mean several things:\n  %s", cell(name), strings.Join(lines, "\n  "))
 }
 
-// commandsShowing returns a command for each object with a name or an address. All of these commands only read.
+// commandsShowing returns a command for each object with a name, a label or an address. All of these commands only read.
 func commandsShowing(ctx context.Context, api *client.Client, name string) (commands [][]string) {
 	found := func(err error, words ...string) {
 		if err == nil {
@@ -91,6 +91,15 @@ func commandsShowing(ctx context.Context, api *client.Client, name string) (comm
 	for _, err := range api.VMs(ctx, client.VMFilter{Owner: name}) {
 		found(err, "account", "show", name)
 		break
+	}
+	if commands == nil {
+		vms, accounts := withLabel(ctx, api, name)
+		for _, vm := range vms {
+			found(nil, "vm", "show", vm.ID)
+		}
+		for _, account := range accounts {
+			found(nil, "account", "show", account)
+		}
 	}
 	return commands
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -136,6 +137,14 @@ func breakFleet(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Fatalf("no block %s", args[1])
 		}
 		f.Apply(fsm.FireBlock{ID: b.ID, Revision: b.Revision, At: b.Due()})
+		return
+	}
+	if args[0] == "labels" { // a server of OpenStack with a floating address: ID LABEL PROJECT
+		id, floating := args[1], fsm.Assignment{Prefix: netip.MustParsePrefix("203.0.113.50/32"), Use: fsm.UseTranslated}
+		f.Apply(fsm.ObserveVM{ID: id, Name: "instance-" + id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Label: args[2], OwnerLabel: args[3],
+			NICs: []fsm.NIC{{MAC: fsm.MAC{2, id[len(id)-1]}, Tap: "tap-" + id}}})
+		f.Apply(fsm.DeclareVM{ID: id, Owner: "openstack:" + id})
+		f.Apply(fsm.AssignAddresses{ID: id, Source: "neutron", Assignments: []fsm.Assignment{floating}})
 		return
 	}
 	if args[0] == "has" { // an object of a feature: KIND ID FILE

@@ -67,10 +67,12 @@ func (g *Globals) runCommand(ctx context.Context, kctx *kong.Context) error {
 			return b.run(ctx, m.targets)
 		}
 	}
-	if err := g.resolveArguments(ctx, kctx, false); err != nil {
-		return err
+	err := g.resolveArguments(ctx, kctx, false)
+	if err == nil {
+		err = kctx.Run()
 	}
-	return kctx.Run()
+	g.suggestLabelled(ctx, kctx.Selected(), err)
+	return err
 }
 
 // batch runs one command for several targets.

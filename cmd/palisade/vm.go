@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,6 +30,7 @@ type VMLsCmd struct {
 	Node    string `help:"Only VMs on this node, or migrating to it."`
 	Owner   string `help:"Only VMs of this account."`
 	Name    string `help:"Only VMs with exactly this name."`
+	Search  string `help:"Only VMs with this text in their label, name, id, owner or addresses."`
 	Blocked bool   `help:"Only VMs that are blocked."`
 
 	Address string        `help:"Show who has or had this address, or addresses in this prefix, and from when until when (whois)."`
@@ -39,14 +41,15 @@ func (c *VMLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Clien
 	if c.Address != "" || !c.At.IsZero() {
 		return c.had(ctx, t, list)
 	}
-	f := client.VMFilter{Node: c.Node, Owner: c.Owner, Name: c.Name}
+	f := client.VMFilter{Node: c.Node, Owner: c.Owner, Name: c.Name, Search: c.Search}
 	if c.Blocked {
 		f.Blocked = &c.Blocked
 	}
 	head := []string{"ID", "NAME", "NODE", "STATE", "OWNER", "ADDRESSES", "BLOCKED BY"}
 	return printList(t, api.VMs(ctx, f), head, func(v client.VM) []string {
 		blockedBy := strings.TrimPrefix(list.some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
-		return []string{v.ID, v.Name, place(&v), v.State, v.Owner, list.some(v.Addresses, 3), blockedBy}
+		name, owner := list.labelled(v.Name, v.Label), list.labelled(v.Owner, v.OwnerLabel)
+		return []string{v.ID, name, place(&v), v.State, owner, list.some(v.Addresses, 3), blockedBy}
 	})
 }
 
@@ -112,11 +115,18 @@ func printVM(t feature.Terminal, v *client.VM) error {
 	if p := place(v); p != "" {
 		location = "on " + cell(p)
 	}
-	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(v.Name), v.State, location)
-	printf(t, "  owner      %s\n", cell(v.Owner))
+	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(labelled(v.Name, v.Label)), v.State, location)
+	printf(t, "  owner      %s\n", cell(labelled(v.Owner, v.OwnerLabel)))
 	printf(t, "  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
 	if len(v.Declared) > 0 {
 		printf(t, "  declared   %s\n", cell(strings.Join(v.Declared, ", ")))
+	}
+	if len(v.Overruled) > 0 {
+		printf(t, "  overruled  %s  declared, but the platform decides who has it\n", cell(strings.Join(v.Overruled, ", ")))
+	}
+	uses := map[string]string{"nic": "on its NIC", "translated": "through NAT", "allowed": "only passes anti-spoofing"}
+	for _, a := range v.Assignments {
+		printf(t, "  assigned   %s  %s, from %s\n", cell(a.Address), cell(cmp.Or(uses[a.Use], a.Use)), cell(a.Source))
 	}
 	for _, n := range v.NICs {
 		printf(t, "  nic        %s  %s  %s  %s%s\n", n.MAC, cell(n.Tap), cell(n.Network), cell(strings.Join(n.Addresses, ", ")),
