@@ -404,6 +404,7 @@ export interface components {
             still_blocked?: components["schemas"]["StillBlocked"][];
             target: components["schemas"]["Target"];
             target_gone?: boolean;
+            target_label?: string;
             unblock?: components["schemas"]["Unblocking"];
             unconfirmed?: components["schemas"]["Unconfirmed"][];
             upstream?: components["schemas"]["UpstreamRoute"][];
@@ -899,6 +900,7 @@ export interface components {
         FoundAccount: {
             blocks: string[];
             id: string;
+            label?: string;
             vms: number;
         };
         FoundAddress: {
@@ -2735,6 +2737,7 @@ export interface components {
         };
         VMOverview: {
             id: string;
+            label?: string;
             /** @enum {string} */
             level?: "partial" | "full";
             name?: string;
