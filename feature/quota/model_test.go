@@ -258,8 +258,8 @@ func (m *model) expectLateData() {
 func (m *model) damage(path string) {
 	data, err := os.ReadFile(path)
 	m.must(err)
-	if digit := bytes.LastIndexAny(data[:m.IntN(len(data)+1)], "2345"); digit >= 0 && m.IntN(3) > 0 {
-		data[digit] ^= 1 // it is still valid JSON
+	if digit := bytes.LastIndexAny(data[:m.IntN(len(data)+1)], "2468"); digit >= 0 && m.IntN(3) > 0 {
+		data[digit] |= 1 // it is still valid JSON, and a second damage can't undo it
 	} else {
 		data = data[:len(data)/2]
 	}
