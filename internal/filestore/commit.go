@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/internal/files"
 )
 
-// unsavedFor is how long a failed save stays a problem, if other files can be saved and the feature does not try that one again.
+// unsavedFor is how long a failed save stays a problem, if the feature does not try that file again.
 const unsavedFor = 10 * time.Minute
 
 // save writes a new version that a feature has made. Like all methods in this file, it needs the write lock.

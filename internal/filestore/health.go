@@ -76,6 +76,9 @@ func summarize(lines []string) string {
 func (r *Replicator) Unsaved(time.Time) string {
 	var lines []string
 	for _, s := range r.stores {
+		if s.spec.Flush == nil { // nothing waits in memory, and the next save may be days away
+			s.unsaved.expire(unsavedFor)
+		}
 		lines = append(lines, s.unsaved.lines()...)
 	}
 	return summarize(lines)

@@ -267,6 +267,21 @@ func TestAFailedSaveIsAProblem(t *testing.T) {
 	f.backup("")
 }
 
+func TestAFailedSaveIsForgottenUnlessDataWaitsInMemory(t *testing.T) {
+	for _, flush := range []func(context.Context){nil, func(context.Context) {}} {
+		synctest.Test(t, func(t *testing.T) {
+			f, n := fleetWithDay(t, 1)
+			n.store.spec.Flush = flush
+			f.must(os.Mkdir(filepath.Join(n.dataDir, "bills", "next"), 0o700))
+			err := f.dirOf(n, "n0").Put("next", []byte("1"))
+			time.Sleep(2 * unsavedFor)
+			if problem := n.Unsaved(time.Now()); err == nil || (problem == "") != (flush == nil) {
+				t.Errorf("long after %v, the problem is %q", err, problem)
+			}
+		})
+	}
+}
+
 func TestADamagedOwnerFileGivesNothingAway(t *testing.T) {
 	f, n := fleetWithDay(t, 3)
 	f.must(overwrite(filepath.Join(n.dataDir, copiesDir, "bills", ownerFile), "n1", 0))
