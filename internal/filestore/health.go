@@ -49,10 +49,10 @@ func (f *findings) has(path string) bool {
 	return f.byPath[path].err != nil
 }
 
-func (f *findings) paths() []string {
+func (f *findings) all() map[string]finding {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Collect(maps.Keys(f.byPath))
+	return maps.Clone(f.byPath)
 }
 
 func (f *findings) lines() (lines []string) {

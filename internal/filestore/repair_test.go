@@ -300,10 +300,12 @@ func TestADamagedBlobIsFetchedAgain(t *testing.T) {
 	}
 	put(n, "imagE")
 	f.backup(usedBlob)
+	n.forgetReplacedBlobs(n.blobs["images"])
 	if problem := n.Damaged(time.Now()); !strings.Contains(problem, usedBlob) {
 		t.Errorf("without a replica, the problem is %q", problem)
 	}
-	put(n, "imagE")
+	_, err := os.Stat(filepath.Join(n.dataDir, "images", usedBlob))
+	f.must(err) // the only replica stays
 	put(f.nodes[1], "image")
 	n.scrub(t.Context())
 	if got, err := os.ReadFile(filepath.Join(n.dataDir, "images", usedBlob)); string(got) != "image" || n.Damaged(time.Now()) != "" {

@@ -107,16 +107,26 @@ func (r *Replicator) scrubBlobs(ctx context.Context, b Blobs) {
 	}
 }
 
-// openBlob returns a blob whose content was checked, and its size. It deletes a damaged one and fetches it again.
+// openBlob returns a blob whose content was checked, and its size. It fetches a damaged one again, and keeps it if that fails: a
+// read error may pass, and this may be the only replica.
 func (r *Replicator) openBlob(ctx context.Context, b Blobs, name string) (*os.File, int64, error) {
 	f, size, err := b.openChecked(ctx, name)
+	path := filepath.Join(r.opts.DataDir, b.Name, name)
+	if err == nil {
+		r.damagedBlobs.set(path, nil)
+	}
 	if !errors.Is(err, ErrDamaged) {
 		return f, size, err
 	}
-	path := filepath.Join(r.opts.DataDir, b.Name, name)
 	r.opts.Log.Warn("a damaged file is fetched again; check the disk", "file", path)
-	if err = removeFile(path); err == nil {
-		f, size, err = b.openChecked(ctx, name)
+	aside := path + ".damaged"
+	_ = os.Chtimes(path, time.Time{}, time.Now()) // or its feature may take it for an old leftover meanwhile
+	if err = os.Rename(path, aside); err == nil {
+		if f, size, err = b.openChecked(ctx, name); err == nil {
+			_ = os.Remove(aside) // it only takes room
+		} else {
+			err = errors.Join(fmt.Errorf("%w: %w", ErrDamaged, err), os.Rename(aside, path))
+		}
 	}
 	r.damagedBlobs.set(path, err)
 	return f, size, err
@@ -144,13 +154,14 @@ func (b Blobs) openChecked(ctx context.Context, name string) (*os.File, int64, e
 	return f, size, nil
 }
 
-// forgetReplacedBlobs ends the problem of each deleted blob that is back, or no longer needed.
+// forgetReplacedBlobs ends the problem of each damaged blob that was written again, or is no longer needed.
 func (r *Replicator) forgetReplacedBlobs(b Blobs) {
-	for _, path := range r.damagedBlobs.paths() {
+	for path, found := range r.damagedBlobs.all() {
 		if filepath.Dir(path) != filepath.Join(r.opts.DataDir, b.Name) {
 			continue
 		}
-		if _, err := os.Stat(path); err == nil || !slices.Contains(b.Wanted(), filepath.Base(path)) {
+		info, err := os.Stat(path)
+		if replaced := err == nil && info.ModTime().After(found.at); replaced || !slices.Contains(b.Wanted(), filepath.Base(path)) {
 			r.damagedBlobs.set(path, nil)
 		}
 	}
