@@ -47,12 +47,20 @@ type exporter struct {
 	*Replicator
 	out     *tar.Writer
 	missing []string
+	wanted  map[string]bool // STORE/NAME of the files of Spec.Wanted that were not found yet
 }
 
 // Export writes the newest version of each durable file of the fleet, as a tar archive with paths in a data directory. What can't be
 // fetched is named in the archive and is no error, because a backup is needed most while nodes are down.
 func (r *Replicator) Export(ctx context.Context, w io.Writer) error {
-	e := &exporter{Replicator: r, out: tar.NewWriter(w)}
+	e := &exporter{Replicator: r, out: tar.NewWriter(w), wanted: map[string]bool{}}
+	for _, s := range r.stores {
+		if s.spec.Wanted != nil {
+			for _, name := range s.spec.Wanted() {
+				e.wanted[filepath.Join(s.spec.Name, name)] = true
+			}
+		}
+	}
 	for _, offers := range e.findShards(ctx) {
 		if err := e.writeShard(ctx, offers); err != nil {
 			return err
@@ -64,6 +72,9 @@ func (r *Replicator) Export(ctx context.Context, w io.Writer) error {
 				return err
 			}
 		}
+	}
+	for path := range e.wanted {
+		e.missing = append(e.missing, path+": no node that answers has it")
 	}
 	slices.Sort(e.missing)
 	missing := strings.NewReader(strings.Join(slices.Compact(e.missing), "\n"))
@@ -133,6 +144,9 @@ func (e *exporter) writeShard(ctx context.Context, offers []offer) error {
 			e.missing = append(e.missing, lacking+"the last changes of "+name)
 		case disputed(c.File, sources[name]):
 			e.missing = append(e.missing, "perhaps "+lacking+"the replicas of "+name+" differ")
+		}
+		if !c.Deleted {
+			delete(e.wanted, filepath.Join(s.Store, name))
 		}
 		if err := e.writeFile(copyPath(s.Store, s.Key), c, newest); err != nil {
 			return err

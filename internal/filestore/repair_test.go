@@ -282,6 +282,17 @@ func TestAFailedSaveIsForgottenUnlessDataWaitsInMemory(t *testing.T) {
 	}
 }
 
+func TestABackupNamesWantedFilesThatNoNodeHas(t *testing.T) {
+	f, n := fleetWithDay(t, 1)
+	wanted := func() []string { return []string{"day"} }
+	n.store.spec.Wanted = wanted
+	f.backup("")
+	f.must(os.RemoveAll(filepath.Join(n.dataDir, "bills")))
+	f.start(n)
+	n.store.spec.Wanted = wanted
+	f.backup("bills/day: no node")
+}
+
 func TestADamagedOwnerFileGivesNothingAway(t *testing.T) {
 	f, n := fleetWithDay(t, 3)
 	f.must(overwrite(filepath.Join(n.dataDir, copiesDir, "bills", ownerFile), "n1", 0))

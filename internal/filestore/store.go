@@ -32,6 +32,8 @@ type Spec struct {
 	Limits Limits // for the files of one node
 	// Flush writes what the feature has only in memory. It is called before a backup, and before the node is retired. It may be nil.
 	Flush func(context.Context)
+	// Wanted returns the names of the files that the replicated state refers to. A backup names those that no node has. It may be nil.
+	Wanted func() []string
 }
 
 // Store has durable files: those of this node, and copies of those of a few others. The node whose files they are is their origin. Each

@@ -69,7 +69,13 @@ type Archive[T any] struct {
 
 // New returns the archive. Its Store and Answers belong into the feature's Parts.
 func New[T any](n feature.Node) *Archive[T] {
-	return &Archive[T]{node: n, Store: n.Store(filestore.Spec{Name: "traffic-statements"})}
+	committed := func() (names []string) {
+		for _, b := range Batches(n.View(), "") {
+			names = append(names, b.File)
+		}
+		return names
+	}
+	return &Archive[T]{node: n, Store: n.Store(filestore.Spec{Name: "traffic-statements", Wanted: committed})}
 }
 
 // Answers returns the answers to the questions of other nodes' archives.
