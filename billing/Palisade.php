@@ -260,7 +260,8 @@ final class Palisade
 
     /**
      * Yields the statements of closed periods and their corrections, by "number". To bill everything once, charge each "excess_change",
-     * store the last number, and pass it as "after" the next time.
+     * store the last number, and pass it as "after" the next time. Skip the periods that you have billed in another way. The bytes of a
+     * statement with "also_in_account" are in that of its account, too.
      *
      * @param array{after?: int, month?: string, account?: string} $filter
      *

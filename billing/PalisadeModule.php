@@ -220,6 +220,7 @@ final class PalisadeModule
     {
         $palisade = new Palisade($this->config);
         $wrong = false;
+        $matched = [];
         $print = static fn (...$cells) => vprintf("%-8s %-7s %-10s %-18s %s\n", array_map([self::class, 'printable'], $cells));
         $print('SERVICE', 'CLIENT', 'STATUS', 'NAMES', 'VM');
         foreach ($services as $service) {
@@ -228,6 +229,7 @@ final class PalisadeModule
                     throw new PalisadeError('its field is empty', 404, 'vm_not_found', false);
                 }
                 $vm = $palisade->vm($service['vm'], $this->exactly($service));
+                $matched[] = $service + ['found' => $vm['id']];
                 $found = "{$vm['id']} ({$vm['name']}), " . ($vm['owner'] === '' ? 'without an owner' : "of account {$vm['owner']}");
             } catch (PalisadeError $e) {
                 if (!in_array($e->problem, ['vm_not_found', 'ambiguous_name', 'other_owner'], true)) {
@@ -236,6 +238,11 @@ final class PalisadeModule
                 [$wrong, $found] = [true, 'WRONG: ' . $e->getMessage()];
             }
             $print($service['id'], $service['client'], $service['suspended'] ? 'suspended' : 'active', $service['vm'] ?: '-', $found);
+        }
+        if ($this->config['quotas'] !== []) {
+            foreach ((new PalisadeQuotas($this->config, $this->log))->foreign($this->withTerms($matched)) as $note) {
+                echo self::printable($note), "\n";
+            }
         }
 
         return $wrong;

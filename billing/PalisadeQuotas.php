@@ -49,17 +49,38 @@ final class PalisadeQuotas
                 unset($unused["vm:$vm"]);
             }
         }
-        $ended = [];
-        foreach ($unused as $quota) {
+        $unwanted = array_filter($unused, function (array $quota) use ($byTag, $wantedOn, $complete): bool {
             $service = $byTag[$quota['tag']] ?? null;
             if ($service === null) {
-                $ended[] = $quota;
-            } elseif ($service['terms'] === null || isset($wantedOn[$quota['tag']]) && $this->runs($quota['vm'])) {
-                $this->remove($quota);
+                return $complete;
             }
+
+            return $service['terms'] === null || isset($wantedOn[$quota['tag']]) && $this->runs($quota['vm']);
+        });
+        if ($complete && count($unwanted) > max($this->config['allow_lifting'], count($tagged) / 2)) {
+            ($this->say)(count($unwanted) . ' of ' . count($tagged) . ' quotas have no service that wants them. They are kept, because the '
+                . 'database or config.php may be incomplete. To remove them, raise "allow_lifting"');
+
+            return;
         }
-        if ($complete) {
-            $this->removeEnded($ended, count($tagged));
+        foreach ($unwanted as $quota) {
+            $this->remove($quota);
+        }
+    }
+
+    /**
+     * Describes the quotas without a tag on VMs whose product has none. Staff or an earlier module may have set them.
+     *
+     * @param array<array{id: int, found: string, terms: ?array}> $services found: the id of the VM
+     */
+    public function foreign(array $services): iterable
+    {
+        $untagged = array_filter($this->palisade->quotas(), static fn (array $quota): bool => ($quota['tag'] ?? '') === '');
+        foreach ($services as $service) {
+            if ($service['terms'] === null && isset($untagged["vm:{$service['found']}"])) {
+                yield "service {$service['id']}: its product has no quota, but its VM has one that this module does not remove. "
+                    . "If it is left from an earlier product: palisade quota rm {$service['found']}";
+            }
         }
     }
 
@@ -104,19 +125,6 @@ final class PalisadeQuotas
             $this->report($e, "the quota of $vm was not removed");
 
             return false;
-        }
-    }
-
-    private function removeEnded(array $ended, int $tagged): void
-    {
-        if (count($ended) > max($this->config['allow_lifting'], $tagged / 2)) {
-            ($this->say)(count($ended) . " of $tagged quotas have no service any more, and are kept because the database may be incomplete. "
-                . 'To remove them, raise "allow_lifting" in config.php');
-
-            return;
-        }
-        foreach ($ended as $quota) {
-            $this->remove($quota);
         }
     }
 

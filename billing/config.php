@@ -40,7 +40,8 @@ return [
     // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/quotas.md. For example:
     //     3 => ['bytes' => 2 * 10 ** 12, 'counts' => 'out', 'then' => 'limit', 'bits_per_second' => 10 ** 7],
     // Or your own function, which gets the number of the service and can return its billing day, too: static fn (int $service): ?array => ...
-    // A quota that the module has set is removed when its service ends, or its product has none.
+    // A quota that the module has set is removed when its service ends, or its product has none. So if your function
+    // fails, it must throw, and not return null.
     'quotas' => [],
 
     // Only for WHMCS: 'out', 'in', 'both' or 'larger' writes that traffic into each service's bandwidth usage, FROM WHICH WHMCS BILLS OVERAGE.

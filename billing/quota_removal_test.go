@@ -68,7 +68,7 @@ func putAsStaff(t *testing.T, url string) {
 func TestAnUpgradeToAnUnlimitedProductRemovesTheQuota(t *testing.T) {
 	t.Parallel()
 	f, url := newSeller(t)
-	_, run := installWHMCS(t, url)
+	folder, run := installWHMCS(t, url)
 	run("create web ip=vm-1")
 	run("create mail ip=vm-2")
 	call(t, []string{url}, "setQuota", "web", map[string]any{"bytes": 1000, "counts": "out"}) // as an earlier module did
@@ -82,6 +82,7 @@ func TestAnUpgradeToAnUnlimitedProductRemovesTheQuota(t *testing.T) {
 	run("changePackage mail product=3")
 	run("cron")
 	wantQuotas(t, f, "after others have set them", "vm-1 vm-2")
+	wantText(t, php(t, filepath.Join(folder, "check.php")), "palisade quota rm vm-2")
 }
 
 func TestTheCronJobRemovesQuotasThatNoServiceWants(t *testing.T) {
@@ -103,10 +104,14 @@ func TestTheCronJobRemovesQuotasThatNoServiceWants(t *testing.T) {
 	}
 	cron("web", "mail")
 	wantText(t, cron(), "2 of 2 quotas have no service")
+	configure(t, folder, quotaOfProduct1, noQuotas)
+	wantText(t, cron("web", "mail"), "2 of 2 quotas have no service")
+	configure(t, folder, noQuotas, quotaOfProduct1)
 	cron("renamed", "")
-	wantQuotas(t, f, "after an empty database, and fields that name no VM", "vm-1 vm-2")
+	wantQuotas(t, f, "after an empty database or config, and fields that name no VM", "vm-1 vm-2")
 	cron("web")
 	wantQuotas(t, f, "after a service has ended", "vm-1")
+	configure(t, folder, "'allow_lifting' => 0", "'allow_lifting' => 1")
 	cron("mail")
 	wantQuotas(t, f, "after a service got another VM", "vm-2")
 	configure(t, folder, quotaOfProduct1, noQuotas)
