@@ -11,7 +11,7 @@
   import Name from './Name.svelte';
   import SearchNote from './SearchNote.svelte';
   let { target = $bindable(), label = '', onseveral }: { target: Target | undefined; label?: string | undefined; onseveral?: ((p: Pasted) => void) | undefined } = $props();
-  let q = $state('');
+  let q = $state(untrack(() => (target ? '' : label)));
   let hits = $state.raw<Hit[]>([]);
   let note = $state.raw<Hits['note']>();
   let at = $state(0);

@@ -48,10 +48,13 @@ async function order(text: string): Promise<void> {
     let found = await findTargets(name);
     if (name !== rest[0] && (found.note || !found.hits.length)) { // perhaps a time that was not understood: the dialog will say so
       times = { start: rest.slice(1).join(' ') };
-      found = await findTargets(rest[0]!);
+      name = rest[0]!;
+      found = await findTargets(name);
     }
     const [hit] = found.hits;
-    ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, { ...recipe?.fill, ...times });
+    const fill = { ...recipe?.fill, ...times };
+    if (hit?.byLabel) ui.openBlock(undefined, name, fill); // the dialog lists the hits, and a person chooses
+    else ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, fill);
   } catch (e) {
     ui.fail(e);
   }
