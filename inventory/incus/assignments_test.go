@@ -64,7 +64,8 @@ func TestAssignments(t *testing.T) {
 				"10.0.0.3/32 allowed, 2001:db8::3/128 allowed, 2001:db8::ff:fe00:3/128 nic"},
 			"an unmanaged bridge": {"plain", device{NICType: "bridged", Parent: "br0", MAC: "02:00:00:00:00:02", IPv4Routes: "198.51.100.0/28"},
 				"198.51.100.0/28 nic, 2001:db8:9::ff:fe00:2/128 allowed"},
-			"a tenant's network": {"own", device{Network: "net", IPv4: "10.0.0.2", IPv4Routes: "198.51.100.0/28", IPv4ExternalRoutes: "192.0.2.8/29"},
+			"a tenant's network": {"own",
+				device{Network: "net", IPv4: "10.0.0.2", IPv4Routes: "198.51.100.0/28", IPv4ExternalRoutes: "192.0.2.8/29"},
 				"198.51.100.0/28 allowed, 192.0.2.8/29 nic, 192.0.2.5/32 translated"},
 		} {
 			c.nic.Type = "nic"

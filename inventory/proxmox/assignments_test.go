@@ -46,7 +46,8 @@ func TestPrefixesOfIPFilter(t *testing.T) {
 }
 
 func TestAGuestDoesNotHoldItsIPv4Subnet(t *testing.T) {
-	vm := copied(t, "pve1").listWith(t, bridgedGuest+"ipconfig0: ip=192.0.2.7/26\n", "firewall/100.fw", "[IPSET ipfilter-net0]\n192.0.2.0/26")[0]
+	const conf = bridgedGuest + "ipconfig0: ip=192.0.2.7/26\n"
+	vm := copied(t, "pve1").listWith(t, conf, "firewall/100.fw", "[IPSET ipfilter-net0]\n192.0.2.0/26")[0]
 	if len(vm.Assignments) != 1 || vm.Assignments[0].Held() {
 		t.Errorf("assigned: %v", vm.Assignments)
 	}
@@ -61,7 +62,9 @@ func TestADamagedIPAMIsReported(t *testing.T) {
 
 func TestOwnerFromPools(t *testing.T) {
 	const users = "user:root@pam:1:0:::::\n\npool:other::1000,10::\npool:clients/acct-42/web:a%3A b:101,100:local:\n"
-	for pattern, want := range map[string]string{"": "tagged", "*": "clients", "clients/*": "acct-42", "clients/acct-*": "42", "x*": "tagged"} {
+	for pattern, want := range map[string]string{
+		"": "tagged", "*": "clients", "clients/*": "acct-42", "clients/acct-*": "42", "x*": "tagged",
+	} {
 		n := copied(t, "pve1")
 		n.ownerPool, n.ownerTag = pattern, "owner-"
 		if got := n.listWith(t, "tags: owner-tagged\n", "user.cfg", users)[0].Owner; got != want {
