@@ -161,7 +161,7 @@ func mayImport() map[string][]string {
 		"enforce/canary":    {"enforce", "enforce/internal/testpacket", "fsm"},
 		"enforce/page":      {},
 		"enforce/table":     {"enforce"},
-		"inventory/incus":   {"fsm", "inventory", "internal/idscope", "internal/platform", "internal/vmdevice"},
+		"inventory/incus":   {"fsm", "inventory", "internal/idscope", "internal/loop", "internal/platform", "internal/vmdevice"},
 		"inventory": {"fsm", "internal/configtype", "internal/idscope", "internal/loop", "internal/platform", "internal/text",
 			"internal/vmdevice"},
 		"httpapi": {"fsm", "pki", "httpapi/login", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "httpapi/internal/access",
@@ -170,7 +170,7 @@ func mayImport() map[string][]string {
 		// No resource of the API imports another.
 		"httpapi/internal/api": {"fsm", "pki", "httpapi/wire", "httpapi/login", "internal/loop", "internal/networks", "internal/text",
 			"internal/causes", "internal/restrict", "httpapi/internal/receipts", "internal/retention", "internal/vmdevice",
-			"internal/fanout"},
+			"internal/fanout", "internal/platform"},
 		"httpapi/internal/lookup": {"fsm", "httpapi/internal/api", "internal/text"},
 		"httpapi/internal/access": {"fsm", "pki", "httpapi/wire", "httpapi/login", "httpapi/internal/api", "internal/loop", "internal/text"},
 		"httpapi/internal/audit":  {"fsm", "audit", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text"},
