@@ -17,6 +17,7 @@ export const later = {
   schedule: () => import('../components/Schedule.svelte'),
   unblock: () => import('../components/LiftDialog.svelte'),
   editVM: () => import('../components/VMEdit.svelte'),
+  drops: () => import('../components/DropsPanel.svelte'),
   moveVM: () => import('../components/MoveVM.svelte'),
   cells: () => import('../components/FleetCells.svelte'),
   exceptions: () => import('../components/Exceptions.svelte'),

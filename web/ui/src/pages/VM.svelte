@@ -4,7 +4,6 @@
   import Ask from '../components/Ask.svelte';
   import AssignedAddresses from '../components/AssignedAddresses.svelte';
   import Do from '../components/Do.svelte';
-  import DropsPanel from '../components/DropsPanel.svelte';
   import IncidentsPanel from '../components/IncidentsPanel.svelte';
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
@@ -179,7 +178,10 @@
             </table>
           </div>
         {/if}
-        {#if technical && fleet.sees('viewer')}<IncidentsPanel vm={vm.id} /><DropsPanel path={path('vms', vm.id, 'drops')} />{/if}
+        {#if technical && fleet.sees('viewer')}
+          <IncidentsPanel vm={vm.id} />
+          <Later load={later.drops} path={path('vms', vm.id, 'drops')} />
+        {/if}
       </div>
     </details>
     {#if forget}<Ask title={t().vms.forgetTitle(visible(vmTitle(vm), 60))} word={t().vms.forget} scope="operator" run={forgetIt} onclose={() => (forget = false)}><p>{t().vms.forgetAsk}</p>{#if vm.holds?.length}<p>{t().vms.forgetBlocks} {#each vm.holds.slice(0, 8) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)}>{reasonOf(b.reason)}</a>{/each}.</p>{/if}</Ask>{/if}
