@@ -91,11 +91,7 @@ func (c *closer) await(silent []wire.SilentNode) (err error) {
 }
 
 func (c *closer) commit(ctx context.Context) error {
-	silent, err := c.archive.Commit(ctx, func(b *statementBatch) error { return restoreJournals(ctx, &c.node, b.Journals) })
-	if err != nil {
-		return err
-	}
-	return c.await(silent)
+	return c.archive.Commit(ctx, c.await, func(b *statementBatch) error { return restoreJournals(ctx, &c.node, b.Journals) })
 }
 
 func (c *closer) closeAll(ctx context.Context) (unavailable error) {
@@ -168,7 +164,11 @@ func (c *closer) issue(ctx context.Context, index *lineIndex, due []invoiceLine,
 		}
 		addPercentiles(lines, rates.Of, index.Now)
 		for i := range lines {
-			statements[i].Figures = lines[i].Figures
+			statements[i].Figures, statements[i].AwaitsRates = lines[i].Figures, lines[i].In95 == nil && len(rates.Silent) > 0
+		}
+		statements = slices.DeleteFunc(statements, func(s storedStatement) bool { return s.onlyForRates && s.In95 == nil })
+		if len(statements) == 0 {
+			continue
 		}
 		if err := writeDraft(writer, index, statements); err != nil {
 			return err

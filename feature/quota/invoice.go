@@ -95,7 +95,7 @@ func (s *lineIndex) emptyLine(k lineKey) *invoiceLine {
 	if k.VM != "" {
 		line.Name = cmp.Or(s.nameOf(k, p), line.Name)
 		line.AlsoInAccount = slices.ContainsFunc(s.accountJournal(k.Account).contracts, func(c *contract) bool {
-			return c.began.Before(p.end) && !p.within(c.since, c.until).empty()
+			return !p.within(c.since, c.until).empty()
 		})
 	}
 	return &invoiceLine{Figures: line, shares: map[string]share{}}
@@ -131,6 +131,7 @@ func setTotals(l *bill.Figures, shares map[string]share) {
 		sum = sum.add(s)
 	}
 	l.In, l.Out, l.WaivedIn, l.WaivedOut = sum.In, sum.Out, sum.Waived.In, sum.Waived.Out
+	l.AlsoIn, l.AlsoOut = sum.InAccount.In, sum.InAccount.Out
 	l.Used, l.Excess = (&quotaTerms{Counts: l.Counts}).counted(sum.traffic), 0
 	if allowed := l.Allowance + l.Added; l.Allowance > 0 && l.Used > allowed {
 		l.Excess = l.Used - allowed

@@ -139,7 +139,7 @@ func (a *api) invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInp
 
 // lineColumns names the cells of a line in CSV.
 const lineColumns = "account vm name period_start period_end counts allowance added used excess bytes_in bytes_out p95_in p95_out " +
-	"incomplete also_in_account waived_in waived_out " + percentileColumns
+	"incomplete also_in_account waived_in waived_out also_in_account_in also_in_account_out " + percentileColumns
 
 func lineCells(l *bill.Figures) []string {
 	cells := []string{
@@ -154,6 +154,8 @@ func lineCells(l *bill.Figures) []string {
 		cells = append(cells, cell)
 	}
 	cells = append(cells, strconv.FormatBool(len(l.Incomplete) > 0), strconv.FormatBool(l.AlsoInAccount))
-	cells = append(cells, strconv.FormatUint(l.WaivedIn, 10), strconv.FormatUint(l.WaivedOut, 10))
+	for _, bytes := range []uint64{l.WaivedIn, l.WaivedOut, l.AlsoIn, l.AlsoOut} {
+		cells = append(cells, strconv.FormatUint(bytes, 10))
+	}
 	return append(cells, percentiles(l.Percentiles).cells()...)
 }

@@ -75,7 +75,11 @@ func (m *meter) lines(dir *filestore.Dir, chosen selection) *linesAnswer {
 	s, shares := newLineIndex(view, &m.past, chosen), map[lineKey]lineShare{}
 	for _, r := range all.Rows {
 		for _, k := range s.linesOf(&r) {
-			shares[k] = lineShare{lineKey: k, share: shares[k].add(r.share()), Gap: cmp.Or(r.gapText(), shares[k].Gap)}
+			more := r.share()
+			if k.VM != "" && s.accountJournal(r.Owner).contractAt(r.Owner, r.from()) != nil {
+				more.InAccount = r.traffic
+			}
+			shares[k] = lineShare{lineKey: k, share: shares[k].add(more), Gap: cmp.Or(r.gapText(), shares[k].Gap)}
 		}
 	}
 	for _, g := range all.Gaps {

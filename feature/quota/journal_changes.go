@@ -122,6 +122,20 @@ func (js *journals) unbilledSince(j *journal, owner string, at time.Time) time.T
 	if account := js.recorded(accountID(owner)).latestOf(owner); account != nil { // the account's line without a quota ended there
 		since = later(since, account.since)
 	}
+	if vmOf(j.id) != "" {
+		return since
+	}
+	for _, id := range js.ids(owner) { // an ended line of a VM can no longer say that its traffic is also on the account's
+		for _, c := range js.recorded(id).contracts {
+			ended := c.until
+			if c.covers(at) {
+				ended = c.startAt(at)
+			}
+			if c.owner == owner && ended.After(c.since) {
+				since = later(since, ended)
+			}
+		}
+	}
 	return since
 }
 

@@ -41,8 +41,7 @@ type burst struct {
 	lost                  bool
 }
 
-// The VMs of the account pool have no quotas, and ann, bob and cy have none as accounts. So each of their bytes belongs on exactly one
-// line. The account both has both kinds.
+// The VMs of the account pool have no quotas, and ann, bob and cy have none as accounts. The account both has both kinds.
 var modelAccounts = []string{"ann", "bob", "cy", "pool", "both", ""}
 
 // TestSlowFourteenMonthsOfBills shows that every byte is billed to its owner once, waived, or inside a marked gap; that invoices have the
@@ -204,6 +203,9 @@ func (m *model) book(n *hosterNode) {
 				m.count(l, vm, now, nil, map[class]uint64{gotTCP: b.bytes})
 			default:
 				b.waived = m.Uint64N(1e6)
+				if b.owner == "both" { // its lines would show waived bytes twice
+					b.waived = 0
+				}
 				m.count(l, vm, now, nil, map[class]uint64{sent: b.bytes, unrequested: b.waived})
 			}
 		}
@@ -358,13 +360,12 @@ func (m *model) checkBytes() {
 		}
 	}
 	billed, want, gaps := map[string]share{}, map[string]share{}, map[string][]bill.TrafficGap{}
-	var pooled uint64 // on the lines that the account both has for its VMs together
 	for _, s := range final {
-		billed[s.Account] = billed[s.Account].add(share{traffic{Out: s.Out}, traffic{In: s.WaivedIn}})
+		billed[s.Account] = billed[s.Account].add(share{traffic: traffic{Out: s.Out - s.AlsoOut}, Waived: traffic{In: s.WaivedIn}})
 		billed[""] = billed[""].add(share{traffic: traffic{In: s.In}})
 		gaps[s.Account], gaps["any"] = append(gaps[s.Account], s.Gaps...), append(gaps["any"], s.Gaps...)
-		if s.Account == "both" && s.VM == "" {
-			pooled += s.Out
+		if s.AlsoOut > 0 && !s.AlsoInAccount {
+			m.fail(&s, "it does not say also_in_account")
 		}
 	}
 	gaps[""] = gaps["any"]
@@ -377,13 +378,12 @@ func (m *model) checkBytes() {
 		case b.owner == "":
 			want[""] = want[""].add(share{traffic: traffic{In: b.bytes}})
 		default:
-			want[b.owner] = want[b.owner].add(share{traffic{Out: b.bytes}, traffic{In: b.waived}})
+			want[b.owner] = want[b.owner].add(share{traffic: traffic{Out: b.bytes}, Waived: traffic{In: b.waived}})
 		}
 	}
 	for _, account := range modelAccounts {
 		got, used := billed[account], want[account]
-		onceOnEachKind := account == "both" && got.Out >= used.Out && max(pooled, got.Out-pooled) <= used.Out
-		if got != used && !onceOnEachKind {
+		if got != used {
 			m.t.Errorf("account %q has used %+v, and its statements have %+v", account, used, got)
 		}
 	}

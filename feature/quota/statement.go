@@ -26,17 +26,24 @@ func (s *trafficStatement) key() lineKey { return keyOf(&s.Figures) }
 // share is what one node has counted for a line.
 type share struct {
 	traffic
-	Waived traffic `json:"waived,omitzero"`
+	Waived    traffic `json:"waived,omitzero"`
+	InAccount traffic `json:"in_account,omitzero"` // the part of a VM's traffic that its account's quota has, too
 }
 
-func (s share) add(o share) share { return share{s.plus(o.traffic), s.Waived.plus(o.Waived)} }
+func (s share) add(o share) share {
+	return share{s.plus(o.traffic), s.Waived.plus(o.Waived), s.InAccount.plus(o.InAccount)}
+}
 
-func (r *row) share() share { return share{r.traffic, r.Waived} }
+func (r *row) share() share { return share{traffic: r.traffic, Waived: r.Waived} }
 
 // storedStatement also has the nodes' shares, so that one node's late data shows while another node's data is missing.
 type storedStatement struct {
 	trafficStatement
 	Shares map[string]share `json:"shares,omitempty"`
+	// AwaitsRates says that it has no percentiles because a node did not send its rates.
+	AwaitsRates bool `json:"awaits_rates,omitempty"`
+
+	onlyForRates bool // it is a correction that is needed only if it gets percentiles
 }
 
 // statementBatch is the content of a file in the archive.
@@ -117,16 +124,20 @@ func (c *closedLines) overlay(computed []invoiceLine, now time.Time) []invoiceLi
 // revise returns the statement that a line needs after its earlier ones, without number and percentiles; nil if it needs none. A node's
 // share never falls: the ledger only grows, so a lower share means that data was lost after it had been billed.
 func revise(line *invoiceLine, before []storedStatement) *storedStatement {
-	s := &storedStatement{trafficStatement{Figures: line.Figures}, map[string]share{}}
+	s := &storedStatement{trafficStatement: trafficStatement{Figures: line.Figures}, Shares: map[string]share{}}
 	maps.Copy(s.Shares, line.shares)
 	var latest storedStatement
 	if len(before) > 0 {
 		latest, s.Corrects = before[len(before)-1], before[0].Number
 		for node, billed := range latest.Shares {
-			s.Shares[node] = share{billed.atLeast(s.Shares[node].traffic), billed.Waived.atLeast(s.Shares[node].Waived)}
+			counted := s.Shares[node]
+			s.Shares[node] = share{
+				billed.atLeast(counted.traffic), billed.Waived.atLeast(counted.Waived), billed.InAccount.atLeast(counted.InAccount),
+			}
 		}
 		setTotals(&s.Figures, s.Shares)
-		if s.SameAmounts(&latest.Figures) && !slices.ContainsFunc(line.Gaps, latest.LacksGap) {
+		s.onlyForRates = s.SameAmounts(&latest.Figures) && !slices.ContainsFunc(line.Gaps, latest.LacksGap)
+		if s.onlyForRates && !latest.AwaitsRates {
 			return nil
 		}
 	}

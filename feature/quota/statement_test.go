@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -350,6 +351,63 @@ func TestStatementsSurviveTheRestoreOfAnOlderBackup(t *testing.T) {
 		h.goTo("2027-05-03")
 		h.wantStatements(append(march,
 			"100000001: ann/web 04-01..05-01 0 of 20+0, bill 0", "100000002: bob/db 04-01..04-03 0 of 20+0, bill 0")...)
+	})
+}
+
+func TestARestoreKeepsTheStatementsAfterALostFile(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		backup := h.Proposals()
+		h.goTo("2027-05-03")
+		h.closePeriods()
+		h.idle()
+		h.stopAll()
+		for _, n := range h.nodes {
+			for _, path := range n.replicas("traffic-statements", "n1", "000000000000001_") {
+				h.must(os.Truncate(path, 10))
+			}
+		}
+		h.restore(backup)
+		if _, err := h.leader.closer.round(h.t.Context()); err != nil || len(h.statements()) > 0 {
+			h.t.Fatalf("the leader does not wait for the file: %v", err)
+		}
+		h.wantStatements("2: ann/web 04-01..05-01 0 of 20+0, bill 0", "100000001: "+marchOfWeb+", bill 10")
+	})
+}
+
+func TestLateRatesBecomeACorrection(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		h.goTo("2027-04-03")
+		answers := maps.Clone(*h.nodes[1].serving.Load())
+		delete(answers, string(askRates))
+		all := h.nodes[1].serving.Swap(&answers)
+		h.closePeriods()
+		h.wantStatements("1: " + marchOfWeb + ", bill 10")
+		h.nodes[1].serving.Store(all)
+		h.closePeriods()
+		if got := h.statements(); len(got) != 2 || got[0].Out95 != nil || got[1].Out95 == nil || got[1].UsedChange != 0 {
+			h.t.Errorf("the statements are %s", encoded(got))
+		}
+	})
+}
+
+func TestAnAccountsQuotaBillsNothingTwiceUnmarked(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.create("web", "ann")
+		h.setQuota("vm:web", quotaTerms{Bytes: 20, Day: 10})
+		h.idle()
+		h.goTo("2027-04-05")
+		h.send("web", 100)
+		h.goTo("2027-04-20")
+		h.setQuota("account:ann", quotaTerms{Bytes: 50})
+		h.send("web", 10)
+		h.removeQuota("account:ann")
+		h.send("web", 1)
+		h.wantInvoice("2027-04", "ann/ 04-10..04-20 10 of 50+0", "ann/web 04-10..05-10 11 of 20+0")
+		if got := h.invoice("2027-04")[1].AlsoOut; got != 10 {
+			h.t.Errorf("%d bytes are said to be on the account's line", got)
+		}
 	})
 }
 

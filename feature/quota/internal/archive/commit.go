@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -85,49 +86,50 @@ func (w *Writer[T]) Write(b Batch, content *T) error {
 }
 
 // Commit finds the files that follow the committed batches, waits until two nodes have each, and commits them. They are drafts of this
-// leader or of an earlier one, or batches that a restored state has forgotten. restored is called before each of the latter. The silent
-// nodes may have more.
-func (a *Archive[T]) Commit(ctx context.Context, restored func(*T) error) (silent []wire.SilentNode, err error) {
-	unreadable := map[string]bool{}
+// leader or of an earlier one, or batches that a restored state has forgotten. restored is called before each of the latter. await is
+// called with the nodes that may have more, or that have not sent a file. Commit returns its error, or else goes on without them.
+func (a *Archive[T]) Commit(ctx context.Context, await func([]wire.SilentNode) error, restored func(*T) error) error {
 	for range replicationTries {
 		view := a.node.View()
 		head := newest(view)
 		l := a.list(ctx, idOf(head.First+head.Count))
-		maps.DeleteFunc(l.holders, func(name string, _ []string) bool { return unreadable[name] })
 		pending := chainAfter(head.File, slices.Sorted(maps.Keys(l.holders)))
 		lock, _ := kindFence.Object(view, fenceID)
 		if lock == nil && len(pending) > 0 { // creating an object has no condition, so it must not commit a batch
 			if _, err := a.node.Commit(ctx, a.actor(), kindFence.Put(fenceID, fence{}, nil)); err != nil {
-				return l.silent, fmt.Errorf("committing statements: %w", err)
+				return fmt.Errorf("committing statements: %w", err)
 			}
 			continue
 		}
 		for ; len(pending) > 0; pending = pending[1:] {
 			name := pending[0]
 			f := a.fetch(ctx, name, l.holders[name])
-			if f == nil && ctx.Err() == nil {
+			if f == nil {
+				if err := cmp.Or(ctx.Err(), await([]wire.SilentNode{{Node: "the holders of " + name}})); err != nil {
+					return err
+				}
 				a.node.Log.Warn("a file with uncommitted statements can't be read; their periods will be closed again", "file", name)
-				unreadable[name] = true
+				continue
 			}
-			if f == nil || len(l.holders[name]) < min(2, l.answered) {
+			if len(l.holders[name]) < min(2, l.answered) {
 				break
 			}
 			if f.Batch.Epoch < Epoch(view) {
 				if err := restored(f.Content); err != nil {
-					return l.silent, err
+					return err
 				}
 			}
 			res, err := a.node.Commit(ctx, a.actor(), kindFence.Put(fenceID, fence{name}, lock), kindBatch.Put(idOf(f.Batch.First), f.Batch, nil))
 			if err != nil {
-				return l.silent, fmt.Errorf("committing statements: %w", err)
+				return fmt.Errorf("committing statements: %w", err)
 			}
 			lock = res.Items[0].Object
 		}
 		if len(pending) == 0 || !loop.Sleep(ctx, time.Second) {
-			return l.silent, ctx.Err()
+			return cmp.Or(ctx.Err(), await(l.silent))
 		}
 	}
-	return nil, errors.New("new statements wait until a second node has a replica")
+	return errors.New("new statements wait until a second node has a replica")
 }
 
 func (a *Archive[T]) actor() string { return "node:" + a.node.ID }

@@ -23,6 +23,8 @@ type Figures struct {
 	Excess        uint64    `json:"excess" doc:"Used beyond allowance and added; 0 without a quota"`
 	In            uint64    `json:"bytes_in"`
 	Out           uint64    `json:"bytes_out"`
+	AlsoIn        uint64    `json:"also_in_account_in,omitempty" doc:"The part of bytes_in that is on the account's lines, too"`
+	AlsoOut       uint64    `json:"also_in_account_out,omitempty"`
 	WaivedIn      uint64    `json:"waived_in" doc:"Bytes that are not billed, such as those of attacks. They are not part of bytes_in"`
 	WaivedOut     uint64    `json:"waived_out"`
 	In95          *uint64   `json:"p95_in,omitempty" doc:"95th percentile of the five-minute rates so far, in bit/s. Missing if rates are missing"`

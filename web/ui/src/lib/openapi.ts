@@ -1056,6 +1056,8 @@ export interface components {
             added: number;
             allowance: number;
             also_in_account?: boolean;
+            also_in_account_in?: number;
+            also_in_account_out?: number;
             bytes_in: number;
             bytes_out: number;
             corrected_by?: number[];
@@ -2489,6 +2491,8 @@ export interface components {
             added: number;
             allowance: number;
             also_in_account?: boolean;
+            also_in_account_in?: number;
+            also_in_account_out?: number;
             bytes_in: number;
             bytes_out: number;
             closed_at: string;
