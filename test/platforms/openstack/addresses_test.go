@@ -3,19 +3,12 @@ package openstack
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/gophercloud/gophercloud/v2"
-	"github.com/gophercloud/gophercloud/v2/openstack"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/applicationcredentials"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/projects"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/extensions/layer3/floatingips"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/extensions/layer3/routers"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/networks"
@@ -27,55 +20,18 @@ import (
 	"github.com/palisade/palisade/test/platforms"
 )
 
-const keystone = "http://" + controller + ":5000/v3"
-
 func (s *scene) testAddresses(t *testing.T) {
-	s.connectNeutron(t)
+	credential := s.addCredential(t)
+	s.connectNeutron(t, credential)
+	t.Run("read-only", func(t *testing.T) { testReadOnly(t, credential) })
 	t.Run("a floating address moves", s.testFloatingMoves)
 	t.Run("a stale declaration", s.testStaleDeclaration)
 	t.Run("NAT", s.testGatewayReport)
 	t.Run("a squatter", s.testSquatter)
 	t.Run("a virtual address", s.testVirtualAddress)
 	t.Run("a tenant's credential", s.testTenantCredential)
+	s.connectNeutron(t, credential)
 	t.Log("\n" + s.palisade(t, "vm", "ls") + "\n" + s.palisade(t, "vm", "ls", "--address", "203.0.113.0/24"))
-}
-
-func (s *scene) setCredential(t *testing.T, auth string) (string, error) {
-	t.Helper()
-	file := "clouds:\n  rig:\n    auth: {auth_url: '" + keystone + "', " + auth + "}\n"
-	check(t, os.WriteFile(s.nodes[1].path("/root/clouds.yaml"), []byte(file), 0o600))
-	return s.nodes[1].try("palisade", "neutron", "set", "/root/clouds.yaml")
-}
-
-// connectNeutron makes the credential of docs/addresses.md.
-func (s *scene) connectNeutron(t *testing.T) {
-	t.Helper()
-	admin, err := tokens.Get(t.Context(), s.admin.identity, s.admin.identity.Token()).ExtractUser()
-	check(t, err)
-	made, err := applicationcredentials.Create(t.Context(), s.admin.identity, admin.ID, applicationcredentials.CreateOpts{
-		Name:        fmt.Sprint("palisade-", time.Now().Unix()),
-		AccessRules: []applicationcredentials.AccessRule{{Service: "network", Method: http.MethodGet, Path: "/v2.0/*"}},
-	}).Extract()
-	check(t, err)
-	out, err := s.setCredential(t, fmt.Sprintf("application_credential_id: '%s', application_credential_secret: '%s'", made.ID, made.Secret))
-	check(t, err)
-	t.Log("\n" + out)
-
-	provider, err := openstack.NewClient(keystone)
-	check(t, err)
-	provider.HTTPClient.Transport = &http.Transport{DisableKeepAlives: true}
-	options := gophercloud.AuthOptions{ApplicationCredentialID: made.ID, ApplicationCredentialSecret: made.Secret}
-	check(t, openstack.Authenticate(t.Context(), provider, options))
-	neutron, err := openstack.NewNetworkV2(provider, gophercloud.EndpointOpts{})
-	check(t, err)
-	if err := networks.Create(t.Context(), neutron, networks.CreateOpts{}).Err; !gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
-		t.Errorf("a write with the read-only credential: %v", err)
-	}
-	identity, err := openstack.NewIdentityV3(provider, gophercloud.EndpointOpts{})
-	check(t, err)
-	if projects.Create(t.Context(), identity, projects.CreateOpts{Name: made.Name}).Err == nil {
-		t.Error("the read-only credential has created a project")
-	}
 }
 
 // swapFloating has each tenant release their floating address, and get the other's.
@@ -193,7 +149,6 @@ func (s *scene) testVirtualAddress(t *testing.T) {
 
 // Neutron answers such a credential with one project's ports.
 func (s *scene) testTenantCredential(t *testing.T) {
-	defer s.connectNeutron(t)
 	out, err := s.setCredential(t, "username: blog, password: "+password+", project_name: blog, domain_id: default")
 	if !strings.Contains(fmt.Sprint(out, err), "must see all projects") {
 		t.Errorf("%s, %v", out, err)

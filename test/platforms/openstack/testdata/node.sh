@@ -31,6 +31,7 @@ configure() {
   service_config glance keystone_authtoken > /etc/glance/glance-api.conf
   service_config neutron keystone_authtoken nova > /etc/neutron/neutron.conf
   service_config nova keystone_authtoken placement neutron > /etc/nova/nova.conf
+  echo '"context_is_admin": "role:admin or role:palisade"' > /etc/neutron/policy.d/50_palisade.yaml
   : > /etc/nova/nova-compute.conf
   chmod 755 /var/lib/neutron
   printf '%s\n' {user,group}' = "root"' 'security_driver = "none"' {cgroup_controllers,namespaces}' = []' 'remember_owner = 0' \
