@@ -34,7 +34,7 @@ func New() feature.Feature {
 }
 
 func (p *poller) parts() feature.Parts {
-	progressTopic, progress := shared.AskSourceProgress.By(p.progress.await)
+	progressTopic, progress := shared.AskSourceProgress.By(p.await)
 	checkTopic, check := askCheck.By(p.checkAndSeal)
 	return feature.Parts{
 		Leading: []feature.Loop{{Name: "poll", Run: p.run}},

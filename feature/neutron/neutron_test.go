@@ -272,6 +272,20 @@ func TestOnlyAWorkingCredentialIsStored(t *testing.T) {
 	}
 }
 
+func TestANewCredentialDoesNotShowTheOldOnesError(t *testing.T) {
+	f := newFleet(t)
+	f.cloud.change(func() { f.cloud.failPages = true })
+	if f.round() == nil {
+		t.Fatal("the round has not failed")
+	}
+	f.connect(secret + "-2")
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got := f.poller.await(ended, f.now); got.Error != "" {
+		t.Error(got.Error)
+	}
+}
+
 // BenchmarkRound measures an unchanged round, including the stand-in's work. Half of the ports are those of floating addresses.
 func BenchmarkRound(b *testing.B) {
 	for _, ports := range []int{2_000, 20_000} {

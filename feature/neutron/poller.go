@@ -47,7 +47,7 @@ func (p *poller) run(ctx context.Context) error {
 
 func (p *poller) reset() {
 	p.client = nil
-	p.progress.set(shared.SourceProgress{}, 0)
+	p.progress.set(shared.SourceProgress{}, 0, 0)
 }
 
 func (p *poller) round(ctx context.Context) (time.Duration, error) {
@@ -57,19 +57,18 @@ func (p *poller) round(ctx context.Context) (time.Duration, error) {
 		p.reset()
 		return reconcile.Idle, p.forget(ctx, view)
 	}
-	last, _ := p.progress.get()
+	last, _ := p.progress.get(stored.Revision)
 	if stored.Revision != p.revision {
-		p.client, p.revision, last.Error = nil, stored.Revision, ""
-		p.progress.set(last, 0)
+		p.client, p.revision = nil, stored.Revision
 	}
 	start := p.node.Now()
 	delay, err := p.refresh(ctx, stored, last.ReadAt)
 	if err != nil {
 		last.Error = text.OneLine(err.Error(), -1)
-		p.progress.set(last, 0)
+		p.progress.set(last, 0, p.revision)
 		return promisedDelay, err
 	}
-	p.progress.set(shared.SourceProgress{ReadAt: start, Index: p.node.View().Index()}, delay)
+	p.progress.set(shared.SourceProgress{ReadAt: start, Index: p.node.View().Index()}, delay, p.revision)
 	return max(interval-p.node.Now().Sub(start), time.Second), nil
 }
 
