@@ -175,7 +175,9 @@ func (c *contract) apply(e *journalEntry) {
 		c.since = earlier(c.since, e.Since)
 		c.addSources(e)
 	case eventAdopt:
-		c.began = c.since
+		if !c.since.IsZero() { // releases before format 8 did not store when a quota was set
+			c.began = c.since
+		}
 		p, _ := c.periodAt(e.At)
 		adopted := *c
 		adopted.owner, adopted.until, adopted.ended = e.Account, p.end, e.At
