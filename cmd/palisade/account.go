@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // AccountCmd has the commands for accounts.
@@ -49,7 +50,7 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 	if t.JSON() {
 		return t.PrintJSON(a)
 	}
-	printf(t, "%s  %s\n", cell(labelled(a.ID, a.Label)), count(a.VMs, "VM"))
+	printf(t, "%s  %s\n", cell(text.Labelled(a.ID, a.Label)), count(a.VMs, "VM"))
 	if len(a.Services) > 0 {
 		printf(t, "  also     %s\n", cell(servicesText(a.Services)))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // BlockCmd has the commands for blocks.
@@ -417,13 +418,13 @@ func targetText(b *client.Block) string {
 	t := b.Target
 	switch {
 	case t.Account != "":
-		return "account " + labelled(t.Account, b.TargetLabel)
+		return "account " + text.Labelled(t.Account, b.TargetLabel)
 	case t.List != "":
 		return "list " + t.List
 	case b.TargetGone:
-		return labelled(t.VM, b.TargetLabel) + " (gone)"
+		return text.Labelled(t.VM, b.TargetLabel) + " (gone)"
 	case t.VM != "" && cmp.Or(b.VMName, t.VM) != t.VM:
-		return t.VM + " (" + labelled(b.VMName, b.TargetLabel) + ")"
+		return t.VM + " (" + text.Labelled(b.VMName, b.TargetLabel) + ")"
 	}
 	return t.String()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -12,22 +11,15 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
-
-// labelled adds a platform's label to a name. A customer has chosen it, so it is quoted, and never replaces the name.
-func labelled(name, label string) string {
-	if label == "" {
-		return name
-	}
-	return name + " " + strconv.Quote(label)
-}
 
 // labelled is for a table's cell. CSV keeps the bare name, because programs read it.
 func (l listing) labelled(name, label string) string {
 	if l.csv {
 		return name
 	}
-	return labelled(name, label)
+	return text.Labelled(name, label)
 }
 
 // withLabel returns the VMs and the accounts that have a label, in any case. An error ends the search.
@@ -69,7 +61,7 @@ func (g *Globals) suggestLabelled(ctx context.Context, command *kong.Node, failu
 	const limit = 10
 	g.Note("note: %q is a label, which customers choose. Give the id instead:\n", word)
 	for _, vm := range vms[:min(len(vms), limit)] {
-		g.Note("  VM %s (%s) of %s\n", cell(vm.ID), vm.State, cell(labelled(vm.Owner, vm.OwnerLabel)))
+		g.Note("  VM %s (%s) of %s\n", cell(vm.ID), vm.State, cell(text.Labelled(vm.Owner, vm.OwnerLabel)))
 	}
 	for _, account := range accounts[:min(len(accounts), limit)] {
 		g.Note("  account %s\n", cell(account))

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/internal/when"
 )
 
@@ -115,8 +116,8 @@ func printVM(t feature.Terminal, v *client.VM) error {
 	if p := place(v); p != "" {
 		location = "on " + cell(p)
 	}
-	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(labelled(v.Name, v.Label)), v.State, location)
-	printf(t, "  owner      %s\n", cell(labelled(v.Owner, v.OwnerLabel)))
+	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(text.Labelled(v.Name, v.Label)), v.State, location)
+	printf(t, "  owner      %s\n", cell(text.Labelled(v.Owner, v.OwnerLabel)))
 	printf(t, "  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
 	if len(v.Declared) > 0 {
 		printf(t, "  declared   %s\n", cell(strings.Join(v.Declared, ", ")))

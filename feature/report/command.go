@@ -94,10 +94,11 @@ func resultText(r *record.AbuseReport) string {
 }
 
 func whom(r *record.AbuseReport) string {
-	if r.Owner == "" {
-		return cmp.Or(r.Name, r.VM)
+	vm := text.Labelled(cmp.Or(r.Name, r.VM), r.Label)
+	if r.Owner == "" || vm == "" {
+		return cmp.Or(vm, r.Owner)
 	}
-	return fmt.Sprintf("%s of %s", cmp.Or(r.Name, r.VM), r.Owner)
+	return fmt.Sprintf("%s of %s", vm, text.Labelled(r.Owner, r.OwnerLabel))
 }
 
 func printReport(t feature.Terminal, r *record.AbuseReport) error {

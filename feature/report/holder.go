@@ -110,6 +110,9 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 	}
 	held = periods[0]
 	f.VM, f.Name, f.Owner = held.VM, held.Name, held.Owner
+	if vm, known := r.view.VM(held.VM); known && vm.Owner == held.Owner {
+		f.Label, f.OwnerLabel = vm.Label, vm.OwnerLabel
+	}
 	if !stillHas(r.view, held.Owner, held.VM, r.now) {
 		f.Result, f.Why = record.FormerOwner, "the VM has been sold or deleted since"
 	}

@@ -60,6 +60,17 @@ func TestAStaleDeclarationAccusesNobody(t *testing.T) {
 	})
 }
 
+func TestAReportHasTheLabelsOfItsOwnCustomer(t *testing.T) {
+	inBed(t, func(t *testing.T, b *bed) {
+		vm, _ := b.View().VM("vm-3")
+		b.Apply(fsm.ObserveVM{ID: vm.ID, Node: "n1", Phase: fsm.PhaseRunning, Epoch: vm.Epoch, NICs: vm.NICs, Label: "shop", OwnerLabel: "acme"})
+		buyers, sellers := b.add(logLine("192.0.2.3", time.Minute)), b.add(logLine("192.0.2.3", 2*time.Hour))
+		if buyers.Label != "shop" || buyers.OwnerLabel != "acme" || sellers.Label != "" {
+			t.Errorf("after the sale: %+v; before it: %+v", buyers.Finding, sellers.Finding)
+		}
+	})
+}
+
 func TestOurAddressesWithoutAVMGoToAPerson(t *testing.T) {
 	inBed(t, func(_ *testing.T, b *bed) {
 		b.Apply(fsm.Network{Prefix: netip.MustParsePrefix("203.0.113.0/24"), Shared: true, Ours: true}.Put())

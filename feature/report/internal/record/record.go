@@ -29,14 +29,16 @@ type AbuseReport struct {
 
 // Finding is what the fleet knows about the claim of a report.
 type Finding struct {
-	Result  string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
-	Why     string    `json:"why,omitempty" doc:"What the result rests on, for people"`
-	Address string    `json:"address,omitempty"`
-	At      time.Time `json:"at,omitzero" doc:"The first time that the report names for the address"`
-	VM      string    `json:"vm,omitempty" doc:"The VM that had the address then"`
-	Name    string    `json:"name,omitempty" doc:"Its name then"`
-	Owner   string    `json:"owner,omitempty" doc:"Its owner then"`
-	Case    string    `json:"case,omitempty" doc:"Id of the incident that has the report"`
+	Result     string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
+	Why        string    `json:"why,omitempty" doc:"What the result rests on, for people"`
+	Address    string    `json:"address,omitempty"`
+	At         time.Time `json:"at,omitzero" doc:"The first time that the report names for the address"`
+	VM         string    `json:"vm,omitempty" doc:"The VM that had the address then"`
+	Name       string    `json:"name,omitempty" doc:"Its name then"`
+	Owner      string    `json:"owner,omitempty" doc:"Its owner then"`
+	Label      string    `json:"label,omitempty" doc:"Its name on the platform when the report was checked"`
+	OwnerLabel string    `json:"owner_label,omitempty" doc:"The name of its project there"`
+	Case       string    `json:"case,omitempty" doc:"Id of the incident that has the report"`
 }
 
 // WholeReport is a report with its text.

@@ -13,10 +13,12 @@ export interface components {
             id: string;
             /** @enum {string} */
             kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
+            label?: string;
             name?: string;
             node: string;
             original?: string;
             owner?: string;
+            owner_label?: string;
             port?: number;
             received: string;
             /** @enum {string} */
@@ -2827,11 +2829,13 @@ export interface components {
             id: string;
             /** @enum {string} */
             kind: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "child_abuse" | "other";
+            label?: string;
             name?: string;
             node: string;
             notes?: string[] | null;
             original?: string;
             owner?: string;
+            owner_label?: string;
             pages?: string[] | null;
             port?: number;
             received: string;

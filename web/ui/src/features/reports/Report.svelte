@@ -14,7 +14,7 @@
   import { Live } from '../../lib/live.svelte';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
-  import { visible } from '../../lib/text';
+  import { labelled, visible } from '../../lib/text';
   import { TypedTime } from '../../lib/typedTime.svelte';
   import type { WholeReport } from '../../lib/types';
   import { who } from '../../lib/who';
@@ -53,7 +53,7 @@
       {#if r.case}<dt>{texts.case}</dt><dd><a class="mono" href={href('incidents', r.case)}>{r.case}</a></dd>{/if}
       {#if r.address}<dt>{texts.address}</dt><dd><Name text={r.address} mono /></dd>{/if}
       {#if r.at}<dt>{texts.at}</dt><dd><Time at={r.at} /></dd>{/if}
-      {#if r.vm}<dt>{t().targets.vm}</dt><dd><a href={href('vms', r.vm)}><Name text={r.name || r.vm} /></a></dd>{/if}
+      {#if r.vm}<dt>{t().targets.vm}</dt><dd><a href={href('vms', r.vm)}><Name text={labelled(r.name || r.vm, r.label)} /></a></dd>{/if}
       {#if r.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', r.owner)}><Name text={r.owner} /></a></dd>{/if}
       {#if r.decided_by}<dt>{texts.decidedBy}</dt><dd><Name text={who(r.decided_by)} /></dd>{/if}
       {#if r.sender}<dt>{texts.sender}</dt><dd><Name text={r.sender} max={200} /> <span class="muted">({texts.unchecked})</span></dd>{/if}

@@ -7,7 +7,7 @@
   import { language, t } from '../../lib/i18n.svelte';
   import { kindName } from '../../lib/incidents';
   import { href } from '../../lib/router.svelte';
-  import { num } from '../../lib/text';
+  import { labelled, num } from '../../lib/text';
   import type { ReportList } from '../../lib/types';
   import Result from './Result.svelte';
   import { reportTexts } from './texts';
@@ -24,7 +24,7 @@
       <tr data-report={r.id}>
         <td data-label={texts.one}><span><a href={href('reports', r.id)}><strong>{kindName(`report_${r.kind}`)}</strong></a>{#if r.subject}<br /><span class="small muted"><Name text={r.subject} /></span>{/if}</span></td>
         <td data-label={texts.result}><span>{#if r.urgent}<span class="badge bad">{texts.urgent}</span> {/if}<Result of={r.result} />{#if r.why}<br /><span class="small muted" lang="en"><Name text={r.why} max={120} /></span>{/if}</span></td>
-        <td data-label={texts.address}><span><Name text={r.address ?? '–'} mono />{#if r.vm}<br /><a href={href('vms', r.vm)}><Name text={r.name || r.vm} max={40} /></a>{/if}</span></td>
+        <td data-label={texts.address}><span><Name text={r.address ?? '–'} mono />{#if r.vm}<br /><a href={href('vms', r.vm)}><Name text={labelled(r.name || r.vm, r.label)} max={40} /></a>{/if}</span></td>
         <td data-label={texts.sender}><Name text={r.sender ?? '–'} max={40} /></td>
         <td data-label={texts.received}><Time at={r.received} relative /></td>
       </tr>
