@@ -48,7 +48,8 @@ func FromFile(path, name string) (*Credential, error) {
 		AuthURL: auth.IdentityEndpoint, Region: endpoint.Region, Interface: string(endpoint.Availability),
 		ApplicationID: auth.ApplicationCredentialID, ApplicationName: auth.ApplicationCredentialName,
 		ApplicationSecret: auth.ApplicationCredentialSecret,
-		Username:          auth.Username, UserID: auth.UserID, Password: auth.Password, UserDomainID: auth.DomainID, UserDomainName: auth.DomainName,
+		Username:          auth.Username, UserID: auth.UserID, Password: auth.Password,
+		UserDomainID: auth.DomainID, UserDomainName: auth.DomainName,
 	}
 	if s := auth.Scope; s != nil {
 		c.ProjectID, c.ProjectName, c.SystemScope = s.ProjectID, s.ProjectName, s.System

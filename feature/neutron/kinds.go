@@ -1,0 +1,22 @@
+package neutron
+
+import (
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// source is the name of Neutron in assignments, and the id of its connection and its coverage.
+const source = "neutron"
+
+// connection is how the leader reaches Neutron.
+type connection struct {
+	AuthURL  string   `json:"auth_url"` // only for display: the leader uses the URL in Sealed, so that nobody can redirect the secret
+	Networks []string `json:"networks,omitempty"`
+	Sealed   []byte   `json:"sealed"` // a cloud.Credential
+}
+
+var connections = objects.Declare(objects.Spec[connection]{
+	Name: "neutron-connection", Limit: 1,
+	Formats: []objects.Format[connection]{{Since: shared.AssignmentsFormat}},
+	Access:  objects.Access{Private: true},
+})
