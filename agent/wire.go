@@ -65,7 +65,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		return nil, err
 	}
 	w.reports = w.newExchange()
-	features := w.newFeatures(h, t)
+	features := w.newFeatures(h, t) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
 	hooks.screen = features.screen
 	observer, err := w.newObserver(h, features)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,
@@ -46,7 +47,9 @@ func TestBillsSurviveADowngradeAndDamage(t *testing.T) {
 	b.awaitReplicas()
 	b.compare("after the second upgrade")
 
-	b.damage("node-2", func(page []byte) []byte { return regexp.MustCompile(`("out": )(\d)`).ReplaceAll(page, []byte("${1}9$2")) })
+	b.damage("node-2", func(page []byte) []byte {
+		return regexp.MustCompile(`("out": )(\d)`).ReplaceAll(page, []byte("${1}9$2"))
+	})
 	b.awaitReplicas()
 	b.damage("node-3", func(page []byte) []byte { return page[:len(page)/2] })
 	b.awaitReplicas()

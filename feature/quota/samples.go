@@ -75,7 +75,7 @@ func (a *api) samplesCSV(ctx context.Context, f httpapi.Fleet, in *samplesInput,
 			break // the caller has gone
 		}
 	}
-	return nil
+	return nil //nolint:nilerr // nobody is left to read an error
 }
 
 // sumRates adds up the nodes' answers to askRates for one line.
