@@ -14,7 +14,6 @@ import (
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,
