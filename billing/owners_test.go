@@ -127,7 +127,7 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 		if id, isVM := strings.CutPrefix(r.URL.Path, "/v1/vms/"); isVM && r.Method == http.MethodPut {
 			writes.Add(1)
 			if id == "vm-2" { // an admin is faster
-				f.Apply(fsm.DeclareVM{ID: id, Owner: "staff"})
+				f.Apply(fsm.DeclareVM{ID: id, Owner: "staff"}) //nolint:contextcheck,nolintlint // not part of the request; not every run flags it
 			}
 		}
 		api.Handler().ServeHTTP(w, r)
