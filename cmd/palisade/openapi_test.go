@@ -21,9 +21,9 @@ func withFeatures(t *testing.T, o httpapi.Options) httpapi.Options {
 	t.Helper()
 	o.VMDetails = map[string]*httpapi.VMDetail{}
 	for _, f := range features() {
-		node := feature.Node{Steps: func() []feature.Step { return nil }} // the routes of policies call this function
-		if f.Name == "report" {                                           // it keeps what it is sent on the node's disk
-			node.ID, node.DataDir, node.Now, node.View, node.Watch = "n1", t.TempDir(), time.Now, o.Backend.View, o.Backend.Watch
+		node := feature.Node{Now: time.Now, Steps: func() []feature.Step { return nil }} // routes call these functions
+		if f.Name == "report" {                                                          // it keeps what it is sent on the node's disk
+			node.ID, node.DataDir, node.View, node.Watch = "n1", t.TempDir(), o.Backend.View, o.Backend.Watch
 		}
 		p := f.New(node)
 		o.Routes = append(o.Routes, p.Routes...)
