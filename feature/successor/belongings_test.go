@@ -28,7 +28,7 @@ func (b *bed) object(kind, id string) string {
 
 // TestEveryFieldOfAVMFollowsOrNot fails for a new field until somebody has decided whether it is a setting.
 func TestEveryFieldOfAVMFollowsOrNot(t *testing.T) {
-	observed := []string{"ID", "Name", "Kind", "Fingerprint", "Devices",
+	observed := []string{"ID", "Name", "Kind", "Fingerprint", "Devices", "Label", "OwnerLabel", "Assignments", "Overruled",
 		"NICs", "Node", "Destination", "State", "Migration", "GoneAt", "Epoch", "Revision"}
 	run(t, func(b *bed) {
 		b.call("PUT", "/v1/successors", `{"follow":["name"]}`, 200)
