@@ -294,7 +294,7 @@ func adapts() map[string][]string {
 		"github.com/alecthomas/kong":         {"cmd/palisade"},
 		"github.com/coreos/go-systemd":       {"agent", "feature/health"},
 		"github.com/vishvananda/netlink": {"agent", "deploy/fleet", "enforce/canary", "enforce/nft", "feature/apps/tunnel", "feature/move",
-			"feature/sense", "internal/netdump", "feature/networks", "enforce/page", "cmd/palisade/internal/uninstall"},
+			"feature/sense", "feature/quota", "internal/netdump", "feature/networks", "enforce/page", "cmd/palisade/internal/uninstall"},
 		"google.golang.org/protobuf":     {"fsm", "cluster"},
 		"github.com/gopacket/gopacket":   {"feature/sense/capture"},
 		"filippo.io/age":                 {"backup"},
