@@ -37,7 +37,7 @@ func TestSlowBlocksAreReadAtAGlance(t *testing.T) {
 				e.getClientRects().length === 1 && e.getBoundingClientRect().right <= e.closest('td').getBoundingClientRect().right)`)
 			b.choose("#block-state", "all")
 			b.until("among all blocks, the state is shown", stateBadge)
-			b.visit("/vms")
+			b.visit("/vms?search=guest") // other tests leave VMs in the shared fleet that do not run
 			b.until("cut off has a background, and running has none", `['[data-restriction=full]', '.c-state > .badge']
 				.map(s => document.querySelector(s)).map(e => e && getComputedStyle(e).backgroundColor !== 'rgba(0, 0, 0, 0)').join() === 'true,false'`)
 			b.shoot("glance-vms-" + name)
