@@ -37,7 +37,7 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 		} `toml:"node"`
 	}
 	b, _ := hook.ReadConfig(path) // err already reports a failure to read. Invalid UTF-8, usually in comments, is replaced below
-	if toml.Unmarshal(bytes.ToValidUTF8(b, []byte("?")), &lenient) != nil {
+	if toml.Unmarshal(resolveAliases(bytes.ToValidUTF8(b, []byte("?"))).text, &lenient) != nil {
 		lenient.Node.Guards = nil // they may be incomplete after an error
 	}
 	cfg = Config{DataDir: lenient.DataDir, Node: NodeConfig{Guards: lenient.Node.Guards, WatchOnly: lenient.Node.WatchOnly}}

@@ -203,6 +203,12 @@ func unquoted(b []byte, line int) string {
 }
 
 func parseConfig(b []byte, features ...feature.Feature) (Config, error) {
+	resolved := resolveAliases(b)
+	cfg, err := decodeConfig(resolved.text, features)
+	return cfg, resolved.asWritten(err)
+}
+
+func decodeConfig(b []byte, features []feature.Feature) (Config, error) {
 	cfg := Config{Features: features}
 	file, done := section(&cfg, features)
 	dec := toml.NewDecoder(bytes.NewReader(b)).DisallowUnknownFields()

@@ -59,6 +59,7 @@ func TestTheConfigOfThePackage(t *testing.T) {
 	if err != nil {
 		t.Fatalf("with all commented-out keys active: %v", err)
 	}
+	text = regexp.MustCompile(` +=`).ReplaceAllString(string(resolveAliases([]byte(text)).text), " =")
 	var walk func(v reflect.Value, path string)
 	walk = func(v reflect.Value, path string) {
 		switch {
