@@ -14,8 +14,8 @@ type typedNames map[string]string
 // several flags can set one field, the field has the name of the flag that was given.
 func namesOf(arguments []*kong.Positional, flags []*kong.Flag) typedNames {
 	names := typedNames{}
-	add := func(v *kong.Value, typed string) {
-		for _, field := range append(strings.Split(v.Tag.Get("sets"), ","), strings.ReplaceAll(v.Name, "-", "_")) {
+	add := func(v *kong.Value, name, typed string) {
+		for _, field := range append(strings.Split(v.Tag.Get("sets"), ","), strings.ReplaceAll(name, "-", "_")) {
 			if names[field] == "" || v.Set {
 				names[field] = typed
 			}
@@ -23,11 +23,11 @@ func namesOf(arguments []*kong.Positional, flags []*kong.Flag) typedNames {
 	}
 	for _, f := range flags {
 		if !f.IsBool() || f.Set {
-			add(f.Value, "--"+f.Name)
+			add(f.Value, declaredName(f), "--"+f.Name)
 		}
 	}
 	for _, a := range arguments {
-		add(a, a.Name)
+		add(a, a.Name, a.Name)
 	}
 	return names
 }

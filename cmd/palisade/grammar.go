@@ -44,9 +44,8 @@ func (c *cli) applyTags(k *kong.Kong) error {
 // flagSynonyms returns other names of flags that take a value, mostly the words of the web page.
 func flagSynonyms() map[string][]string {
 	return map[string][]string{
-		"scope": {"role"}, "owner": {"account"}, "account": {"owner"}, "owners": {"accounts"}, "actor": {"by", "who"},
-		"until": {"ends"}, "port": {"ports"}, "source-guard": {"anti-spoofing"}, "fronts": {"entry-hosts"}, "backs": {"app-hosts"},
-		"src": {"from"}, "dst": {"to"}, "proto": {"protocol"}, "output": {"format"},
+		"owner": {"account"}, "account": {"owner"}, "owners": {"accounts"}, "actor": {"by", "who"},
+		"until": {"ends"}, "port": {"ports"}, "src": {"from"}, "dst": {"to"}, "proto": {"protocol"}, "output": {"format"},
 	}
 }
 

@@ -44,8 +44,8 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 	checkRule(t, `give it the tag "several"`, map[string]string{
 		"the argument is a value, not a target": "account limit, quota count, upstream limit, watch-only, settle, completion, " +
 			"join, check, host join, hook libvirt",
-		"it reads or prints a secret for one holder": "token create, user add, user passwd, customer link, customer token create",
-		"it defines one object": "list source, policy set, notify gateways set, notify recipients set, notify rules set, app link, " +
+		"it reads or prints a secret for one holder": "token create, user add, user passwd, customer url, customer token create",
+		"it defines one object": "list source, policy set, notify channels set, notify recipients set, notify rules set, app connect, " +
 			"report assign",
 		"an optional argument follows":                 "vm home, app rollback, incident export",
 		"a stray word must not delete customers' data": "app stop, app rm, app transfer, host rm",
@@ -62,7 +62,7 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 func TestGrammarNamesStandForIDs(t *testing.T) {
 	takesID := regexp.MustCompile(`(?i)\bids? of (a |the )?blocks?\b|this block|a name that only one`)
 	checkRule(t, `give its argument the tag "names"`, map[string]string{
-		"an address is a target of its own":  "block add, guard add",
+		"an address is a target of its own":  "block add, protected add",
 		"it chooses among the blocks itself": "block lift, unblock",
 		"a block on all VMs has no name":     "block except",
 	}, func(n *kong.Node) bool {
@@ -145,7 +145,7 @@ func TestHintsAreRelated(t *testing.T) {
 		"vm restart web": "", "vm add web": "", "vm history web": "", "restart web": "", "open web": "", "mail web": "", "show web": "",
 		"token block x": "", "vm ls --time 2d": "", "block ls --last 5": "", "block web --in 2h": "", "guard rm web --for 2h": "",
 		"show vm web": "palisade vm show:", "drain n1": "palisade node drain:", "account suspend acme": "palisade block add:",
-		"block web --comment x": "--note:", "user add ann --rol viewer": "--scope:",
+		"block web --comment x": "--note:", "user add ann --rol viewer": "--role:",
 	} {
 		err := g.check(strings.Fields(line))
 		if err == nil {

@@ -181,6 +181,7 @@ func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
 		kong.Vars{"kinds": wire.Kinds, "version": versionText()},
 		kong.Writers(stdout, stderr),
 		kong.BindToProvider((*Globals).Client),
+		kong.PostBuild(useStandardNames),
 		kong.PostBuild(help.AddDetails),
 		kong.PostBuild(c.applyTags),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),

@@ -62,7 +62,9 @@ func bashCompletion(w io.Writer, nodes []completion) {
 		words := make([]string, 0, len(n.commands)+len(n.flags))
 		for _, c := range n.commands {
 			words = append(words, c.Name)
-			fmt.Fprintf(&paths, "      %q) path=%q ;;\n", strings.TrimSpace(n.path+" "+c.Name), strings.TrimSpace(n.path+" "+c.Name))
+			for _, name := range append([]string{c.Name}, c.Aliases...) {
+				fmt.Fprintf(&paths, "      %q) path=%q ;;\n", strings.TrimSpace(n.path+" "+name), strings.TrimSpace(n.path+" "+c.Name))
+			}
 		}
 		for _, f := range n.flags {
 			words = append(words, "--"+f.Name)

@@ -78,10 +78,10 @@ replaces the list nevertheless, unless it is refused.`,
     palisade list source feed https://lists.example/feed.txt --interval 1h
     palisade list source feed file:///var/lib/palisade/lists/feed.txt
     palisade list source feed --none`,
-		"guard add": `Examples:
+		"protected add": `Examples:
 
-    palisade guard add 192.0.2.53 --note resolver
-    palisade guard add --vm web --note 'our own shop'`,
+    palisade protected add 192.0.2.53 --note resolver
+    palisade protected add --vm web --note 'our own shop'`,
 		"settings set": `Examples:
 
     palisade settings set --max-vms 50
@@ -125,12 +125,12 @@ Example:
     palisade gossip-key rotate --wait 1m`,
 		"token create": `Only the secret is printed to standard output. Examples:
 
-    palisade token create billing --scope billing --expires +365d
+    palisade token create billing --role billing --expires +365d
     palisade --server https://192.0.2.1:8440 --token-file billing.token block ls`,
 		"user add": `Examples:
 
-    palisade user add ann --scope operator
-    palisade user add bob --scope viewer --password-file -`,
+    palisade user add ann --role operator
+    palisade user add bob --role viewer --password-file -`,
 		"session rm": `Examples:
 
     palisade session rm sk3v7q2m5xw4zr6a

@@ -22,11 +22,11 @@ func groups() []group {
 		{"Block", [][2]string{
 			{"block", "cut off a VM, an address or an account, now or later"}, {"unblock", "lift a block"},
 			{"explain", "say what blocks a VM, or what happens to a packet"},
-		}, []string{"schedule", "list", "guard"}},
+		}, []string{"schedule", "list", "protected"}},
 		{"Customers", [][2]string{{"vm", "list, show and move VMs"}},
 			[]string{"account", "customer", "quota", "invoice", "network", "app", "host"}},
 		{"Attacks and abuse", [][2]string{{"incident", "list attacks and abuse"}},
-			[]string{"traffic", "report", "policy", "answer", "notify", "upstream"}},
+			[]string{"traffic", "report", "policy", "response", "notify", "upstream"}},
 		{"Fleet", [][2]string{
 			{"status", "show whether all is well"}, {"node", "list nodes; bypass Palisade in an emergency"},
 		}, []string{"health", "events", "audit", "settings", "backup", "upgrade"}},
@@ -92,7 +92,7 @@ func All(w io.Writer, root *kong.Node) {
 func Reference(w io.Writer, root *kong.Node) {
 	fmt.Fprintf(w, "# Commands\n\nThis page is generated: `go test ./cmd/palisade -run Reference -update`.\n\n%s\n\n", root.Help)
 	fmt.Fprintf(w, "`add` and `create` mean the same, and so do `rm`, `remove` and `delete`, and `ls` and `list`. A noun can be in the plural, "+
-		"and alone it lists.\n\n## Flags of every command\n\n")
+		"and alone it lists. Some commands and flags also have [older names](glossary.md#aliases).\n\n## Flags of every command\n\n")
 	arguments(w, root)
 	titles, commands := grouped(root)
 	for _, title := range titles {

@@ -77,7 +77,9 @@ func hasWordAfter(args []string, i int) bool {
 // resemblesCommand reports whether a word is a mistyped subcommand of parent, a word of any other command, or a usual verb.
 func resemblesCommand(root, parent *kong.Node, word string) bool {
 	return len(similar(parent, word)) > 0 || slices.Contains([]string{"cancel", "change", "end", "find", "off", "search", "undo"}, word) ||
-		slices.ContainsFunc(root.Leaves(true), func(n *kong.Node) bool { return slices.Contains(strings.Fields(PathOf(n)), word) })
+		slices.ContainsFunc(root.Leaves(true), func(n *kong.Node) bool {
+			return slices.Contains(slices.Concat(strings.Fields(PathOf(n)), n.Aliases, n.Parent.Aliases), word)
+		})
 }
 
 // showsOne reports whether a noun has a command "show" that takes a name.
@@ -106,7 +108,7 @@ func childFor(n *kong.Node, word string) *kong.Node {
 	tries := []string{word}
 	for _, same := range [][]string{
 		{"add", "create", "new"}, {"rm", "remove", "delete", "del"}, {"ls", "list"}, {"show", "get", "info"},
-		{"scope", "role"}, {"ceilings", "thresholds"}, {"rules", "alerts"}, {"logs", "log"}, // the words of the web page
+		{"channels", "channel"}, {"rules", "alerts"}, {"logs", "log"}, // the words of the web page
 	} {
 		if slices.Contains(same, word) && n.Parent != nil {
 			tries = append(tries, same...)
@@ -131,9 +133,9 @@ func childFor(n *kong.Node, word string) *kong.Node {
 // hints returns the error messages for words that could mean several things, or whose command does more than the word says.
 func hints() map[string]string {
 	const (
-		allow = "to lift a block: palisade unblock TARGET. To protect an address or a VM from all blocks: palisade guard add TARGET"
+		allow = "to lift a block: palisade unblock TARGET. To protect an address or a VM from all blocks: palisade protected add TARGET"
 		add   = "a node adds itself. Here: palisade join-token create. Then on the new machine: palisade join TOKEN"
-		leave = "to remove a node for ever: palisade node drain NODE, then palisade node retire NODE"
+		leave = "to remove a node permanently: palisade node drain NODE, then palisade node retire NODE"
 		block = "to cut off a VM or an address: palisade block TARGET"
 		logs  = "for this node's log: journalctl -u palisade. For who changed what: palisade audit ls"
 	)

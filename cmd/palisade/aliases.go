@@ -1,0 +1,115 @@
+package main
+
+import (
+	"cmp"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
+)
+
+// standardCommands maps the declared paths of commands to the names that the help shows. docs/glossary.md lists all aliases.
+func standardCommands() map[string]string {
+	return map[string]string{
+		"palisade answer":            "response",
+		"palisade guard":             "protected",
+		"palisade incident ceilings": "thresholds",
+		"palisade notify gateways":   "channels",
+		"palisade user scope":        "role",
+		"palisade app link":          "connect",
+		"palisade app unlink":        "disconnect",
+		"palisade customer link":     "url",
+	}
+}
+
+// standardFlags maps the declared names of flags to the names that the help shows.
+func standardFlags() map[string]string {
+	return map[string]string{
+		"scope": "role", "source-guard": "anti-spoofing", "fronts": "entry-hosts", "backs": "app-hosts", "link": "connect",
+	}
+}
+
+// codeAliases maps standard names of incident kinds and problems to the codes that the API uses.
+func codeAliases() map[string]string {
+	return map[string]string{
+		"brute_force": "guessing", "report_brute_force": "report_guessing", "carpet_bombing": "spread_in",
+		"token_expiring": "token_ending", "thresholds_unreported": "ceilings_unreported", "files_not_replicated": "files_not_copied",
+	}
+}
+
+// valueAliases returns the aliases that a flag or an argument accepts, by its command's declared path and its own name. Other values are
+// never translated, because a VM or an account may have such a name.
+func valueAliases() map[string]map[string]string {
+	codes := codeAliases()
+	return map[string]map[string]string{
+		"palisade policy set on":           codes,
+		"palisade incident ceilings set":   codes,
+		"palisade report assign kind":      codes,
+		"palisade notify rules set events": codes,
+		"palisade status ignore":           codes,
+		"palisade host invite role":        {"entry": "front", "app": "back"},
+	}
+}
+
+// useStandardNames renames commands and flags. The declared name becomes the first alias, so scripts keep working.
+func useStandardNames(k *kong.Kong) error {
+	commands, flags, values := standardCommands(), standardFlags(), valueAliases()
+	var rename func(n *kong.Node, path string)
+	rename = func(n *kong.Node, path string) {
+		for _, child := range n.Children {
+			rename(child, path+" "+child.Name)
+		}
+		for _, arg := range n.Positional {
+			acceptAliases(arg, values[path+" "+arg.Name])
+		}
+		for _, f := range n.Flags {
+			acceptAliases(f.Value, values[path+" "+f.Name])
+			if standard := flags[f.Name]; standard != "" {
+				f.Name, f.Aliases = standard, slices.Insert(f.Aliases, 0, f.Name)
+			}
+		}
+		if standard := commands[path]; standard != "" {
+			n.Name, n.Aliases = standard, slices.Insert(n.Aliases, 0, n.Name)
+		}
+	}
+	rename(k.Model.Node, help.PathOf(k.Model.Node))
+	return nil
+}
+
+// declaredName returns the name that a flag had before useStandardNames. The API's field has that name.
+func declaredName(f *kong.Flag) string {
+	if len(f.Aliases) > 0 && standardFlags()[f.Aliases[0]] == f.Name {
+		return f.Aliases[0]
+	}
+	return f.Name
+}
+
+// codeInValue matches the parts of values such as "brute_force=500" and "incident:brute_force".
+var codeInValue = regexp.MustCompile(`[^:=]+`)
+
+// acceptAliases makes a string value, or a list of strings, translate aliases while it is parsed. So they also work with older agents.
+func acceptAliases(v *kong.Value, aliases map[string]string) {
+	if aliases == nil {
+		return
+	}
+	translate := func(text reflect.Value) {
+		text.SetString(codeInValue.ReplaceAllStringFunc(text.String(), func(code string) string { return cmp.Or(aliases[code], code) }))
+	}
+	mapper := v.Mapper
+	v.Mapper = kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
+		if err := mapper.Decode(ctx, target); err != nil {
+			return err
+		}
+		if target.Kind() == reflect.String {
+			translate(target)
+			return nil
+		}
+		for i := range target.Len() {
+			translate(target.Index(i))
+		}
+		return nil
+	})
+}
