@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "write the table of networks into docs/m
 
 // TestTheManualHasTheTable compares the manual with what the other tests of this file check.
 func TestTheManualHasTheTable(t *testing.T) {
-	const path, head = "../../docs/move.md", "| network | link | after the move | after a restart there | after the old node has failed |\n"
+	const path, head = "../../docs/move.md", "| network | tunnel | after the move | after a restart there | after the old node has failed |\n"
 	var rows strings.Builder
 	for _, k := range kinds {
 		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link],
