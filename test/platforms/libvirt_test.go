@@ -28,8 +28,11 @@ func TestReleaseLibvirt(t *testing.T) {
 	target.redefine(t, outside.Beacon(Target))
 	bystander.redefine(t, outside.Beacon(Bystander))
 	t.Log(target.virsh(t, "version"))
-	Run(t, Platform{API: r.Clients["node-1"], Outside: outside, Target: &target.Guest, Bystander: &bystander.Guest,
-		Operations: target.lifecycle()})
+	p := Platform{API: r.Clients["node-1"], Outside: outside, Target: &target.Guest, Bystander: &bystander.Guest,
+		Operations: target.lifecycle()}
+	if t.Run("guide", func(t *testing.T) { target.followGuide(t, p) }) {
+		Run(t, p)
+	}
 }
 
 // domain is a QEMU guest of a fleet.

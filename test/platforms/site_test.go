@@ -156,14 +156,16 @@ func (n *node) awaitVM(t *testing.T, id, state string) {
 	})
 }
 
-// enroll runs "palisade init" on the site's first node and "palisade join" on any other, and returns the output.
+// enroll runs "palisade init" on the site's first node and "palisade join" on any other, as all guides do, and returns the output.
 func (n *node) enroll(t *testing.T) string {
 	t.Helper()
 	first := n.site.nodes[0]
+	scripts := proxmoxGuide.Scripts(t, FleetSection, "10.0.0.1", first.address(), "TOKEN", `"$0"`)
+	create, invite, join := scripts[0], scripts[1], scripts[2]
 	if n == first {
-		return n.Must(t, "palisade", "init", "--address", n.address())
+		return n.Must(t, "sh", "-ec", create)
 	}
-	return n.Must(t, "palisade", "join", strings.TrimSpace(first.Must(t, "palisade", "join-token", "create")))
+	return n.Must(t, "sh", "-ec", join, strings.TrimSpace(first.Must(t, "sh", "-ec", invite)))
 }
 
 // formFleet enrolls all nodes, and returns a client for the first one.

@@ -30,6 +30,18 @@ type suite struct {
 // The target is still blocked when Run returns.
 func Run(t *testing.T, p Platform) {
 	t.Helper()
+	s := startSuite(t, p)
+	s.block(t)
+	for _, op := range append([]Operation{{Name: "block", Do: func(*testing.T) {}}}, p.Operations...) {
+		if !t.Run(op.Name, func(t *testing.T) { s.operate(t, op) }) {
+			t.FailNow() // later operations depend on this one
+		}
+	}
+}
+
+// startSuite pings both guests until the test ends. It returns when both are online.
+func startSuite(t *testing.T, p Platform) *suite {
+	t.Helper()
 	s := &suite{Platform: p}
 	for i, address := range p.Outside.Addresses {
 		guests := map[Role]netip.Addr{Target: p.Target.Addresses[i], Bystander: p.Bystander.Addresses[i]}
@@ -40,12 +52,7 @@ func Run(t *testing.T, p Platform) {
 	s.awaitTraffic(t, Target)
 	s.awaitVerdict(t, s.Target, "online", "")
 	s.lost = s.bystanderLoss()
-	s.block(t)
-	for _, op := range append([]Operation{{Name: "block", Do: func(*testing.T) {}}}, p.Operations...) {
-		if !t.Run(op.Name, func(t *testing.T) { s.operate(t, op) }) {
-			t.FailNow() // later operations depend on this one
-		}
-	}
+	return s
 }
 
 func (s *suite) operate(t *testing.T, op Operation) {
@@ -59,6 +66,11 @@ func (s *suite) operate(t *testing.T, op Operation) {
 		s.unblock(t)
 		s.block(t)
 	}
+	s.checkBystander(t)
+}
+
+func (s *suite) checkBystander(t *testing.T) {
+	t.Helper()
 	s.awaitVerdict(t, s.Bystander, "online", "")
 	eventually(t, "all packets of the bystander arrive", func() error {
 		if lost := s.bystanderLoss() - s.lost; lost > 0 {
@@ -76,6 +88,12 @@ func (s *suite) block(t *testing.T) {
 	if err != nil || !written.Confirmed {
 		t.Fatalf("the block is not in force: %+v, %v", written, err)
 	}
+	s.recordCounters(t)
+}
+
+// recordCounters notes the target's packet counts just after it was blocked.
+func (s *suite) recordCounters(t *testing.T) {
+	t.Helper()
 	s.awaitTraffic(t, Bystander) // packets that passed before the block have arrived by then
 	s.escaped, s.delivered = s.targetPackets(), s.Target.counters(t).received
 }

@@ -23,6 +23,7 @@ import (
 func (s *scene) testAddresses(t *testing.T) {
 	credential := s.addCredential(t)
 	s.connectNeutron(t, credential)
+	t.Run("guide", s.testGuide)
 	t.Run("read-only", func(t *testing.T) { testReadOnly(t, credential) })
 	t.Run("a floating address moves", s.testFloatingMoves)
 	t.Run("a stale declaration", s.testStaleDeclaration)
@@ -32,6 +33,15 @@ func (s *scene) testAddresses(t *testing.T) {
 	t.Run("a tenant's credential", s.testTenantCredential)
 	s.connectNeutron(t, credential)
 	t.Log("\n" + s.palisade(t, "vm", "ls") + "\n" + s.palisade(t, "vm", "ls", "--address", "203.0.113.0/24"))
+}
+
+func (s *scene) testGuide(t *testing.T) {
+	project := s.target.show(t).TenantID
+	platforms.Walkthrough{
+		Guide: guide, Owner: "openstack:" + project,
+		Replacements: []string{"SERVER_ID", s.target.ID, "PROJECT_ID", project, "203.0.113.7", s.target.Addresses[0].String()},
+		Shell:        func(t *testing.T, script string) { t.Log("\n" + s.nodes[0].must(t, "sh", "-ec", script)) },
+	}.Finish(t, platforms.Platform{API: s.api, Outside: outside, Target: &s.target.Guest, Bystander: &s.bystander.Guest})
 }
 
 // swapFloating has each tenant release their floating address, and get the other's.

@@ -8,8 +8,11 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
+	"github.com/palisade/palisade/test/platforms"
 	"github.com/palisade/palisade/test/rig"
 )
+
+const guide platforms.Guide = "openstack.md"
 
 // formFleet installs Palisade on the nodes, without inventory.platform.
 func (c *cloud) formFleet(t *testing.T) {
@@ -19,15 +22,18 @@ func (c *cloud) formFleet(t *testing.T) {
 	check(t, err)
 	hook := built.Dir + "/hook"
 	command.Must(t, testenv.Online("env", "CGO_ENABLED=0", "go", "build", "-o", hook, "github.com/palisade/palisade/cmd/libvirt-hook")...)
+	scripts := guide.Scripts(t, platforms.FleetSection, " --address 10.0.0.1", "", "TOKEN", `"$0"`) // the rig's config has the address
+	create, invite, join := scripts[0], scripts[1], scripts[2]
 	for i, n := range c.nodes {
 		command.Must(t, "install", built.Palisade, n.path("/usr/bin/palisade"))
 		command.Must(t, "install", hook, n.path("/usr/bin/palisade-libvirt-hook"))
-		n.must(t, setUp, "start_agent", "")
+		n.must(t, setUp, "configure_agent")
+		n.must(t, setUp, "start_agent")
 		await(t, "the agent listens", func() error { _, err := os.Stat(n.path(agentSocket)); return err })
 		if i == 0 {
-			n.must(t, "palisade", "init")
+			n.must(t, "sh", "-ec", create)
 		} else {
-			n.must(t, "palisade", "join", c.palisade(t, "join-token", "create"))
+			n.must(t, "sh", "-ec", join, c.nodes[0].must(t, "sh", "-ec", invite))
 		}
 	}
 }
@@ -35,17 +41,20 @@ func (c *cloud) formFleet(t *testing.T) {
 // setPlatform restarts the agents with inventory.platform.
 func (c *cloud) setPlatform(t *testing.T) {
 	t.Helper()
+	const restart = setUp + " stop_agent; " + setUp + " start_agent" // the nodes have no systemd
+	script := guide.Scripts(t, platforms.OwnersSection, "systemctl restart palisade", restart)[0]
 	for _, n := range c.nodes {
-		n.withoutAgent(t, func() {})
+		n.must(t, "sh", "-ec", script)
+		await(t, "the agent is ready", func() error { return n.api(t).Ready(t.Context()) })
 	}
 }
 
-// withoutAgent stops the node's agent, calls do, and starts the agent with inventory.platform.
+// withoutAgent stops the node's agent, calls do, and starts the agent again.
 func (n *node) withoutAgent(t *testing.T, do func()) {
 	t.Helper()
 	n.must(t, setUp, "stop_agent")
 	do()
-	n.must(t, setUp, "start_agent", "openstack")
+	n.must(t, setUp, "start_agent")
 	await(t, "the agent is ready", func() error { return n.api(t).Ready(t.Context()) })
 }
 

@@ -1,41 +1,35 @@
 package openstack
 
 import (
-	"fmt"
+	"encoding/json"
 	"net/http"
 	"os"
 	"testing"
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/applicationcredentials"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/projects"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/roles"
-	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/users"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/networks"
+
+	"github.com/palisade/palisade/test/platforms"
 )
 
 const keystone = "http://" + controller + ":5000/v3"
 
-type credential = applicationcredentials.ApplicationCredential
+type credential struct{ ID, Secret string }
 
-// addCredential follows docs/addresses.md.
+// addCredential runs the guide's commands for Keystone. testdata/node.sh has configured Neutron.
 func (c *cloud) addCredential(t *testing.T) *credential {
 	t.Helper()
-	const name = "palisade"
-	ctx, identity := t.Context(), c.admin.identity
-	project, err := projects.Create(ctx, identity, projects.CreateOpts{Name: name}).Extract()
-	check(t, err)
-	reader, err := users.Create(ctx, identity, users.CreateOpts{Name: name, Password: password}).Extract()
-	check(t, err)
-	role, err := roles.Create(ctx, identity, roles.CreateOpts{Name: name}).Extract()
-	check(t, err)
-	check(t, roles.Assign(ctx, identity, role.ID, roles.AssignOpts{UserID: reader.ID, ProjectID: project.ID}).Err)
-	made, err := applicationcredentials.Create(ctx, login(t, name).identity, reader.ID, applicationcredentials.CreateOpts{
-		Name: name, AccessRules: []applicationcredentials.AccessRule{{Service: "network", Method: http.MethodGet, Path: "/v2.0/*"}},
-	}).Extract()
-	check(t, err)
-	return made
+	scripts := guide.Scripts(t, platforms.AddressesSection, "--password-prompt", "--password "+password)
+	runAs := func(name, script string) string {
+		return c.nodes[0].must(t, "env", "OS_AUTH_URL="+keystone, "OS_IDENTITY_API_VERSION=3", "OS_USERNAME="+name, "OS_PROJECT_NAME="+name,
+			"OS_PASSWORD="+password, "OS_USER_DOMAIN_ID=default", "OS_PROJECT_DOMAIN_ID=default", "sh", "-ec", script)
+	}
+	runAs("admin", scripts[0])
+	var made credential
+	check(t, json.Unmarshal([]byte(runAs("palisade", scripts[1]+" -f json")), &made))
+	return &made
 }
 
 func (c *cloud) setCredential(t *testing.T, auth string) (string, error) {
@@ -47,9 +41,9 @@ func (c *cloud) setCredential(t *testing.T, auth string) (string, error) {
 
 func (c *cloud) connectNeutron(t *testing.T, with *credential) {
 	t.Helper()
-	out, err := c.setCredential(t, fmt.Sprintf("application_credential_id: '%s', application_credential_secret: '%s'", with.ID, with.Secret))
-	check(t, err)
-	t.Log("\n" + out)
+	scripts := guide.Scripts(t, platforms.AddressesSection,
+		"https://keystone.example.com:5000/v3", keystone, "CREDENTIAL_ID", with.ID, "CREDENTIAL_SECRET", with.Secret)
+	t.Log("\n" + c.nodes[1].must(t, "bash", "-ec", "cd /root\n"+scripts[2]))
 }
 
 // Keystone ignores access rules in its own API, so a credential with the role admin would fail this test.

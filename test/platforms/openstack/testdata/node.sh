@@ -138,8 +138,8 @@ stop_agent() {
   tail --pid="$(< /run/rig-palisade.pid)" -f /dev/null
 }
 
-# start_agent PLATFORM starts Palisade's agent.
-start_agent() {
+# As in the package's config, the key platform is commented out.
+configure_agent() {
   install -D -m 644 /dev/stdin /etc/palisade/palisade.toml << END
 [node]
 id = "$HOSTNAME"
@@ -148,10 +148,13 @@ listen = "$address:7420"
 gossip = "$address:7421"
 [inventory]
 driver = "libvirt"
-platform = "$1"
+# platform = ""
 [inventory.libvirt]
 hook_timeout = "1m"
 END
+}
+
+start_agent() {
   start palisade agent
 }
 
