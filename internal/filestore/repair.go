@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/palisade/palisade/internal/memory"
 )
 
 const (
@@ -21,6 +23,9 @@ const (
 // verify reads a file of a Store and checks it, and returns its updated entry. The content is set even if the error is ErrDamaged. The
 // caller holds the write lock.
 func (d *Dir) verify(f File) (File, []byte, error) {
+	if f.Size > partBytes {
+		memory.LimitGarbage()
+	}
 	data, err := os.ReadFile(d.pathOf(f))
 	if err != nil && !isDataLoss(err) {
 		return f, nil, err
@@ -56,7 +61,7 @@ func (d *Dir) content(name string) (*content, error) {
 	if err != nil && !f.Deleted && !errors.Is(err, ErrDamaged) {
 		return nil, err
 	}
-	c := &content{f.advertised(), data}
+	c := &content{File: f.advertised(), Data: data}
 	if f.damaged && c.matches(data) {
 		c.Data = append(c.Data, "\ndamaged"...)
 	}
@@ -145,7 +150,7 @@ func (r *Replicator) readReplica(ctx context.Context, node string, name fileName
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
-	c, err := ask(ctx, r, node, askRead, name)
+	c, err := r.download(ctx, node, name)
 	if ctx.Err() != nil {
 		r.skipped.set(node, err)
 	}

@@ -70,7 +70,7 @@ func (r *Replicator) compareReplicas(ctx context.Context, d *Dir) {
 		}
 		conflict := fmt.Errorf("it differs from the replica on %s, and no third replica decides", nodes[0])
 		if len(nodes) > 1 {
-			switch second, err := ask(ctx, r, nodes[1], askRead, fileName{d.shard(), here.Name}); {
+			switch second, err := r.download(ctx, nodes[1], fileName{d.shard(), here.Name}); {
 			case err != nil:
 			case here.matches(second.Data):
 				continue

@@ -13,11 +13,11 @@ import (
 
 // A node offers a shard, and the other one fetches what it lacks: questions must be small, but answers may be large.
 const (
-	askOffer    fsm.Question[offer, outcome]    = "files_offer"
-	askList     fsm.Question[shard, []File]     = "files_list"
-	askRead     fsm.Question[fileName, content] = "files_read"
-	askShards   fsm.Question[struct{}, []offer] = "files_shards"
-	askHandOver fsm.Question[struct{}, outcome] = "files_hand_over"
+	askOffer    fsm.Question[offer, outcome]       = "files_offer"
+	askList     fsm.Question[shard, []File]        = "files_list"
+	askRead     fsm.Question[readRequest, content] = "files_read"
+	askShards   fsm.Question[struct{}, []offer]    = "files_shards"
+	askHandOver fsm.Question[struct{}, outcome]    = "files_hand_over"
 )
 
 const (
@@ -62,6 +62,8 @@ type fileName struct {
 type content struct {
 	File
 	Data []byte `json:"data"`
+	// Total is the size of the file if Data is only a part of it, or else 0.
+	Total int64 `json:"total,omitempty"`
 }
 
 func (c *content) intact() bool { return c.Deleted || c.matches(c.Data) }
@@ -151,7 +153,7 @@ func (r *Replicator) fetch(ctx context.Context, o offer, f File) (*content, erro
 	if f.Deleted {
 		return &content{File: f}, nil
 	}
-	return ask(ctx, r, o.From, askRead, fileName{o.shard, f.Name})
+	return r.download(ctx, o.From, fileName{o.shard, f.Name})
 }
 
 // isHolder reports whether this node should keep a shard.
@@ -200,10 +202,15 @@ func (r *Replicator) list(_ context.Context, s shard) *[]File {
 	return &all
 }
 
-func (r *Replicator) read(_ context.Context, q fileName) *content {
+func (r *Replicator) read(_ context.Context, q readRequest) *content {
 	d, err := r.dir(q.shard)
 	if err != nil {
 		return nil
+	}
+	if q.InParts {
+		if part := d.part(q.Name, q.Offset); part != nil {
+			return part
+		}
 	}
 	c, err := d.content(q.Name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
