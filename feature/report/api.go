@@ -3,7 +3,6 @@ package report
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/netip"
 	"time"
@@ -85,7 +84,7 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	data, err := io.ReadAll(r.Body)
+	data, err := readBody(r)
 	if problem := httpapi.BodyFault(err); problem != nil {
 		return problem
 	} else if err != nil {

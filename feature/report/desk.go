@@ -54,9 +54,9 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 	if known, err := d.store.get(own, id); err != nil || known != nil {
 		return valueOf(known), err
 	}
-	read, err := parse.Read(data, d.node.Now())
+	read, err := d.parseReport(ctx, data)
 	if err != nil {
-		return record.AbuseReport{}, httpapi.Refuse(wire.CodeInvalid, "%s", err)
+		return record.AbuseReport{}, err
 	}
 	domain := strings.ToLower(read.Sender[strings.LastIndex(read.Sender, "@")+1:])
 	if wait := d.senders.Try(map[string]login.Limit{domain: senderLimit()}); wait > 0 {

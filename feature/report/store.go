@@ -1,7 +1,6 @@
 package report
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -140,7 +139,7 @@ func (s *store) update(dir *filestore.Dir, r *record.WholeReport) (err error) {
 }
 
 func write(dir *filestore.Dir, id string, content any) (size int64, err error) {
-	data, err := json.Marshal(content)
+	data, err := encode(content)
 	if err == nil {
 		err = dir.Put(id+fileSuffix, data)
 	}

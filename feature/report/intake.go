@@ -1,0 +1,55 @@
+package report
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/memory"
+	"github.com/palisade/palisade/internal/sandbox"
+)
+
+// The functions in this file handle a whole mail. They avoid copies of it, because mail may add only 100 MiB to the agent.
+
+func readBody(r *http.Request) ([]byte, error) {
+	if r.ContentLength <= 0 || r.ContentLength > parse.MaxBytes { // the route limits the body
+		return io.ReadAll(r.Body)
+	}
+	data := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(r.Body, data)
+	return data, err
+}
+
+// parseReport parses a mail or file in a child process. Errors are problems of the API.
+func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, error) {
+	memory.LimitGarbage()
+	defer memory.LimitGarbage()
+	read, err := parse.ReadIsolated(ctx, data, d.node.Now())
+	switch {
+	case errors.Is(err, sandbox.ErrUnavailable):
+		return read, httpapi.Refuse(wire.CodeNotReady, "%s", err)
+	case err != nil:
+		return read, httpapi.Refuse(wire.CodeInvalid, "%s", err)
+	}
+	return read, nil
+}
+
+// encode is json.Marshal, without the copies that it would make of an original.
+func encode(content any) ([]byte, error) {
+	o, isOriginal := content.(*original)
+	if !isOriginal {
+		return json.Marshal(content)
+	}
+	begin, end := `{"data":"`, `"}`
+	if o.AdminsOnly {
+		end = `","admins_only":true}`
+	}
+	out := make([]byte, 0, len(begin)+base64.StdEncoding.EncodedLen(len(o.Data))+len(end))
+	return append(base64.StdEncoding.AppendEncode(append(out, begin...), o.Data), end...), nil
+}
