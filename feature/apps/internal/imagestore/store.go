@@ -24,6 +24,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/image"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/sandbox"
 )
 
 const (
@@ -50,13 +51,18 @@ type Store struct {
 	largest int64
 	free    func(dir string) (int64, error) // bytes on the disk
 
+	convert    func(context.Context, conversion) (converted, error)
+	converting chan struct{} // a semaphore
+
 	lock     sync.Mutex
 	fetching map[string]*fetch
 }
 
 // New returns a store in dir for images of up to largest bytes.
 func New(dir string, n feature.Node, largest int64) *Store {
-	return &Store{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
+	i := &Store{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
+	i.convert, i.converting = i.convertInChild, make(chan struct{}, maxConversions)
+	return i
 }
 
 func (i *Store) file(digest string) string {
@@ -99,15 +105,18 @@ func (i *Store) Add(ctx context.Context, archive io.Reader, size int64, name, ar
 		return hostapi.Image{}, image.Config{}, err
 	}
 	defer removeOut()
-	o := image.Options{Name: name, Arch: arch, Largest: i.largest, Scratch: i.dir, Guard: i}
-	stored, config, err := image.Store(ctx, in.Name(), i.Guarded(out), o)
-	if errors.Is(err, ErrFull) {
-		return stored, config, ErrFull
+	c, err := i.convert(ctx, conversion{
+		In: filepath.Base(in.Name()), Out: filepath.Base(out.Name()), Name: name, Arch: arch, Largest: i.largest,
+	})
+	switch {
+	case c.DiskFull:
+		err = ErrFull
+	case err == nil:
+		err = i.keep(out, c.Image.Digest)
+	case !errors.Is(err, sandbox.ErrUnavailable):
+		err = fmt.Errorf("%w%w", ErrArchive, err)
 	}
-	if err != nil {
-		return stored, config, fmt.Errorf("%w%w", ErrArchive, err)
-	}
-	return stored, config, i.keep(out, stored.Digest)
+	return c.Image, c.Config, err
 }
 
 // ErrArchive marks errors whose cause is the archive and not this node. It adds no text to them.

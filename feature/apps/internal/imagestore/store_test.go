@@ -80,6 +80,7 @@ func TestAnUploadLeavesTheDiskToTheLog(t *testing.T) {
 		i := New(t.TempDir(), feature.Node{}, 1<<30)
 		const room = 16 << 20
 		var most int64
+		i.convert = i.convertHere // a child would see the real disk
 		i.free = func(dir string) (int64, error) {
 			var used int64
 			err := filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error {
