@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/feature/lists/forms"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/jsonstream"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -52,7 +53,7 @@ func (e *DocumentError) Unwrap() error { return e.error }
 
 // readJSON reads {"prefixes":[…]} one entry at a time.
 func readJSON(p forms.List, text io.Reader) error {
-	d := json.NewDecoder(text)
+	d := jsonstream.NewDecoder(text)
 	for _, want := range []any{json.Delim('{'), "prefixes", json.Delim('[')} {
 		got, err := d.Token()
 		if err == nil && got != want {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/palisade/palisade/internal/jsonstream"
 	"github.com/palisade/palisade/internal/networks"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -31,7 +32,7 @@ func IsDocument(r *bufio.Reader) bool {
 // AbuseIPDB, what nft -j prints. Other texts and numbers in it are left out. Several documents can follow each other, for example one on
 // each line. column is as for Read, but names fields. It can also name a path, see paths.
 func ReadDocument(r io.Reader, column string, to List) error {
-	d := json.NewDecoder(r)
+	d := jsonstream.NewDecoder(r)
 	d.UseNumber()
 	w := walker{d: d, p: parser{to: to}, paths: paths{column: column}}
 	for more := true; more; more = d.More() {
@@ -58,6 +59,7 @@ type walker struct {
 	paths paths
 	path  string // of the value that is being read
 	depth int
+	held  int // see hold
 }
 
 // maxDepth is the largest depth of nested values in a document. Documents of cloud providers have five levels.
@@ -77,7 +79,10 @@ func (w *walker) rest(token json.Token, name string) error {
 	if w.depth++; w.depth > maxDepth {
 		return fmt.Errorf("the JSON document is nested deeper than %d levels", maxDepth)
 	}
-	defer func() { w.depth-- }()
+	defer func(held int) { w.depth, w.held = w.depth-1, held }(w.held)
+	if err := w.hold(w.path); err != nil {
+		return err
+	}
 	switch token {
 	case json.Delim('{'):
 		return w.object(name)
@@ -100,7 +105,11 @@ func (w *walker) object(name string) error {
 		}
 		switch token.(type) {
 		case string, json.Number:
-			fields = append(fields, field{fmt.Sprint(key), text.Trim(fmt.Sprint(token))})
+			f := field{fmt.Sprint(key), fmt.Sprint(token)}
+			if err := w.hold(f.name, f.value); err != nil {
+				return err
+			}
+			fields = append(fields, field{f.name, text.Trim(f.value)})
 			continue
 		}
 		outer := w.path
@@ -199,7 +208,7 @@ func (w *walker) array(name string) error {
 		if err != nil {
 			return fmt.Errorf("the JSON document: %w", err)
 		}
-		s, isText := token.(string)
+		raw, isText := token.(string)
 		if !isText {
 			if err := w.rest(token, name); err != nil {
 				return err
@@ -207,7 +216,7 @@ func (w *walker) array(name string) error {
 			continue
 		}
 		w.p.n++
-		s = text.Trim(s)
+		s := text.Trim(raw)
 		e, ok := networks.Parse(w.p.several, s)
 		switch {
 		case !ok && found:
@@ -215,11 +224,17 @@ func (w *walker) array(name string) error {
 				return err
 			}
 		case !ok && len(others) < mostTexts: // without an address in the array, these are other texts, such as names
+			if err := w.hold(raw); err != nil {
+				return err
+			}
 			others = append(others, s)
 		case !ok:
 			more++
 		case !w.selected(w.path):
 		case name == "range": // of nft
+			if err := w.hold(raw); err != nil {
+				return err
+			}
 			ends = append(ends, s)
 		default:
 			found = true
