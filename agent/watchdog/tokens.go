@@ -15,7 +15,9 @@ const tokenNotice = 30 * 24 * time.Hour
 func TokensEnding(v *fsm.View, now time.Time) string {
 	var lines []string
 	for t := range v.Tokens("") {
-		if t.ExpiresAt.IsZero() || t.ExpiresAt.Sub(now) >= tokenNotice || now.Sub(t.LastUsed) >= tokenNotice {
+		// An abuse mailbox can be quiet for months, and nobody watches the program that uses its token.
+		inUse := now.Sub(t.LastUsed) < tokenNotice || t.Scope == fsm.ScopeReporter && !t.LastUsed.IsZero()
+		if t.ExpiresAt.IsZero() || t.ExpiresAt.Sub(now) >= tokenNotice || !inUse {
 			continue
 		}
 		verb := "ends"

@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +34,20 @@ func TestTokensEnding(t *testing.T) {
 	} {
 		if got := TokensEnding(s.View(), time.Now().Add(after)); got != want {
 			t.Errorf("after %s: %q, want %q", after, got, want)
+		}
+	}
+}
+
+func TestTheTokenOfAQuietMailboxIsReported(t *testing.T) {
+	s := fsmtest.New(t)
+	for i, name := range []string{"mailbox", "unused"} {
+		s.Apply(fsm.CreateToken{Name: name, Scope: fsm.ScopeReporter, Hash: [32]byte{byte(i + 1)}, ExpiresAt: time.Now().AddDate(0, 0, 365)})
+	}
+	s.Apply(fsm.TouchToken{Name: "mailbox"})
+	for days, want := range map[int]bool{330: false, 340: true, 500: true} {
+		got := TokensEnding(s.View(), time.Now().AddDate(0, 0, days))
+		if strings.Contains(got, "mailbox") != want || strings.Contains(got, "unused") {
+			t.Errorf("after %d days: %q", days, got)
 		}
 	}
 }
