@@ -70,6 +70,7 @@ smtpd_relay_restrictions = reject_unauth_destination
 	//nolint:dupword // columns of a table
 	master := s.Address + ` inet n - n - - smtpd
 postlog unix-dgram n - n - 1 postlogd
+pickup unix n - n 60 1 pickup
 cleanup unix n - n - 0 cleanup
 qmgr unix n - n 300 1 qmgr
 rewrite unix - - n - - trivial-rewrite
