@@ -30,7 +30,7 @@ func (c *Cluster) leads(ctx context.Context) (now time.Time, err error) {
 }
 
 // onAdmit answers the request of a joining node, which another member may have forwarded. A refusal is part of the answer, not an error.
-func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitRequest) (*peerpb.AdmitResponse, error) {
+func (c *Cluster) onAdmit(ctx context.Context, from string, req *peerpb.AdmitRequest) (*peerpb.AdmitResponse, error) {
 	now, err := c.leads(ctx)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (c *Cluster) onAdmit(ctx context.Context, _ string, req *peerpb.AdmitReques
 	if refused != nil {
 		return &peerpb.AdmitResponse{Refusal: encodeRefusal(refused)}, nil
 	}
-	res, err := c.Propose(ctx, fsm.Command{Actor: "node:" + op.Node.ID, From: req.GetFrom(), Op: op})
+	res, err := c.proposeFor(ctx, from, fsm.Command{Actor: "node:" + op.Node.ID, From: req.GetFrom(), Op: op})
 	if err != nil {
 		return nil, err
 	}

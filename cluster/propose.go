@@ -38,7 +38,7 @@ var errNoLeader = errors.New("no leader is known")
 // log. Any other error: it can't be proposed at all.
 //
 // A command with a Key is sent again after a change of the leader, until ctx ends; the state machine applies it only once. A command
-// without a Key is never sent again once it may have been appended. Command.Time is ignored, because the leader sets it.
+// without a Key is never sent again once it may have been appended. The leader sets Command.Time and Command.Node.
 func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	begin := time.Now()
 	res, err := c.propose(ctx, cmd)
@@ -49,7 +49,7 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	ctx, cancel := c.withDeadline(ctx)
 	defer cancel()
-	cmd.Time = time.Time{}
+	cmd.Time, cmd.Node = time.Time{}, ""
 	data, err := encodeCommand(cmd)
 	if err != nil {
 		return fsm.Result{}, fmt.Errorf("encode the command: %w", err)
@@ -130,7 +130,7 @@ func (c *Cluster) attempt(ctx context.Context, cmd fsm.Command, data []byte) out
 	case "":
 		return failed(notAppended, errNoLeader)
 	case c.id:
-		return c.submit(ctx, []fsm.Command{cmd})[0]
+		return c.submit(ctx, c.id, []fsm.Command{cmd})[0]
 	default:
 		f := c.forwarder(id)
 		if f == nil {
@@ -163,13 +163,16 @@ func (c *Cluster) onPropose(ctx context.Context, from string, req *peerpb.Propos
 	at := make([]int, 0, len(in))
 	for i, data := range in {
 		cmd, err := fsm.UnmarshalCommand(data)
+		if err == nil {
+			err = checkOrigin(from, cmd)
+		}
 		if err != nil {
 			resp.Outcomes[i] = failed(invalid, err).encode()
 			continue
 		}
 		cmds, at = append(cmds, cmd), append(at, i)
 	}
-	for i, o := range c.submit(ctx, cmds) {
+	for i, o := range c.submit(ctx, from, cmds) {
 		resp.Outcomes[at[i]] = o.encode()
 	}
 	return resp, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/sender"
 )
 
 // ReadIndex returns a log index that covers every write acknowledged anywhere before the call, and blocks until this node's own Store has
@@ -136,13 +137,16 @@ func (c *Cluster) Ask(ctx context.Context, nodeID string, q fsm.Query) (fsm.Repo
 	if err != nil {
 		return fsm.Report{}, err
 	}
-	return decodeReport(resp), nil
+	report := decodeReport(resp)
+	report.Node = nodeID // whatever name the node has given itself
+	return report, nil
 }
 
-func (c *Cluster) onAsk(ctx context.Context, _ string, req *peerpb.AskRequest) (*peerpb.AskResponse, error) {
+func (c *Cluster) onAsk(ctx context.Context, from string, req *peerpb.AskRequest) (*peerpb.AskResponse, error) {
 	if len(req.GetBlocks()) > fsm.MaxQueryBlocks {
 		return nil, errors.New("too many blocks")
 	}
+	ctx = sender.With(ctx, from)
 	rep, err := c.opts.Answer(ctx, fsm.Query{WaitIndex: req.GetWaitIndex(), Blocks: req.GetBlocks(), AuditFrom: req.GetAuditFrom(),
 		Questions: req.GetQuestions()})
 	if err != nil {

@@ -25,7 +25,7 @@ func (c *Cluster) onRenew(ctx context.Context, from string, req *peerpb.RenewReq
 	if err != nil {
 		return nil, err
 	}
-	res, err := c.Propose(ctx, fsm.Command{Actor: "node:" + from, Op: fsm.RenewNode{
+	res, err := c.proposeFor(ctx, from, fsm.Command{Actor: "node:" + from, Op: fsm.RenewNode{
 		ID: from, Using: serialOf(c.store.View(), from, req.GetUsing()), KeyHash: hash,
 		NotAfter: pki.NodeTerms{Lifetime: c.opts.Lifetime}.NotAfter(now),
 	}})

@@ -90,7 +90,11 @@ func (c *Cluster) onRotate(ctx context.Context, from string, req *peerpb.RotateR
 	default:
 		return nil, fmt.Errorf("%q can't be rotated", req.GetWhat())
 	}
-	res, err := c.Propose(ctx, fsm.Command{Actor: req.GetActor(), From: req.GetFrom(), Op: op})
+	cmd := fsm.Command{Actor: req.GetActor(), From: req.GetFrom(), Op: op}
+	if err := checkOrigin(from, cmd); err != nil {
+		return nil, err
+	}
+	res, err := c.proposeFor(ctx, from, cmd)
 	if err != nil {
 		return nil, err
 	}

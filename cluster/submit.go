@@ -16,8 +16,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// submit appends commands as the leader, and waits for their outcomes or until ctx ends.
-func (c *Cluster) submit(ctx context.Context, cmds []fsm.Command) []outcome {
+// submit appends commands as the leader, and waits for their outcomes or until ctx ends. node is the member that has sent them.
+func (c *Cluster) submit(ctx context.Context, node string, cmds []fsm.Command) []outcome {
 	out := make([]outcome, len(cmds))
 	fill := func(from int, o outcome) []outcome {
 		for i := from; i < len(out); i++ {
@@ -80,7 +80,7 @@ func (c *Cluster) submit(ctx context.Context, cmds []fsm.Command) []outcome {
 			out[i] = failed(notAppended, errFormatFirst)
 			continue
 		}
-		cmd.Time, cmd.Format = now, format
+		cmd.Time, cmd.Format, cmd.Node = now, format, origin(node, max(format, needed[i]))
 		data, err := encodeCommand(cmd)
 		if err != nil {
 			out[i] = failed(invalid, err)

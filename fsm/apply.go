@@ -19,6 +19,7 @@ type applier struct {
 	writer
 	actor    string             // of the entry being applied
 	from     string             // where the entry being applied came from
+	via      string             // Command.Node of the entry being applied
 	replaced object             // the object that was just replaced, until the event about it is recorded
 	held     uint64             // audit lines after this number must be kept
 	listed   map[string]touches // results of countTouched for lists; nil after a change of VMs, guards, lists or settings
@@ -39,10 +40,11 @@ func (a *applier) entry(e Entry) (Result, error) {
 	if cmd.Version > 1 {
 		a.format = max(a.format, cmd.Version)
 	}
-	a.actor, a.from = cmd.Actor, cmd.From
+	a.actor, a.from, a.via = cmd.Actor, cmd.From, cmd.Node
 	if refused := first(
 		checkText("actor", cmd.Actor, MaxNameBytes),
 		checkText("from", cmd.From, MaxNameBytes),
+		checkText("node", cmd.Node, MaxNameBytes),
 		checkText("key", cmd.Key, MaxKeyBytes),
 	); refused != nil {
 		return Result{Index: e.Index, Err: refused}, nil //nolint:nilerr // a refusal is the result of an entry; the error stops the log

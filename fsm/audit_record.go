@@ -75,6 +75,7 @@ func (a *applier) openRecord(action string) *schema.JSON {
 	j.Time("time", a.Time())
 	j.Text("actor", a.actor)
 	j.Text("from", a.from)
+	j.Text("node", a.via)
 	j.Text("action", action)
 	return j
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/palisade/palisade/fsm/internal/schema"
 )
 
+// commandNodeFormat is the format that added Command.Node.
+const commandNodeFormat = 11
+
 // entry is a command as the log stores it.
 type entry struct {
 	Version uint32 `pb:"1"` // format of the command; builds that do not read it can't apply the command
@@ -46,6 +49,9 @@ func MarshalCommand(c Command) ([]byte, error) {
 		if i := nestedBatch(batch); i >= 0 {
 			return nil, &Error{CodeInvalid, fmt.Sprintf("ops[%d].ops", i), "a batch can't contain another batch"}
 		}
+	}
+	if c.Node != "" {
+		c.Format = max(c.Format, commandNodeFormat)
 	}
 	b, err := codec().Append(nil, &entry{max(FormatOf(c.Op), c.Format), c})
 	switch {

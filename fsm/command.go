@@ -13,6 +13,8 @@ type Command struct {
 	Actor string    `pb:"3,intern"` // who asked, "token:NAME", "unix:UID" or "node:ID"
 	// From is where the request came from, for the audit: an address, or "local". It may be empty.
 	From string `pb:"6,intern"`
+	// Node is the member from which the leader has the command, as mutual TLS has authenticated it. Only the leader sets it.
+	Node string `pb:"7,intern,since=11"`
 	// Key makes retries safe: a command with a known key changes nothing and gets the first answer. Keys of different actors are independent.
 	// A retry without a key can take effect twice.
 	Key string `pb:"4"`

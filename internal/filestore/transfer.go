@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/sender"
 )
 
 // A node offers a shard, and the other one fetches what it lacks: questions must be small, but answers may be large.
@@ -72,7 +73,12 @@ func (c *content) intact() bool { return c.Deleted || c.matches(c.Data) }
 func (r *Replicator) Answers() map[string]fsm.Answerer {
 	answers := map[string]fsm.Answerer{}
 	add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
-	add(askOffer.By(func(ctx context.Context, o offer) *outcome { return outcomeOf(r.accept(ctx, o)) }))
+	add(askOffer.By(func(ctx context.Context, o offer) *outcome {
+		if !sender.MaySpeakFor(ctx, o.From) {
+			return outcomeOf(fmt.Errorf("only node %q can say which files it has", o.From))
+		}
+		return outcomeOf(r.accept(ctx, o))
+	}))
 	add(askHandOver.By(func(ctx context.Context, _ struct{}) *outcome { return outcomeOf(r.leave(ctx)) }))
 	add(askList.By(r.list))
 	add(askRead.By(r.read))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/sender"
 )
 
 const (
@@ -47,10 +48,11 @@ func (x *Exchange) keep(node string, report *fsm.Report, questions map[string][]
 }
 
 // receive keeps a report that a node has sent.
-func (x *Exchange) receive(_ context.Context, e envelope) *struct{} {
-	if n, known := x.opts.View().Node(e.Node); !known || !n.Member() {
+func (x *Exchange) receive(ctx context.Context, e envelope) *struct{} {
+	if n, known := x.opts.View().Node(e.Node); !known || !n.Member() || !sender.MaySpeakFor(ctx, e.Node) {
 		return nil
 	}
+	e.Report.Node = e.Node
 	x.keep(e.Node, &e.Report, e.Questions)
 	x.mu.Lock()
 	defer x.mu.Unlock()
