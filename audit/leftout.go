@@ -31,6 +31,7 @@ type record struct {
 	Time    time.Time `json:"time"`
 	Actor   string    `json:"actor,omitempty"`
 	From    string    `json:"from,omitempty"`
+	Node    string    `json:"node,omitempty"`
 	Action  string    `json:"action"`
 	Object  string    `json:"object,omitempty"`
 	Outcome string    `json:"outcome"`
@@ -58,9 +59,12 @@ func (r *record) standsFor(line []byte) *LeftOut {
 	return &LeftOut{Records: 1, Bytes: len(line), SHA256: hex.EncodeToString(sum[:])}
 }
 
-// byStaff reports whether the hoster's staff, or one of their programs, has asked for the change. VMs, hosts and customers can cause any
-// number of the other records.
+// byStaff reports whether the hoster's staff, or one of their programs, has asked for the change. VMs, hosts, customers and senders of
+// mail can cause any number of the other records.
 func (r *record) byStaff() bool {
+	if strings.HasPrefix(r.Object, "routine-request/") && r.Action == "object.put" {
+		return false
+	}
 	sort, _, _ := strings.Cut(r.Actor, ":")
 	return !slices.Contains([]string{"node", "schedule", "policy", "host", "customer"}, sort)
 }

@@ -151,7 +151,7 @@ func (run *record) join(r *record, line []byte) *record {
 		return r
 	}
 	run.LeftOut = &LeftOut{Records: run.LeftOut.Records + more.Records, Bytes: run.LeftOut.Bytes + more.Bytes, SHA256: more.SHA256}
-	run.Action, run.Actor, run.From = actionShortened, "", ""
+	run.Action, run.Actor, run.From, run.Node = actionShortened, "", "", ""
 	run.Object = fmt.Sprintf("%d-%d", run.Seq, run.Seq+run.LeftOut.Records-1)
 	return run
 }

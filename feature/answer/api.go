@@ -33,7 +33,7 @@ func routes(steps func() []feature.Step) []httpapi.Route {
 			Status: http.StatusNoContent, Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deletePolicy),
 		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/policies/{id}/preview", ID: "preview-policy",
+			Method: http.MethodPost, Path: "/v1/policies/{id}/preview", ID: "preview-policy", NoSideEffects: true,
 			Summary: "Say what a policy would have done in the last days, and change nothing",
 			Scope:   httpapi.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
 		}, func(_ context.Context, f httpapi.Fleet, in *previewInput) (*feature.Output[PolicyPreview], error) {

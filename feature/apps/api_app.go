@@ -35,6 +35,9 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 		}
 		defer done()
 	}
+	if err := f.Record(ctx, in.Name); err != nil {
+		return err
+	}
 	stored, config, err := s.images.Add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
 	if err == nil && customer != "" {
 		err = s.noteUpload(ctx, f, stored, false)

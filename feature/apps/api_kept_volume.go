@@ -88,6 +88,9 @@ func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, 
 		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
 	}
 	defer file.Close()
+	if err := f.Record(ctx, "volume of account "+v.Kept.Account); err != nil {
+		return err
+	}
 	w.Header().Set("Content-Type", "application/gzip")
 	http.ServeContent(w, r, "", time.Time{}, file)
 	return nil

@@ -155,6 +155,9 @@ func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInpu
 	if err != nil || v.Last.Job != in.Job || v.Saved.Digest == "" {
 		return httpapi.Refuse(wire.CodeNotFound, "this copy of the volume of %s is not kept any more; save it again", a.ID)
 	}
+	if err := f.Record(ctx, "volume of account "+a.Account); err != nil {
+		return err
+	}
 	w.Header().Set("Content-Type", "application/gzip")
 	http.ServeContent(w, r, "", time.Time{}, file)
 	return nil

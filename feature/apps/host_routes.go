@@ -48,6 +48,8 @@ func (s *service) hostRoutes() []httpapi.Route {
 	}
 	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
 	volume.MaxBody = s.cfg.MaxImageBytes
+	report := op(http.MethodPost, "report", "host-report", "Report what runs on this host")
+	report.NoSideEffects = true // measurements and log lines are not changes
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
@@ -67,7 +69,7 @@ func (s *service) hostRoutes() []httpapi.Route {
 			Response:  httpapi.Body{Types: map[string]any{"application/octet-stream": nil}}, WriteTimeout: time.Hour,
 		}, s.sendImage),
 		httpapi.Stream(httpapi.Streaming{
-			Operation: op(http.MethodPost, "report", "host-report", "Report what runs on this host"),
+			Operation: report,
 			Request:   jsonOf(hostapi.Report{}), ReadTimeout: 30 * time.Second,
 		}, s.report),
 		httpapi.Stream(httpapi.Streaming{Operation: op(http.MethodPost, "leave", "host-leave", "Leave the fleet once others have taken over")},

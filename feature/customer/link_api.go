@@ -39,6 +39,9 @@ func linkRoutes(now func() time.Time) []httpapi.Route {
 			Summary: "Make a link to the page of an account", Codes: []wire.Code{wire.CodeConflict},
 		}, func(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
 			link, err := linkFor(ctx, f, in.ID)
+			if err == nil {
+				err = f.Record(ctx, "")
+			}
 			return &feature.Output[customers.Link]{Body: link}, err
 		}),
 		httpapi.Handle(httpapi.Operation{

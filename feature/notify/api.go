@@ -212,6 +212,9 @@ func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Out
 	if leader == "" {
 		return nil, httpapi.Refuse(wire.CodeNoQuorum, "messages are sent by the leader, and there is none now")
 	}
+	if err := f.Record(ctx, ""); err != nil {
+		return nil, err
+	}
 	res, err := httpapi.AskOneFor(ctx, f, testWait, askTest, testQuestion{Recipient: in.ID, ID: "test-" + rand.Text()}, leader)
 	switch {
 	case err != nil:

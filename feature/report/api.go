@@ -94,6 +94,9 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	if err != nil {
 		return err
 	}
+	if err := f.Record(ctx, ""); err != nil {
+		return err
+	}
 	report, err := d.take(ctx, data, leader)
 	if err != nil {
 		return err
@@ -145,6 +148,9 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 	for _, r := range copies {
 		if refused := adminsOnly(ctx, f, kindOfCase(r.Kind)); refused != nil {
 			return nil, refused
+		}
+		if err := f.Record(ctx, "report of the kind "+r.Kind); err != nil {
+			return nil, err
 		}
 		q.Origin = r.origin
 		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.holder)

@@ -67,6 +67,9 @@ func download(ctx context.Context, f httpapi.Fleet, in *idInput, w http.Response
 		if refused := f.Needs(ctx, httpapi.ScopeAdmin, "to read a notice of child abuse"); refused != nil {
 			return refused
 		}
+		if err := f.Record(ctx, "restricted notice"); err != nil {
+			return err
+		}
 		suffix = ".txt"
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")

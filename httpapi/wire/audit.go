@@ -13,6 +13,7 @@ type AuditRecord struct {
 	Time    time.Time       `json:"time"`
 	Actor   string          `json:"actor,omitempty" doc:"Who: token:NAME, unix:UID or node:ID"`
 	From    string          `json:"from,omitempty" doc:"Where the request came from: an address, or local for the Unix socket"`
+	Node    string          `json:"node,omitempty" doc:"The node that received the request, as the leader authenticated it. Actor and from are what that node says"`
 	Action  string          `json:"action" example:"block.add"`
 	Object  string          `json:"object,omitempty" doc:"Id of the changed object"`
 	Asked   json.RawMessage `json:"asked,omitempty" doc:"What a refused request asked for"`

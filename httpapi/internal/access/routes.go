@@ -63,7 +63,7 @@ func (s *Resource) Routes() []api.Route {
 			Summary: "Delete a user, and end all sessions of the name",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision}},
 			s.deleteUser),
-		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/codes", ID: "new-codes", Scope: api.ScopeAny,
+		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/codes", ID: "new-codes", Scope: api.ScopeAny, NoSideEffects: true,
 			Summary: "Make a secret for one-time codes of the caller; PUT puts it into effect",
 			Codes:   []wire.Code{wire.CodeConflict}},
 			s.newCodes, api.DuringSetup),

@@ -96,7 +96,7 @@ func (a *Authenticator) identifyKeyed(r *http.Request, k *keyed) (Caller, *wire.
 		return Caller{}, Refuse(wire.CodeTooManyLogins, "too many wrong keys were sent from here; try again in %s", wait.Round(time.Second))
 	}
 	if id := k.Find(a.backend.View(), sum); id != "" {
-		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, k.pace(r, id)
+		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, k.pace(changes(r), id)
 	}
 	if !a.backend.Status().CaughtUp {
 		return Caller{}, Refuse(wire.CodeNotReady, "this node does not have the fleet's state yet, and does not know the key")

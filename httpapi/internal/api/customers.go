@@ -52,12 +52,12 @@ func (s *Shared) newCustomers(c *Customers) *keyed {
 
 // pace refuses a request if the customer has sent too many to this node. Without a rate limit, a customer could fill the raft log or keep
 // the nodes busy.
-func (k *keyed) pace(r *http.Request, account string) *wire.Problem {
+func (k *keyed) pace(change bool, account string) *wire.Problem {
 	if k.requests == nil {
 		return nil
 	}
 	kind, limit := "requests", login.Limit{Burst: 600, Every: 50 * time.Millisecond}
-	if changes(r) {
+	if change {
 		kind, limit = "changes", login.Limit{Burst: 60, Every: 5 * time.Second}
 	}
 	if wait := k.requests.Try(map[string]login.Limit{kind + " " + account: limit}); wait > 0 {

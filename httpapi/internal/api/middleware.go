@@ -45,19 +45,28 @@ func (c jsonContext) Unwrap() huma.Context { return c.humaContext }
 type recorder struct {
 	http.ResponseWriter
 	status int
+	// beforeResponse, if set, is called once, before anything is sent.
+	beforeResponse func(status int)
+}
+
+// begin notes the status, unless the response has begun.
+func (r *recorder) begin(status int) {
+	if r.status != 0 {
+		return
+	}
+	r.status = status
+	if r.beforeResponse != nil {
+		r.beforeResponse(status)
+	}
 }
 
 func (r *recorder) WriteHeader(status int) {
-	if r.status == 0 {
-		r.status = status
-	}
+	r.begin(status)
 	r.ResponseWriter.WriteHeader(status)
 }
 
 func (r *recorder) Write(b []byte) (int, error) {
-	if r.status == 0 {
-		r.status = http.StatusOK
-	}
+	r.begin(http.StatusOK)
 	return r.ResponseWriter.Write(b)
 }
 
@@ -104,7 +113,8 @@ func (s *Shared) guarded(rt *Route, rm *routeMetrics, next http.HandlerFunc) htt
 			}
 		}
 		ctx := context.WithValue(WithCaller(r.Context(), &c), fleetKey{}, s.Fleet())
-		next(rec, r.WithContext(ctx))
+		next(rec, s.audited(ctx, rt, rec, r))
+		rec.begin(http.StatusOK) // if the handler has written nothing
 	}
 }
 

@@ -25,6 +25,9 @@ type Operation struct {
 	Customers    bool  // customers may use it as well, at their own listener; see Fleet.Customer
 	// Setting is the kind of the objects that the route stores, if they follow a VM through a reinstallation.
 	Setting string
+	// NoSideEffects declares that a write changes nothing except by commands, and often has none to commit. Such a request then leaves no
+	// audit record. Without this, the router records every successful write that has committed nothing.
+	NoSideEffects bool
 }
 
 // Body describes a body in the OpenAPI document.

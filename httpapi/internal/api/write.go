@@ -101,6 +101,9 @@ func (s *Shared) Send(ctx context.Context, key string, op fsm.Op) (fsm.Result, e
 	defer cancel()
 	c := s.Command(ctx, key, op)
 	res, err := s.Opts.Backend.Propose(ctx, c)
+	if err == nil && res.Index != 0 {
+		noteCommitted(ctx)
+	}
 	if err != nil || !KeyReused(res) || reflect.DeepEqual(c.Op, op) {
 		return res, err
 	}

@@ -23,11 +23,13 @@ const (
 func (s *Resource) banRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/bans/{prefix}", ID: "put-ban", Scope: fsm.ScopeBlocker,
-			Summary: "Block an address outside the fleet, or set a new end for the caller's ban of it",
-			Codes:   []wire.Code{wire.CodeGuardConflict, wire.CodeTooWide, wire.CodeTooMany, wire.CodeConflict, wire.CodeDoNotBlock}},
+			NoSideEffects: true,
+			Summary:       "Block an address outside the fleet, or set a new end for the caller's ban of it",
+			Codes:         []wire.Code{wire.CodeGuardConflict, wire.CodeTooWide, wire.CodeTooMany, wire.CodeConflict, wire.CodeDoNotBlock}},
 			s.putBan),
 		api.Handle(api.Operation{Method: http.MethodDelete, Path: "/v1/bans/{prefix}", ID: "delete-ban", Scope: fsm.ScopeBlocker,
-			Summary: "Lift the caller's ban of an address, if there is one; other blocks on the address stay"},
+			NoSideEffects: true,
+			Summary:       "Lift the caller's ban of an address, if there is one; other blocks on the address stay"},
 			s.deleteBan),
 	}
 }

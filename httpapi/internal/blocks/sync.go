@@ -60,9 +60,10 @@ func (s *Resource) syncRoute() api.Route {
 		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
 	return api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: api.ScopeOperator,
-		Summary:     "Block exactly what a list names, for one reason",
-		Codes:       []wire.Code{wire.CodeTooMany},
-		Description: syncDescription, MaxBody: maxSyncBytes},
+		NoSideEffects: true,
+		Summary:       "Block exactly what a list names, for one reason",
+		Codes:         []wire.Code{wire.CodeTooMany},
+		Description:   syncDescription, MaxBody: maxSyncBytes},
 		s.sync, api.BillingInPart, api.ReadsItself(body))
 }
 

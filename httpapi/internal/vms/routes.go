@@ -28,7 +28,8 @@ func (s *Resource) Routes() []api.Route {
 			Summary: "Find VMs, addresses, nodes, lists, accounts and blocks by any part of their names"},
 			s.Search, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/search", ID: "search-text", Scope: api.ScopeViewer,
-			Summary: "Find the VMs, accounts and addresses that a text names: a mail, a log, a column"},
+			NoSideEffects: true,
+			Summary:       "Find the VMs, accounts and addresses that a text names: a mail, a log, a column"},
 			s.searchText, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/time", ID: "parse-time", Scope: api.ScopeViewer,
 			Summary: "Read a time or a duration as people type it"},
@@ -68,7 +69,8 @@ func (s *Resource) Routes() []api.Route {
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous}},
 			s.getRestriction, api.BillingInPart),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/local/libvirt", ID: "libvirt-hook", Scope: api.ScopeLocal,
-			Summary: "Ask whether a VM may migrate to this node; only on the Unix socket, for libvirt's hook"},
+			NoSideEffects: true,
+			Summary:       "Ask whether a VM may migrate to this node; only on the Unix socket, for libvirt's hook"},
 			s.libvirtHook),
 	}
 }

@@ -298,6 +298,7 @@ export interface components {
             from?: string;
             index: number;
             left_out?: components["schemas"]["AuditLeftOut"];
+            node?: string;
             object?: string;
             outcome: string;
             prev: string;

@@ -61,7 +61,13 @@
         <tbody>{#each list.items as r (r.seq)}
           <tr>
             <td data-label="№" class="right num">{r.seq}</td><td data-label={t().audit.time}><Time at={r.time} /></td>
-            <td data-label={t().audit.columns.actor}><span><Name text={r.actor || '–'} max={30} />{#if r.from}{' '}<span class="small muted"><Name text={r.from} max={40} /></span>{/if}</span></td>
+            <td data-label={t().audit.columns.actor}>
+              <span>
+                <Name text={r.actor || '–'} max={30} />
+                {#if r.from}<span class="small muted"><Name text={r.from} max={40} /></span>{/if}
+                {#if r.node && r.actor !== `node:${r.node}`}<span class="small muted">· <Name text={r.node} max={30} /></span>{/if}
+              </span>
+            </td>
             <td data-label={t().audit.columns.action}><code>{r.action}</code></td><td data-label={t().audit.columns.object}><Name text={r.object ?? ''} max={50} /></td>
             <td data-label={t().audit.columns.outcome}><span class="badge {r.outcome === 'done' ? '' : 'bad'}">{r.outcome}</span></td>
             <td class="actions"><button type="button" class="btn small quiet" aria-expanded={open === r.seq} aria-label="{t().audit.details} {r.seq}" onclick={() => (open = open === r.seq ? 0 : r.seq)}><Icon name={open === r.seq ? 'up' : 'down'} /></button></td>
