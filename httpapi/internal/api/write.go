@@ -31,6 +31,9 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 		return fsm.Result{}, err
 	}
 	if res.Err != nil {
+		if fields == nil {
+			fields = Fields{}
+		}
 		fields["key"] = At("header.Idempotency-Key", in.Key)
 		p := Refusal(res.Err, fields)
 		p.Facts = FactsOf(s.Opts.Backend.View(), op, res.Err)
