@@ -100,7 +100,8 @@ func (d *domain) followGuide(t *testing.T, p Platform) {
 	must(t, err)
 	host, err := d.rig.Node("node-1")
 	must(t, err)
-	w := Walkthrough{Guide: libvirtGuide, Owner: guideOwner, Replacements: []string{"web", before.Name, guideAddress, d.Addresses[0].String()}}
+	replacements := []string{"web", before.Name, guideAddress, d.Addresses[0].String()}
+	w := Walkthrough{Guide: libvirtGuide, Owner: guideOwner, Replacements: replacements}
 	w.Shell = func(t *testing.T, script string) {
 		out, err := d.rig.Exec(t.Context(), host.Name, "env", "PALISADE_SOCKET="+host.Socket, "LIBVIRT_DEFAULT_URI=qemu:///system",
 			"sh", "-ec", `palisade() { "$0" "$@"; }; `+script, binaries(t).Palisade)
