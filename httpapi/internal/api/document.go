@@ -25,11 +25,14 @@ func (rt Route) describe(op *huma.Operation, schemas huma.Registry) {
 		codes = append(codes, wire.CodeUnauthorized, wire.CodeTooManyLogins)
 		op.Security = []map[string][]string{{"token": {}}}
 		op.Description = strings.TrimSpace(op.Description +
-			"\n\nOnly for a " + rt.keyed.Kind + " with its own key, which it sends as a token. No scope allows it.")
+			"\n\nOnly for a " + rt.keyed.Kind + " with its own key, which it sends as a token. No role allows it.")
 	} else if rt.o.Scope != ScopeOpen {
 		codes = append(codes, wire.CodeUnauthorized, wire.CodeForbidden)
 		op.Security = []map[string][]string{{"token": {}}, {"session": {}}}
-		op.Description = strings.TrimSpace(op.Description + "\n\nScope: " + strings.ReplaceAll(rt.scopeText(), `"`, "") + ".")
+		op.Description = strings.TrimSpace(op.Description + "\n\nRole: " + strings.ReplaceAll(rt.scopeText(), `"`, "") + ".")
+	}
+	if alias := pathAlias(op.Path); alias != "" {
+		op.Description += "\n\nAlias: `" + alias + "`"
 	}
 	codes = append(codes, wire.CodeInvalid, wire.CodeInternal)
 	switch {
@@ -168,6 +171,7 @@ func refine(schemas huma.Registry) {
 		}
 	}
 	for name, schema := range all {
+		describeAliases(name, schema)
 		describeHidden(schema, schemas.TypeFromRef("#/components/schemas/"+name))
 	}
 	short := &huma.Schema{Type: huma.TypeString, Pattern: wire.PortPattern, Description: "Short form, for example tcp/25"}
@@ -201,7 +205,7 @@ func describeHidden(schema *huma.Schema, t reflect.Type) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if scopes := f.Tag.Get("hide"); scopes != "" && scopes != hiddenQuotes && schema.Properties[name] != nil {
 			p := schema.Properties[name]
-			p.Description = strings.TrimPrefix(p.Description+". Empty for callers with the scope "+strings.ReplaceAll(scopes, ",", " or "), ". ")
+			p.Description = strings.TrimPrefix(p.Description+". Empty for callers with the role "+strings.ReplaceAll(scopes, ",", " or "), ". ")
 		}
 	}
 }

@@ -75,6 +75,7 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 	if tail {
 		path = strings.TrimSuffix(path, "{prefix}") + "*"
 	}
+	h = withFieldAliases(op, h)
 	rm := a.s.Metrics.route(op.Path, op.Method, rt.stream)
 	next := func(w http.ResponseWriter, r *http.Request) {
 		if limit := op.MaxBodyBytes - 1; r.ContentLength > limit { // before any of the body is read
@@ -92,6 +93,9 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 	}
 	handler := a.s.guarded(&rt, rm, next)
 	a.s.mux.MethodFunc(op.Method, path, handler)
+	if alias := pathAlias(path); alias != "" {
+		a.s.mux.MethodFunc(op.Method, alias, handler)
+	}
 	if rt.keyed != nil {
 		rt.keyed.mux.MethodFunc(op.Method, path, handler)
 	}
