@@ -64,7 +64,7 @@ func PlanRestore(ctx context.Context, cfg Config, content *backup.Content, log *
 	case err != nil:
 		return nil, err
 	case id.Fleet() != f.ID:
-		return nil, fmt.Errorf("this node belongs to the fleet %s, the backup is of the fleet %s", id.Fleet(), f.ID)
+		return nil, fmt.Errorf("this node belongs to the fleet %s, the backup belongs to the fleet %s", id.Fleet(), f.ID)
 	default:
 		p.NewEpoch = max(p.NewEpoch, id.Epoch()+1)
 	}

@@ -85,7 +85,7 @@ func (s *service) run(ctx context.Context) {
 			}
 		}
 		if !loop.Sleep(ctx, pause) {
-			s.tell(daemon.SdNotifyStopping + "\nSTATUS=stopping; the kernel goes on enforcing")
+			s.tell(daemon.SdNotifyStopping + "\nSTATUS=stopping; the kernel keeps enforcing")
 			return
 		}
 	}

@@ -41,7 +41,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 			}
 			return math.NaN()
 		})
-	gauge("certificate_expiry_timestamp_seconds", "When this node's certificate ends, in seconds since 1970; NaN while it has none.",
+	gauge("certificate_expiry_timestamp_seconds", "When this node's certificate expires, in seconds since 1970; NaN while it has none.",
 		func() float64 {
 			if _, end := m.certificateLife(); !end.IsZero() {
 				return float64(end.Unix())

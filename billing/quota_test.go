@@ -50,7 +50,7 @@ func TestBillingSellsTrafficAndExceptions(t *testing.T) {
 		says      string
 	}{
 		{"quota", []any{"web"}, `"problem":"not_found"`},
-		{"setQuota", []any{"web", values{"bytes": 1000, "zone": "Mars"}}, `is no time zone`},
+		{"setQuota", []any{"web", values{"bytes": 1000, "zone": "Mars"}}, `is not a valid time zone`},
 		{"setQuota", []any{"web", values{"bytes": 1000, "then": "limit"}}, `needs a rate`},
 		{"setQuota", []any{"web", values{"bytes": 1000, "day": 15}, values{"by": "name"}}, `"allowed":1000`},
 		{"addTraffic", []any{"web", 500, "order 7"}, `"allowed":1500`},

@@ -83,7 +83,7 @@ func (c *Cluster) registerGauges(to promauto.Factory) {
 	gauge("peers", "Peers of the fleet, this node included.", members(func(fsm.Member) bool { return true }))
 	gauge("peers_alive", "Peers seen alive, this node included.", members(func(p fsm.Member) bool { return p.Alive }))
 	gauge("voters", "Peers that vote.", members(func(p fsm.Member) bool { return p.Voter }))
-	gauge("commit_stall_seconds", "How long this leader has been unable to commit; it ends itself at 10.",
+	gauge("commit_stall_seconds", "How long this leader has been unable to commit; it exits at 10.",
 		func() float64 { return c.Health().CommitStall.Seconds() })
 	gauge("store_slowest_seconds", "Slowest call to the store of those under way and of the last minute, to a second; the process ends at 5.",
 		func() float64 { return c.Health().StoreSlowest.Seconds() })

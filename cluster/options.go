@@ -132,7 +132,7 @@ func (o *Options) validate() error {
 		}
 	}
 	if o.Identity != nil && o.Identity.Node() != o.ID {
-		bad("the identity is of node %q, this is node %q", o.Identity.Node(), o.ID)
+		bad("the identity belongs to node %q, this is node %q", o.Identity.Node(), o.ID)
 	}
 	if o.Listen == nil && o.Bind == "" {
 		bad("one of Listen and Bind is needed")

@@ -160,16 +160,16 @@ func TestOptionsAreChecked(t *testing.T) {
 		t.Fatalf("good options: %v", err)
 	}
 	for want, spoil := range map[string]func(*Options){
-		`is of node "n1"`:     func(o *Options) { o.ID = "n2" },
-		"not ip:port":         func(o *Options) { o.GossipBind = "host:1" },
-		"Store is missing":    func(o *Options) { o.Store = nil },
-		"Answer is missing":   func(o *Options) { o.Answer = nil },
-		"Fatal is missing":    func(o *Options) { o.Fatal = nil },
-		"Logger is missing":   func(o *Options) { o.Logger = nil },
-		"Dir is missing":      func(o *Options) { o.Dir = "" },
-		"Identity is missing": func(o *Options) { o.Identity = nil },
-		"Listen and Bind":     func(o *Options) { o.Bind = "" },
-		"Lease <= Heartbeat":  func(o *Options) { o.Timing.Lease = 2 * time.Second },
+		`belongs to node "n1"`: func(o *Options) { o.ID = "n2" },
+		"not ip:port":          func(o *Options) { o.GossipBind = "host:1" },
+		"Store is missing":     func(o *Options) { o.Store = nil },
+		"Answer is missing":    func(o *Options) { o.Answer = nil },
+		"Fatal is missing":     func(o *Options) { o.Fatal = nil },
+		"Logger is missing":    func(o *Options) { o.Logger = nil },
+		"Dir is missing":       func(o *Options) { o.Dir = "" },
+		"Identity is missing":  func(o *Options) { o.Identity = nil },
+		"Listen and Bind":      func(o *Options) { o.Bind = "" },
+		"Lease <= Heartbeat":   func(o *Options) { o.Timing.Lease = 2 * time.Second },
 	} {
 		o := good()
 		spoil(&o)

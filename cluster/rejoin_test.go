@@ -171,7 +171,7 @@ func TestACertificateEndsWhileItsNodeRuns(t *testing.T) {
 		}
 		return n.c.finished.Err() != nil
 	})
-	if refused, ok := errors.AsType[*peer.RefusedError](n.outcome()); !ok || !strings.Contains(refused.Why, "ended at") {
+	if refused, ok := errors.AsType[*peer.RefusedError](n.outcome()); !ok || !strings.Contains(refused.Why, "expired at") {
 		t.Fatalf("it ended with %v", refused)
 	}
 	f.sign(dir, n.id, certificate.Serial+2, time.Now())

@@ -34,7 +34,7 @@ func TestStatusShowsProblems(t *testing.T) {
 	var got []string
 	for _, p := range st.Problems {
 		text, advice, _ := strings.Cut(p.Text, ". ")
-		if p.Code == wire.ProblemSilent && !strings.Contains(advice, "goes on enforcing") {
+		if p.Code == wire.ProblemSilent && !strings.Contains(advice, "keeps enforcing") {
 			t.Errorf("%+v has no advice", p)
 		}
 		got = append(got, fmt.Sprintf("%s %s %s %t: %s", p.Severity, p.Node, p.Code, p.Since.Equal(since), text))

@@ -19,7 +19,7 @@ func (c *comparison) backupIsStale() bool { return c.from.Index() > c.to.Index()
 // within one epoch: a later epoch may have begun with a state that is older than the backup.
 func (c *comparison) add(l Loss, overwrites bool) {
 	if overwrites && epoch(c.from) != epoch(c.to) {
-		l.Unkept = cmp.Or(l.Unkept, "the backup is of another epoch, so it may be the newer one; check this after the restore")
+		l.Unkept = cmp.Or(l.Unkept, "the backup belongs to another epoch, so it may be the newer one; check this after the restore")
 	}
 	if l.Unkept != "" {
 		l.ops = nil

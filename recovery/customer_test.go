@@ -80,7 +80,7 @@ func TestLossesOfCustomers(t *testing.T) {
 		"lifted block":  {both: ops{exception("b1", "vm1")}, later: ops{fsm.LiftBlock{ID: "b1"}, deletion("exception", "b1-vm1")}},
 		"sold VM":       {both: ops{owned("vm1", "ann")}, later: ops{owned("vm1", "bob")}, lost: "VM vm1 (vm1) belongs to account bob"},
 		"new VM":        {later: ops{owned("vm2", "bob")}, lost: "but in the restored state to no account"},
-		"ceilings":      {later: ops{put("ceilings", "account:acme", `{"mail":5}`)}, lost: "ceilings of account acme"},
+		"ceilings":      {later: ops{put("ceilings", "account:acme", `{"mail":5}`)}, lost: "thresholds of account acme"},
 		"new token":     {later: ops{token}, lost: "token ab of account acme was added", unkept: true},
 		"revoked token": {both: ops{token}, later: ops{deletion("customer-token", "abcd")}, lost: "token ab of account acme was removed"},
 		"app":           {later: ops{app}, lost: "app shop of account acme was added", unkept: true},

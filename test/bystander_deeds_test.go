@@ -185,7 +185,7 @@ func reportHonestMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 			sendOnceAMinute()
 			claim := map[string]any{"address": g.Addresses[0], "at": time.Now(), "kind": "mail"}
 			l.api(t, http.MethodPost, "/v1/reports/"+id+"/assign", claim, &report)
-			return errorUnless(report.Result == "not_measurable" && strings.Contains(report.Why, "below the VM's ceiling"), report.Why)
+			return errorUnless(report.Result == "not_measurable" && strings.Contains(report.Why, "below the VM's threshold"), report.Why)
 		})
 	}
 	return nil, func() {

@@ -190,7 +190,7 @@ func TestMessagesArriveOnce(t *testing.T) {
 		t.Errorf("palisade notify test prints %q", out)
 	}
 	if log, err := os.ReadFile(p.path("phone/log")); err != nil ||
-		!strings.Contains(string(log), `Found 1 sms to "+79161234567" with text "Это проверка сообщений Palisade." cod 1`) {
+		!strings.Contains(string(log), `Found 1 sms to "+79161234567" with text "Это проверка уведомлений Palisade." cod 1`) {
 		t.Errorf("the phone did not send the text in Unicode: %v\n%s", err, log)
 	}
 	l.must(t, n, "notify", "gateways", "rm", "phone")
@@ -199,7 +199,7 @@ func TestMessagesArriveOnce(t *testing.T) {
 	if out := l.must(t, n, "notify", "test", "ivan"); !strings.Contains(out, "sent by provider: message id id1") {
 		t.Errorf("palisade notify test prints %q", out)
 	}
-	if got := provider.Texts()["79161234567"]; got != "Это проверка сообщений Palisade." {
+	if got := provider.Texts()["79161234567"]; got != "Это проверка уведомлений Palisade." {
 		t.Errorf("the provider took %q", got)
 	}
 	if out, err := l.cli(t, n, "notify", "test", "ann"); err != nil || !strings.Contains(string(out), "queued as") {

@@ -139,7 +139,7 @@ func TestSlowAStoppedNodeIsShown(t *testing.T) {
 	}
 	signal(syscall.SIGSTOP)
 	defer signal(syscall.SIGCONT)
-	t.Logf("shown after %s", l.shows(t, other, stopped, "node_silent", "goes on enforcing").Round(time.Millisecond))
+	t.Logf("shown after %s", l.shows(t, other, stopped, "node_silent", "keeps enforcing").Round(time.Millisecond))
 	l.Eventually(t, "the leader's metric shows it, too", func() error {
 		if v := l.metric(t, leader, `palisade_problem{code="peers_silent",severity="warning"}`); v != "1" {
 			return fmt.Errorf("it is %q", v)

@@ -104,7 +104,7 @@ func (c *Fleet) due(now time.Time, authority string, names []string, addrs []net
 	case now.Before(cert.Leaf.NotBefore):
 		return notYetValid
 	case !pki.SignedBy(cert.Leaf, authority):
-		return "the authority has changed"
+		return "the CA has changed"
 	case slices.Equal(c.asked, wanted(names, addrs)):
 		return ""
 	}

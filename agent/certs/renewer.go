@@ -113,7 +113,7 @@ func (r *Renewer) tend(ctx context.Context) time.Duration {
 }
 
 const (
-	authorityChanged = "the fleet has a new authority"
+	authorityChanged = "the fleet has a new CA"
 	notYetValid      = "it was signed while the clock was ahead"
 )
 
@@ -186,10 +186,10 @@ func (r *Renewer) report(ctx context.Context, err error, pause time.Duration) {
 	case r.failures == 1 && left > 0:
 		level = slog.LevelInfo // usual while there is no leader, for example at the start
 	case left <= 0:
-		level, msg = slog.LevelError, "this node's certificate has ended; the kernel goes on enforcing. If the whole fleet was off when it ended, "+
+		level, msg = slog.LevelError, "this node's certificate has expired; the kernel keeps enforcing. If the whole fleet was off when it expired, "+
 			"it is renewed as soon as there is a leader. Else \"palisade join-token create --node ID --again\" on a member, and \"palisade join\" here with that token, give it a new one"
 	case left < m.NotAfter.Sub(m.NotBefore)/6:
-		level, msg = slog.LevelError, "this node's certificate can't be renewed and ends soon: then its peers refuse it"
+		level, msg = slog.LevelError, "this node's certificate can't be renewed and expires soon: then its peers refuse it"
 	}
 	r.Logger.Log(ctx, level, msg, "err", err, "until", m.NotAfter, "again_in", pause)
 }

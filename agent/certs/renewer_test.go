@@ -287,7 +287,7 @@ func TestFailuresAreTriedAgain(t *testing.T) {
 		f.mu.Unlock()
 		time.Sleep(91 * 24 * time.Hour)
 		stop()
-		for _, want := range []string{"can't be renewed now", "ends soon: then its peers refuse it", "certificate has ended",
+		for _, want := range []string{"can't be renewed now", "expires soon: then its peers refuse it", "certificate has expired",
 			"err=\"no leader\\nno leader\""} {
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("the log does not say %q", want)

@@ -275,7 +275,7 @@ func (o *Observer) ReusedIDs() string {
 			delete(o.reused, id)
 			continue
 		}
-		texts = append(texts, fmt.Sprintf("VM %s came back with other network cards, and is still blocked by %s", id,
+		texts = append(texts, fmt.Sprintf("VM %s came back with other NICs, and is still blocked by %s", id,
 			strings.Join(blocks, ", ")))
 	}
 	return text.FirstFew(texts, 3, "; ")

@@ -42,7 +42,7 @@ func (k *Keeper) fork(ctx context.Context, disk *audit.Log, mismatch error) erro
 	}
 	aside := k.Files.Dir + asideSuffix + time.Now().UTC().Format("20060102T150405.000Z")
 	if err := errors.Join(disk.Close(), os.Rename(k.Files.Dir, aside)); err != nil {
-		return fmt.Errorf("set the audit of an epoch before aside: %w", err)
+		return fmt.Errorf("set aside the audit log of an earlier epoch: %w", err)
 	}
 	k.disk = nil
 	empty, err := audit.Open(k.Files)

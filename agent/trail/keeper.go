@@ -73,7 +73,7 @@ func New(o Options) *Keeper {
 		Help: "Number of the newest audit record on this node's disk."})
 	k.metrics.failing = to.NewGauge(prometheus.GaugeOpts{Name: "palisade_audit_failing", Help: "1 while this node can't write its audit."})
 	k.metrics.failures = to.NewCounter(prometheus.CounterOpts{Name: "palisade_audit_failures_total",
-		Help: "Attempts to write the audit that failed."})
+		Help: "Attempts to write the audit log that failed."})
 	o.Store.HoldAudit(0)
 	if _, err := k.open(); err != nil {
 		k.report(err)
@@ -146,21 +146,21 @@ func (k *Keeper) report(err error) {
 	if err == nil {
 		k.metrics.failing.Set(0)
 		if previous != nil && *previous != nil {
-			k.Logger.Info("the audit is written again")
+			k.Logger.Info("the audit log is written again")
 		}
 		return
 	}
 	k.metrics.failing.Set(1)
 	k.metrics.failures.Inc()
 	if previous == nil || *previous == nil || (*previous).Error() != err.Error() {
-		k.Logger.Error("can't write the audit; blocks stay in force; trying again", "err", err)
+		k.Logger.Error("can't write the audit log; blocks stay in force; trying again", "err", err)
 	}
 }
 
 // Warning returns why the trail is not written, "" if it is.
 func (k *Keeper) Warning() string {
 	if err := k.problem.Load(); err != nil && *err != nil {
-		return "the audit is not written: " + (*err).Error()
+		return "the audit log is not written: " + (*err).Error()
 	}
 	return ""
 }
@@ -224,7 +224,7 @@ func inParts(lines iter.Seq[[]byte], write func([][]byte) error) error {
 // back.
 func (k *Keeper) compare(disk, state fsm.AuditChain) error {
 	if disk.Seq == state.Seq && disk != state {
-		return fmt.Errorf("%w: record %d on this disk has the SHA-256 %x, in the state it has %x; if the disk is of another fleet, move %s away",
+		return fmt.Errorf("%w: record %d on this disk has the SHA-256 %x, in the state it has %x; if the disk belongs to another fleet, move %s aside",
 			fsm.ErrAuditChain, disk.Seq, disk.Head, state.Head, k.Files.Dir)
 	}
 	select {
@@ -233,7 +233,7 @@ func (k *Keeper) compare(disk, state fsm.AuditChain) error {
 		return nil
 	}
 	if now := k.Store.View().AuditHead(); disk.Seq > now.Seq {
-		return fmt.Errorf("%w: this disk has records up to %d, the state of the fleet only up to %d; if the disk is of another fleet, move %s away",
+		return fmt.Errorf("%w: this disk has records up to %d, the state of the fleet only up to %d; if the disk belongs to another fleet, move %s aside",
 			fsm.ErrAuditChain, disk.Seq, now.Seq, k.Files.Dir)
 	}
 	return nil

@@ -160,9 +160,9 @@ func (v *Vitals) certificateExpiring(now time.Time) string {
 	case end.IsZero() || end.Sub(now) >= end.Sub(signed)/certificateLeft:
 		return ""
 	case end.Before(now):
-		return "this node's certificate ended on " + end.UTC().Format(time.RFC3339)
+		return "this node's certificate expired on " + end.UTC().Format(time.RFC3339)
 	default:
-		return "this node's certificate ends on " + end.UTC().Format(time.RFC3339)
+		return "this node's certificate expires on " + end.UTC().Format(time.RFC3339)
 	}
 }
 

@@ -20,9 +20,9 @@ func TokensEnding(v *fsm.View, now time.Time) string {
 		if t.ExpiresAt.IsZero() || t.ExpiresAt.Sub(now) >= tokenNotice || !inUse {
 			continue
 		}
-		verb := "ends"
+		verb := "expires"
 		if t.Expired(now) {
-			verb = "ended"
+			verb = "expired"
 		}
 		lines = append(lines, fmt.Sprintf("the token %s, which is in use, %s on %s", t.Name, verb, t.ExpiresAt.UTC().Format(time.DateOnly)))
 	}

@@ -29,7 +29,7 @@ func TestTokensEnding(t *testing.T) {
 	day := token.ExpiresAt.UTC().Format(time.DateOnly)
 	for after, want := range map[time.Duration]string{
 		9 * 24 * time.Hour:  "",
-		11 * 24 * time.Hour: "the token billing, which is in use, ends on " + day,
+		11 * 24 * time.Hour: "the token billing, which is in use, expires on " + day,
 		41 * 24 * time.Hour: "", // nobody has used it for 30 days
 	} {
 		if got := TokensEnding(s.View(), time.Now().Add(after)); got != want {

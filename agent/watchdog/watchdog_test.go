@@ -168,7 +168,7 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 			p.Certificate = func() (time.Time, time.Time) { return lasting(5*time.Hour, time.Hour-time.Second) }
 		}, less: func(p *patient) {
 			p.Certificate = func() (time.Time, time.Time) { return lasting(10*time.Minute, 2*time.Minute) }
-		}, text: "ends on 2000-01-01"},
+		}, text: "expires on 2000-01-01"},
 	}
 	docs, err := os.ReadFile("../../docs/problems.md")
 	if err != nil {

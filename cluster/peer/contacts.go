@@ -312,7 +312,7 @@ func (c *Contacts) noteFailure(id string, err error) {
 // whyStrange returns the error text for a node whose certificate most others refuse.
 func (c *Contacts) whyStrange() string {
 	if c.opts.Identity.Expired() {
-		return fmt.Sprintf("the certificate of node %s ended at %s, while it was away. Its kernel goes on enforcing its last blocks. To keep this node: "+
+		return fmt.Sprintf("the certificate of node %s expired at %s, while it was offline. Its kernel keeps enforcing its last blocks. To keep this node: "+
 			"\"palisade join-token create --node %s --again\" on a member, then \"palisade join ADDRESS --token-file FILE\" here",
 			c.opts.Members.Self, c.opts.Identity.Certificate().NotAfter.Format(time.RFC3339), c.opts.Members.Self)
 	}
@@ -386,4 +386,4 @@ func NewRetiredError(id string, at time.Time) *RefusedError {
 }
 
 // outside is the advice in errors for a node that the fleet refuses.
-const outside = "Its kernel goes on enforcing its last blocks. To use this machine again, move the data directory away and join under a new id"
+const outside = "Its kernel keeps enforcing its last blocks. To use this machine again, move the data directory aside and join under a new id"

@@ -15,7 +15,7 @@ func (e setBackError) Unwrap() error { return e.error }
 
 // Diagnosis is the text for the fleet's status.
 func (e setBackError) Diagnosis() string {
-	return "it is refused, because its disk was set back or is a copy. Its kernel goes on enforcing what it has. " +
+	return "it is refused, because its disk was set back or is a copy. Its kernel keeps enforcing what it has. " +
 		setBackAdvice(e.node) + "."
 }
 

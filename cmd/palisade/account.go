@@ -70,7 +70,7 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 // AccountSetCmd changes those settings of an account that are given as flags.
 type AccountSetCmd struct {
 	ID   string  `arg:"" help:"Account."`
-	Note *string `clear:"" help:"Note of the account, for people."`
+	Note *string `clear:"" help:"Free-text note about the account."`
 	Protection
 	Writing
 }

@@ -113,3 +113,16 @@ func acceptAliases(v *kong.Value, aliases map[string]string) {
 		return nil
 	})
 }
+
+// standardHeadings returns the headings of a table for people. CSV keeps the declared ones, because programs select columns by them.
+func standardHeadings(declared []string) []string {
+	standard := map[string]string{
+		"SCOPE": "ROLE", "GUARDED": "PROTECTED", "CEILING": "THRESHOLD", "ANSWER": "RESPONSE", "HEARD": "LAST CONTACT",
+		"FRONTS": "ENTRY HOSTS", "BACKS": "REPLICAS", "PLACE": "PLACEMENT", "LINK": "CONNECTION",
+	}
+	headings := make([]string, len(declared))
+	for i, h := range declared {
+		headings[i] = cmp.Or(standard[h], h)
+	}
+	return headings
+}

@@ -126,7 +126,7 @@ func reportBackup(w io.Writer, c *backup.Content, file string) {
 // printFiles says which durable files a backup has, and which it lacks.
 func printFiles(w io.Writer, c *filestore.Contents) {
 	if c == nil {
-		fmt.Fprintln(w, "files     none: backups have traffic sums, abuse reports and images only once the upgrade to this version is final")
+		fmt.Fprintln(w, "files     none: backups have traffic totals, abuse reports and images only once the upgrade to this version is final")
 		return
 	}
 	var counts []string

@@ -28,7 +28,7 @@ type BlockCmd struct {
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift blocks, or cancel pending ones. Other blocks on the same target stay."`
 	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`
 	Resume   BlockResumeCmd   `cmd:"" several:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
-	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes have the block's last change in their kernel, and wait for them."`
+	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes enforce the block's last change, and wait for them."`
 	Bulk     BlockBulkCmd     `cmd:"" help:"Block the addresses in a file; or add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`
 
@@ -90,7 +90,7 @@ func (s *Sort) target(text string) client.Target {
 
 // BlockAddCmd blocks a target.
 type BlockAddCmd struct {
-	Target string `arg:"" optional:"" help:"Address, CIDR, VM id, or a name that only one VM has; an account or list with its flag."`
+	Target string `arg:"" optional:"" help:"Address, CIDR, VM id, or a unique name; an account or list with its flag."`
 	Sort
 	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see block except."`
 	PublicOnly bool   `help:"With --port or --rate: spare traffic between private addresses. Not for an address as TARGET."`
@@ -99,15 +99,15 @@ type BlockAddCmd struct {
 	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`
 	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp; in and out unless --direction says otherwise. Can be repeated."`
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
-	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Why, for machines: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`
-	Note       string `clear:"" help:"Why, for the staff."`
-	PublicNote string `clear:"" help:"Why, and what to do, for the customer's page."`
+	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Reason code: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`
+	Note       string `clear:"" help:"Note for your staff."`
+	PublicNote string `clear:"" help:"Note for the customer's page: why, and what to do."`
 
-	At            moment `sets:"starts_at" placeholder:"TIME" help:"Start then: 2h from now, tomorrow 9:00 or 2026-01-31 08:00."`
-	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start, for example 72h or 7d."`
-	Until         moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End by itself then."`
-	ConfirmWithin span   `placeholder:"DURATION" help:"End by itself this long after the start, unless it is confirmed before."`
-	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the scope admin."`
+	At            moment `sets:"starts_at" placeholder:"TIME" help:"Start at this time: 2h from now, tomorrow 9:00 or 2026-01-31 08:00."`
+	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start, for example 72h or 7d."`
+	Until         moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
+	ConfirmWithin span   `placeholder:"DURATION" help:"End automatically this long after the start, unless it is confirmed before."`
+	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the role admin."`
 	Upstream      bool   `help:"Make routers outside of the fleet discard packets to TARGET, too, if an attack fills the uplink."`
 	Waiting
 }

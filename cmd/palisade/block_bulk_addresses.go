@@ -12,10 +12,10 @@ import (
 // AddressBlocks has the flags of "block bulk" for a file of addresses.
 type AddressBlocks struct {
 	Reason      string `complete:"unpaid abuse attack maintenance legal manual" help:"For addresses: the reason of their blocks; manual if not given."`
-	Note        string `help:"For addresses: why, for the staff."`
+	Note        string `help:"For addresses: a note for your staff."`
 	Direction   string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"For addresses: both (if not given), in (to them) or out (from them)."`
-	For         span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"For addresses: end by themselves after this time, for example 7d."`
-	Until       moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"For addresses: end by themselves then."`
+	For         span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"For addresses: end automatically after this time, for example 7d."`
+	Until       moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"For addresses: end automatically at this time."`
 	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
 	SkipInvalid bool   `help:"Leave out lines that are not an address or CIDR. Without it, one such line prevents all blocks."`
 }

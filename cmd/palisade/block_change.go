@@ -15,12 +15,12 @@ import (
 // BlockEditCmd changes a block that is not over.
 type BlockEditCmd struct {
 	ID         string  `arg:"" names:"block" help:"Id of the block, for example b17."`
-	At         moment  `sets:"starts_at" placeholder:"TIME" help:"Start then, if it is pending: +2h from now, or a time like 2026-01-31T08:00:00+01:00; now to start at once."`
-	For        span    `sets:"ends_at" xor:"end" placeholder:"DURATION" help:"End by itself this long after the start."`
-	Until      moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End by itself then."`
-	NoEnd      bool    `xor:"end" help:"Never end by itself; lift it by hand."`
-	Note       *string `clear:"" help:"Another note."`
-	PublicNote *string `clear:"" help:"Another note for the customer's page."`
+	At         moment  `sets:"starts_at" placeholder:"TIME" help:"New start of a pending block: +2h from now, or a time like 2026-01-31T08:00:00+01:00; now to start at once."`
+	For        span    `sets:"ends_at" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start."`
+	Until      moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
+	NoEnd      bool    `xor:"end" help:"Never end automatically; lift it by hand."`
+	Note       *string `clear:"" help:"New note."`
+	PublicNote *string `clear:"" help:"New note for the customer's page."`
 	Revision   uint64  `sets:"If-Match,if_revision" placeholder:"N" help:"Only if the block still has this revision. Without it, the command reads the block first, and changes it only if nobody else has changed it in between."`
 	Waiting
 }

@@ -17,13 +17,13 @@ type BlockSyncCmd struct {
 	VM           bool   `name:"vm" xor:"names" help:"The lines name VMs."`
 	Prefix       bool   `xor:"names" help:"The lines are addresses or CIDRs, which are blocked whichever VM has them."`
 	Account      bool   `xor:"names" help:"The lines name accounts: all VMs that each owns, now and later."`
-	By           string `enum:",id,name,address" default:"" placeholder:"WHAT" help:"The lines name VMs, and by nothing but their id, name or address. Use id if customers choose the names."`
+	By           string `enum:",id,name,address" default:"" placeholder:"WHAT" help:"Match VMs only by their id, name or address. Use id if customers choose the names."`
 	Column       string `placeholder:"NAME" help:"Column of a table with the names: its name or number. Without it, the column is found by its content."`
 	OwnerColumn  string `placeholder:"NAME" help:"Column with the account of each VM. A VM that has another owner is refused."`
 	Kind         string `enum:",drop,reject,redirect" default:"" placeholder:"KIND" help:"Kind of all these blocks: drop, reject or redirect. Without it, new blocks drop, and existing ones keep their kind."`
-	Note         string `help:"Note of all these blocks, for people."`
-	For          span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"New blocks end by themselves this long after their start, for example 30d."`
-	Until        moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"All these blocks end by themselves at this time."`
+	Note         string `help:"Free-text note for all these blocks."`
+	For          span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"New blocks end automatically this long after their start, for example 30d."`
+	Until        moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"All these blocks end automatically at this time."`
 	AllowLifting int    `placeholder:"N" help:"Lift up to N blocks even if that is more than half of them. Without it, the command refuses that, because the file may be empty or cut off by mistake."`
 	DryRun       bool   `help:"Change nothing; say what would happen."`
 }

@@ -42,7 +42,7 @@ func (c *CheckCmd) Run(ctx context.Context, g *Globals) error {
 		printFindings(g, found)
 	}
 	if failures(found) != nil {
-		return errors.New("this machine can't work as a member until what has failed is mended")
+		return errors.New("this machine can't work as a member until the failed checks are fixed")
 	}
 	return err
 }

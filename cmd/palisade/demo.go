@@ -101,7 +101,7 @@ func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type demoGuestCmd struct {
-	Name string `default:"guest" help:"What the HTTP answer says."`
+	Name string `default:"guest" help:"What the HTTP response says."`
 }
 
 func (c *demoGuestCmd) Run(ctx context.Context) error { return fleet.ServeGuest(ctx, c.Name) }

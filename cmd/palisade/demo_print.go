@@ -47,9 +47,9 @@ func isHoster(s fleet.Status) bool { return len(s.Guests) > 0 && s.Guests[0].Own
 func printPage(t feature.Terminal, self string, s fleet.Status) {
 	n := s.Nodes[0]
 	_, port, _ := strings.Cut(strings.TrimPrefix(n.API, "https://"), ":")
-	printf(t, "\nThe web page is at %s/, as on every node; the certificate is of the demo's own authority.\n", n.API)
+	printf(t, "\nThe web page is at %s/, as on every node; its certificate is from the demo's own CA.\n", n.API)
 	printf(t, "If your browser is on another computer, run this there first:\n  %s\n", tunnel(port, os.Getenv("SSH_CONNECTION")))
-	printf(t, "A user for the page:\n  PALISADE_SOCKET=%s %s user add admin --scope admin\n", n.Socket, self)
+	printf(t, "A user for the page:\n  PALISADE_SOCKET=%s %s user add admin --role admin\n", n.Socket, self)
 }
 
 // printSample prints what a new user needs to open a demo with sample data.
@@ -131,13 +131,13 @@ func printSite(t feature.Terminal, self string, s fleet.Status) {
 	if s.Site == nil {
 		return
 	}
-	printf(t, "\nA small web site runs on two of three machines behind routers, and a front leads visitors to them.\n")
+	printf(t, "\nA small web site runs on two of three machines behind routers, and an entry host leads visitors to them.\n")
 	printf(t, "Its address is %s in the demo's network, and %s on this machine. Try:\n", s.Site.Address, s.Site.Local)
 	for _, line := range []string{
 		fmt.Sprintf("curl %s %[1]s", s.Site.Local),
 		"export PALISADE_SOCKET=" + s.Nodes[0].Socket,
 		self + " host ls",
-		self + " app scale hello --backs 3",
+		self + " app scale hello --app-hosts 3",
 		self + " app show hello",
 		self + " app logs hello",
 	} {

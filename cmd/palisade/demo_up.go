@@ -16,7 +16,7 @@ type demoUpCmd struct {
 	demoState
 	Nodes         int    `default:"3" help:"How many nodes, 1 to 32."`
 	Segments      int    `default:"1" help:"Number of subnets into which the nodes are divided, behind one router. VMs keep their connections when they migrate to another."`
-	Subnet        int    `default:"90" placeholder:"N" help:"The fleet has the addresses 10.N.0.0/16 and fdN::/64, and those of the next subnets (default ${default}). Choose others if they are of machines that you know."`
+	Subnet        int    `default:"90" placeholder:"N" help:"The fleet has the addresses 10.N.0.0/16 and fdN::/64, and those of the next subnets (default ${default}). Choose others if your network uses these."`
 	GuestsPerNode int    `default:"2" help:"Number of VMs on each node."`
 	Guests        string `default:"netns" enum:"netns,qemu" help:"Light VMs (netns), or real QEMU VMs under libvirt (qemu)."`
 	Database      bool   `help:"Also start a MariaDB server, in which the agents keep their record."`

@@ -60,7 +60,7 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 }
 
 func TestGrammarNamesStandForIDs(t *testing.T) {
-	takesID := regexp.MustCompile(`(?i)\bids? of (a |the )?blocks?\b|this block|a name that only one`)
+	takesID := regexp.MustCompile(`(?i)\bids? of (a |the )?blocks?\b|this block|a name that only one|a unique name`)
 	checkRule(t, `give its argument the tag "names"`, map[string]string{
 		"an address is a target of its own":  "block add, protected add",
 		"it chooses among the blocks itself": "block lift, unblock",

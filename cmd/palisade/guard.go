@@ -78,9 +78,9 @@ func (r *guardReasons) each(f func(guarded, why string)) {
 
 // GuardAddCmd protects a prefix or a VM.
 type GuardAddCmd struct {
-	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range, VM id, or a name that only one VM has."`
+	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range, VM id, or a unique name."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
-	Note   string `clear:"" help:"Why, for people."`
+	Note   string `clear:"" help:"Free-text note: why it is protected."`
 	Writing
 }
 
@@ -108,7 +108,7 @@ func addGuard(ctx context.Context, t feature.Terminal, api *client.Client, req c
 
 // GuardRmCmd ends the protection of a prefix or a VM.
 type GuardRmCmd struct {
-	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range or VM, as guard ls shows it."`
+	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range or VM, as protected ls shows it."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
 	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 	Writing

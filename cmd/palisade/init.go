@@ -23,8 +23,8 @@ type configFlag struct {
 // InitCmd forms a new fleet.
 type InitCmd struct {
 	joinFlags
-	Name string `help:"Name of this node, for people; that of the config file without it."`
-	Zone string `help:"Zone of this node: what fails together, for example a room. Voters are spread over zones."`
+	Name string `help:"Display name of this node; by default from the config file."`
+	Zone string `help:"Failure domain of this node, for example a rack or a room. Voters are spread over zones."`
 }
 
 func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
@@ -61,7 +61,7 @@ func (c *InitCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode) er
 	if err != nil {
 		return err
 	}
-	return alreadySo(t, "node "+n.Node.ID+" is a member of a fleet; for an admin token: palisade token create NAME --scope admin")
+	return alreadySo(t, "node "+n.Node.ID+" is a member of a fleet; for an admin token: palisade token create NAME --role admin")
 }
 
 // await waits until the agent is ready, and says which VMs it sees.
@@ -98,11 +98,11 @@ func (c *InitCmd) print(t feature.Terminal, formed agent.Formed, started bool) e
 		printf(t, "  certificate  until %s, renewed by itself\n", local(f.NotAfter))
 		printf(t, "  admin token  %s\n", f.Token)
 		if f.Page != "" {
-			printf(t, "  web page     %s (to log in there: palisade user add NAME --scope admin)\n", cell(f.Page))
+			printf(t, "  web page     %s (to log in there: palisade user add NAME --role admin)\n", cell(f.Page))
 		} else {
 			printf(t, "  web page     none: api.listen in %s is empty\n", cell(c.Config))
 		}
-		printf(t, "The token is shown once: keep it where only admins read. A lost one is replaced on this node with: palisade token create NAME --scope admin\n")
+		printf(t, "The token is shown once: keep it where only admins read. A lost one is replaced on this node with: palisade token create NAME --role admin\n")
 		if !started {
 			printf(t, "Start the agent if it does not run: systemctl start palisade\n")
 		}

@@ -21,9 +21,9 @@ import (
 type JoinCmd struct {
 	joinFlags
 	Address string        `arg:"" optional:"" name:"token" help:"The join token, or - to read it from the input. Or the peer address of a member, such as 10.0.0.1:7420, if the token is in a flag."`
-	Token   string        `help:"The join token: it can be used once and ends soon, but others on this machine may see it; --token-file - reads it from the input."`
-	Name    string        `help:"Name of this node, for people; that of the config file without it."`
-	Zone    string        `help:"Zone of this node; that of the token without it."`
+	Token   string        `help:"The join token: it can be used once and expires soon, but others on this machine may see it; --token-file - reads it from the input."`
+	Name    string        `help:"Display name of this node; by default from the config file."`
+	Zone    string        `help:"Zone of this node; by default the token's zone."`
 	Again   bool          `help:"Bring back a member whose disk was set back, with a token from join-token create --node ID --again. Not for a copy of a node that still exists."`
 	Wait    time.Duration `default:"2m" help:"How long to wait until this node enforces what the fleet does; 0 does not wait."`
 }

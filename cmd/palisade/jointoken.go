@@ -37,8 +37,8 @@ func (c *JoinTokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 type JoinTokenCreateCmd struct {
 	Node  string        `help:"The only node id that it admits; without it, any."`
 	Zone  string        `help:"Zone of the node that it admits; without it, the node chooses."`
-	Again bool          `help:"Not for a new node, but for the member --node, whose certificate has ended: it gets a new one for the key that it has."`
-	Uses  int           `placeholder:"N" help:"How many nodes it admits, at most 200; one without it."`
+	Again bool          `help:"Not for a new node, but for the member --node, whose certificate has expired: it gets a new one for the key that it has."`
+	Uses  int           `placeholder:"N" help:"How many nodes it admits, at most 200; 1 by default."`
 	TTL   time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
 }
 
@@ -67,8 +67,8 @@ func (c *JoinTokenRmCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 
 // CACmd has the commands for the fleet's certificate authority.
 type CACmd struct {
-	Show   CAShowCmd   `cmd:"" help:"Show the authorities that are trusted, and how far a rotation is."`
-	Rotate CARotateCmd `cmd:"" help:"Replace the authority, without interruption. The key that seals secrets stays the same."`
+	Show   CAShowCmd   `cmd:"" help:"Show the trusted CAs, and the progress of a rotation."`
+	Rotate CARotateCmd `cmd:"" help:"Replace the CA, without interruption. The key that seals secrets stays the same."`
 }
 
 // CAShowCmd shows the authorities.
@@ -103,7 +103,7 @@ func printFleet(t feature.Terminal, f *client.Fleet) error {
 		return err
 	}
 	if len(f.Authorities) > 1 {
-		waiting := "every node has a certificate of the current authority"
+		waiting := "every node has a certificate of the current CA"
 		if len(f.Awaiting) > 0 {
 			waiting = "waiting for a new certificate of " + some(f.Awaiting, 10)
 		}
@@ -142,7 +142,7 @@ func (c *GossipKeyRotateCmd) Run(ctx context.Context, t feature.Terminal, api *c
 
 // rotation has the flag and the code that both rotations share.
 type rotation struct {
-	Wait time.Duration `default:"0s" help:"How long to wait until it has ended on every node; without it, it goes on by itself."`
+	Wait time.Duration `default:"0s" help:"How long to wait until the rotation is complete on every node. By default it continues in the background."`
 }
 
 func (c *rotation) run(ctx context.Context, t feature.Terminal, api *client.Client, begin func(context.Context) (client.Fleet, error),

@@ -25,8 +25,8 @@ type ListCmd struct {
 	Show   ListShowCmd   `cmd:"" several:"" help:"Show a list, or its entries."`
 	Put    ListPutCmd    `cmd:"" help:"Replace a list by what is in a file, or create it."`
 	Patch  ListPatchCmd  `cmd:"" several:"" help:"Add and remove entries, or describe a list."`
-	Rm     ListRmCmd     `cmd:"" aliases:"remove" several:"" help:"Delete a list that no block is on."`
-	Source ListSourceCmd `cmd:"" help:"Make the fleet load a list from a URL or a file at an interval."`
+	Rm     ListRmCmd     `cmd:"" aliases:"remove" several:"" help:"Delete a list that no block uses."`
+	Source ListSourceCmd `cmd:"" help:"Set the feed of a list: a URL or a file from which the fleet reloads it at an interval."`
 }
 
 // ListLsCmd lists lists.
@@ -136,7 +136,7 @@ type ListPutCmd struct {
 	File        string        `arg:"" help:"File with addresses, networks or ranges: plain, a feed, a firewall's set or a table, also packed with gzip; - for standard input."`
 	Column      string        `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
 	SkipInvalid bool          `help:"Leave out lines that are not an address or CIDR. Without it, one such line prevents the change."`
-	Force       bool          `help:"Accept content that empties or shrinks a blocked list, or makes its block wider than the settings allow. Needs the scope admin."`
+	Force       bool          `help:"Accept content that empties or shrinks a blocked list, or makes its block wider than the settings allow. Needs the role admin."`
 	DryRun      bool          `help:"Change nothing and say what would happen."`
 	IfMatch     uint64        `sets:"If-Match,if_revision" placeholder:"REVISION" help:"Only if the list has this revision."`
 	Wait        bool          `help:"If there is a block on the list, wait until every live node has the change in its kernel."`
@@ -248,9 +248,9 @@ type ListPatchCmd struct {
 	Add         []string `placeholder:"PREFIX" help:"Address or CIDR to add; may be given more than once."`
 	Remove      []string `placeholder:"PREFIX" help:"Address or CIDR to remove. If a larger entry contains it, the rest of that entry stays."`
 	Owner       *string  `clear:"" help:"Who is responsible for it."`
-	Note        *string  `clear:"" help:"Note of the list, for people."`
+	Note        *string  `clear:"" help:"Free-text note about the list."`
 	SkipInvalid bool     `help:"Leave out what is not a valid address or CIDR."`
-	Force       bool     `help:"Allow a change that empties or shrinks a blocked list, or makes its block wider than the settings allow. Needs the scope admin."`
+	Force       bool     `help:"Allow a change that empties or shrinks a blocked list, or makes its block wider than the settings allow. Needs the role admin."`
 	IfMatch     uint64   `sets:"If-Match,if_revision" placeholder:"REVISION" help:"Only if the list has this revision."`
 	Wait        bool     `help:"If there is a block on the list, wait until every live node has the change in its kernel."`
 	Writing

@@ -40,11 +40,11 @@ func (c *VersionCmd) Run(_ context.Context, t feature.Terminal) error {
 type cli struct {
 	Globals
 
-	Agent    AgentCmd    `cmd:"" help:"Run the peer of this node. For its logs: journalctl -u palisade."`
+	Agent    AgentCmd    `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
 	Boot     BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
 	Block    BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
 	Unblock  UnblockCmd  `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
-	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end by themselves, soonest first."`
+	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
 	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
 	List     ListCmd     `cmd:"" help:"Show, put and change lists of prefixes."`
@@ -55,22 +55,22 @@ type cli struct {
 	Session  SessionCmd  `cmd:"" help:"Show and end logins."`
 	Node     NodeCmd     `cmd:"" help:"Show the nodes of the fleet."`
 	Explain  ExplainCmd  `cmd:"" help:"Say what happens to a packet and why, or which blocks apply to a VM."`
-	Audit    AuditCmd    `cmd:"" help:"Show, export and verify the record of every change."`
+	Audit    AuditCmd    `cmd:"" help:"Show, export and verify the audit log, which records every change."`
 	Events   EventCmd    `cmd:"" help:"Follow all changes as they happen."`
 	Status   StatCmd     `cmd:"" help:"Show the status of this node, and of the fleet as it sees it."`
 	Debug    DebugCmd    `cmd:"" help:"Find out what is wrong with a node."`
 
 	Init      InitCmd      `cmd:"" help:"Form a new fleet, with this node as its first."`
 	Join      JoinCmd      `cmd:"" help:"Join this node to a fleet."`
-	Check     CheckCmd     `cmd:"" help:"Try this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
+	Check     CheckCmd     `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
 	Uninstall UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
 	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
 	CA        CACmd        `cmd:"" name:"ca" help:"Show and rotate the fleet's certificate authority."`
-	GossipKey GossipKeyCmd `cmd:"" help:"Rotate the key of the gossip."`
+	GossipKey GossipKeyCmd `cmd:"" help:"Rotate the gossip encryption key."`
 
 	Backup  BackupCmd  `cmd:"" help:"Make and check backups."`
-	Restore RestoreCmd `cmd:"" help:"Bring a fleet back from a backup, on this node."`
-	Recover RecoverCmd `cmd:"" help:"Go on from this node alone, after the quorum was lost for good."`
+	Restore RestoreCmd `cmd:"" help:"Restore a fleet from a backup, on this node."`
+	Recover RecoverCmd `cmd:"" help:"Restart the fleet from this node alone, after the quorum was permanently lost."`
 	Settle  SettleCmd  `cmd:"" help:"After a recovery: allow nodes to remove blocks and other restrictions that only they still have."`
 
 	Hook HookCmd `cmd:"" help:"Commands that other programs of this node call."`

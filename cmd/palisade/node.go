@@ -23,7 +23,7 @@ type NodeCmd struct {
 	Drain   NodeDrainCmd   `cmd:"" several:"" help:"Take a node out of the voters, and show its VMs."`
 	Undrain NodeUndrainCmd `cmd:"" several:"" help:"Let a node be a voter again."`
 	Bypass  NodeBypassCmd  `cmd:"" help:"In an emergency: take Palisade out of this node's packet path, also without agent or quorum."`
-	Retire  NodeRetireCmd  `cmd:"" help:"Remove a node from the fleet for ever."`
+	Retire  NodeRetireCmd  `cmd:"" help:"Remove a node from the fleet permanently."`
 
 	kong.Plugins // commands that features add
 }

@@ -35,7 +35,7 @@ func (c *NodeBypassCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	printf(g, "Palisade is bypassed on this node, also after a reboot: blocked VMs are ONLINE here. To end that: palisade node bypass --undo\n")
 	if len(moved) > 0 {
-		printf(g, "Links stay for these moved VMs, which have no other way to their network: %s\n", cell(strings.Join(moved, ", ")))
+		printf(g, "Tunnels stay for these moved VMs, which have no other way to their network: %s\n", cell(strings.Join(moved, ", ")))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ type NodeDrainCmd struct {
 func (c *NodeDrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, false, client.Write{Key: c.Key})
 	return show(t, n, err, func(n *client.Node) error {
-		printf(t, "%s is drained: it goes on enforcing, and votes no more once another node has taken its place\n", cell(n.ID))
+		printf(t, "%s is drained: it keeps enforcing, and votes no more once another node has taken its place\n", cell(n.ID))
 		if len(n.NeededBy) > 0 {
 			printf(t, "needed by %s\n", neededText(n.NeededBy))
 			printf(t, "other nodes take over now where they can; stop this one when palisade node show %s names no VM that needs it\n", cell(n.ID))
@@ -55,7 +55,7 @@ func (c *NodeUndrainCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 // NodeRetireCmd ends a node's membership.
 type NodeRetireCmd struct {
 	ID    string `arg:"" help:"Id of the node. It can never be used again."`
-	Force bool   `help:"Also if it was not drained, or VMs on other nodes need it: for a node that is gone for good."`
+	Force bool   `help:"Also if it was not drained, or VMs on other nodes need it: for a node that is permanently gone."`
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
@@ -73,7 +73,7 @@ func (c *NodeRetireCmd) Run(ctx context.Context, t feature.Terminal, api *client
 
 // SettleCmd allows nodes to remove blocks that only their kernels still have.
 type SettleCmd struct {
-	Epoch uint64 `arg:"" help:"The fleet's epoch, as palisade ca show and the problem of the nodes give it."`
+	Epoch uint64 `arg:"" help:"The fleet's epoch, as palisade ca show prints it."`
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 

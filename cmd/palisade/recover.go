@@ -18,7 +18,7 @@ import (
 type RecoverCmd struct {
 	configFlag
 	LoseQuorum string `name:"yes-lose-quorum" placeholder:"FLEET" help:"Do it without asking; FLEET must be the fleet's id."`
-	Backup     string `placeholder:"FILE" positional:"" help:"A backup of this fleet, for the key to its secrets, where this node has none because it did not vote."`
+	Backup     string `placeholder:"FILE" positional:"" help:"A backup of this fleet. A non-voter needs it, because only voters and backups have the key to the fleet's secrets."`
 	backupKey
 }
 
@@ -38,7 +38,7 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 			return err
 		}
 		if found.Fleet != p.Fleet {
-			return fmt.Errorf("%s is a backup of the fleet %s, this node is of the fleet %s", c.Backup, found.Fleet, p.Fleet)
+			return fmt.Errorf("%s is a backup of the fleet %s, this node belongs to the fleet %s", c.Backup, found.Fleet, p.Fleet)
 		}
 		seal = found.SealKey
 	}

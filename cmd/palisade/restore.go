@@ -25,12 +25,12 @@ type RestoreCmd struct {
 	backupKey
 	ConfirmLosses *int   `placeholder:"N" help:"Accept that N blocks and other things that exist now are lost; N must be the exact number. Without it, the command loses none of them."`
 	Keep          bool   `help:"Keep present blocks, quotas and exceptions that the backup does not have, as far as that is possible."`
-	NoFiles       bool   `help:"Leave out the backup's traffic sums, abuse reports and images, which need twice their size on this disk for a moment."`
-	Yes           bool   `help:"Do it without asking. It does not stand for --confirm-losses."`
+	NoFiles       bool   `help:"Leave out the backup's traffic totals, abuse reports and images, which need twice their size on this disk for a moment."`
+	Yes           bool   `help:"Do it without asking. This does not imply --confirm-losses."`
 	Again         bool   `help:"Restore the backup although this node has restored it already."`
 	SkipCheck     bool   `help:"Do not check a new machine first; see palisade check."`
 	DryRun        bool   `help:"Only say what would happen."`
-	Name          string `help:"Name of this node, for people, if it is new to the fleet."`
+	Name          string `help:"Display name of this node, if it is new to the fleet."`
 	Zone          string `help:"Zone of this node, if it is new to the fleet."`
 }
 
@@ -83,7 +83,7 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	if _, known := content.Store.View().Node(p.Node); !known && !p.New {
 		return fmt.Errorf("node %s is not in this backup; restore it on a node that is. To restore it here as on a new machine, "+
-			"move %s away, and remove node.id from %s", p.Node, n.DataDir, c.Config)
+			"move %s aside, and remove node.id from %s", p.Node, n.DataDir, c.Config)
 	}
 	if !c.NoFiles {
 		p.Archive = io.NewSectionReader(archive, 0, math.MaxInt64)

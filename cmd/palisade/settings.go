@@ -10,7 +10,7 @@ import (
 // SettingsCmd has the commands for the fleet's settings.
 type SettingsCmd struct {
 	Show SettingsShowCmd `cmd:"" help:"Show the fleet's settings."`
-	Set  SettingsSetCmd  `cmd:"" help:"Change the fleet's settings; what is not named stays."`
+	Set  SettingsSetCmd  `cmd:"" help:"Change the fleet's settings. Those that you do not name stay as they are."`
 }
 
 // SettingsShowCmd shows the settings.
@@ -47,8 +47,8 @@ func printSettings(t feature.Terminal, s *client.Settings) error {
 	printf(t, "  session-lifetime     is logged out after %s in any case\n", plainSpan(s.SessionLifetime))
 	printf(t, "  admin-codes          %s: whether admins need one-time codes\n", s.AdminCodes)
 	printf(t, "VMs may use their registered addresses alone:\n")
-	printf(t, "  source-guard         %s, unless a VM says otherwise\n", s.SourceGuard)
-	printf(t, "tokens and users with the scope billing may keep an account from being blocked for unpaid for:\n")
+	printf(t, "  anti-spoofing        %s, unless a VM says otherwise\n", s.SourceGuard)
+	printf(t, "tokens and users with the role billing may keep an account from being blocked for unpaid for:\n")
 	printf(t, "  billing-grace        %s\n", plainSpan(s.BillingGrace))
 	printf(t, "  operator-grace       %s\n", plainSpan(s.OperatorGrace))
 	return nil
@@ -62,15 +62,15 @@ type SettingsSetCmd struct {
 	RedirectText      *string `clear:"" placeholder:"TEXT" help:"Text of the page."`
 	RedirectLink      *string `clear:"" placeholder:"URL" help:"Link on the page, for example to pay; empty for none."`
 	Voters            *int    `placeholder:"N" help:"How many nodes vote: 1, 3, 5 or 7."`
-	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter is dead before another node takes its place, for example 5m."`
+	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter must be unreachable before another node replaces it, for example 5m."`
 	SourceGuard       *string `enum:"on,off" placeholder:"on|off" help:"Anti-spoofing: let VMs use only their registered addresses, unless a VM has a setting of its own."`
 	ForgetVMsAfter    *span   `name:"forget-vms-after" placeholder:"TIME" help:"How long a VM stays in the state after its hypervisor no longer has it, for example 30d."`
 	SessionIdle       *span   `placeholder:"TIME" help:"How long a session on the web page lasts without use, for example 15m."`
 	SessionLifetime   *span   `placeholder:"TIME" help:"How long a session on the web page lasts at most, for example 8h."`
-	AdminCodes        *string `enum:"on,off" placeholder:"on|off" help:"Let admins who log in with a password do nothing until they have set up one-time codes."`
+	AdminCodes        *string `enum:"on,off" placeholder:"on|off" help:"Require one-time codes (TOTP) of admins who log in with a password."`
 	MinListShare      *uint32 `placeholder:"PERCENT" help:"Smallest size of the new content of a blocked list that is accepted without --force, in percent of the present entries."`
 	OperatorGrace     *span   `placeholder:"TIME" help:"For how long operators may pause a block of billing or a policy, for example 7d."`
-	BillingGrace      *span   `placeholder:"TIME" help:"How far ahead the scope billing may set do_not_block_until of accounts, for example 14d."`
+	BillingGrace      *span   `placeholder:"TIME" help:"How far ahead the role billing may set do_not_block_until of accounts, for example 14d."`
 	Writing
 }
 

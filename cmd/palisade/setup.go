@@ -74,7 +74,7 @@ func (n *newNode) resume() error {
 	case id == "":
 		return nil
 	case !setup.HasMembersAddress(&n.Config):
-		return fmt.Errorf("this node belongs to a fleet already, as %s at another address. If its disk is a copy, move %s away; "+
+		return fmt.Errorf("this node belongs to a fleet already, as %s at another address. If its disk is a copy, move %s aside; "+
 			"otherwise give the earlier --address, or fill in %s", id, n.DataDir, n.flags.Config)
 	case strings.HasPrefix(id, n.values.ID+"-"):
 		n.values.ID, n.values.Name = id, n.values.ID
@@ -133,7 +133,7 @@ func (n *newNode) save(t feature.Terminal) error {
 		return nil
 	}
 	if err := setup.Write(n.flags.Config, n.blank.Filled(n.values)); err != nil {
-		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w; mend that, and repeat the command", n.Node.ID, err)
+		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w; fix that, and repeat the command", n.Node.ID, err)
 	}
 	if !t.JSON() {
 		printf(t, "wrote %s: node %s at %s, hypervisor %v\n", cell(n.flags.Config), cell(n.Node.ID), n.values.Address, n.Inventory.Driver)

@@ -16,7 +16,7 @@ import (
 
 // StatCmd shows the status of the node that answers.
 type StatCmd struct {
-	Wait    bool          `help:"Wait until this node is well: it has a quorum, its kernel is up to date, and it has no critical problem."`
+	Wait    bool          `help:"Wait until this node is healthy: it has a quorum, its kernel is up to date, and it has no critical problem."`
 	Timeout time.Duration `default:"2m" help:"How long to wait."`
 	Ignore  []string      `placeholder:"CODE" help:"With --wait: do not wait for these problems to end, for example bypassed."`
 }

@@ -86,7 +86,7 @@ func newTableWriter(w io.Writer, head ...string) tableWriter {
 		return out
 	}
 	t := &textTable{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)}
-	fmt.Fprintln(t.w, strings.Join(head, "\t"))
+	fmt.Fprintln(t.w, strings.Join(standardHeadings(head), "\t"))
 	return t
 }
 

@@ -48,11 +48,11 @@ const firstToken = "init"
 
 // TokenCreateCmd creates a token. Only the secret goes to standard output, so that it can be written to a file without being shown.
 type TokenCreateCmd struct {
-	Name      string   `arg:"" help:"Name: what the token does appears in the audit as token:NAME."`
+	Name      string   `arg:"" help:"Name: what the token does appears in the audit log as token:NAME."`
 	Scope     string   `required:"" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker" help:"What it may do: admin, operator, billing, auditor, viewer, metrics, reporter or blocker."`
 	From      []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
-	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it ends: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
-	IfMissing bool     `help:"If a valid token has this name, scope and --from, say so and exit with 0; no secret is printed."`
+	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it expires: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
+	IfMissing bool     `help:"If a valid token has this name, role and --from, say so and exit with 0; no secret is printed."`
 }
 
 func (c *TokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
@@ -74,9 +74,9 @@ func (c *TokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	return show(t, token, err, func(token *client.NewToken) error {
 		printf(t, "%s\n", cell(token.Secret))
 		if c.Expires == nil {
-			t.Note("the token %s ends at %s; --expires says when, or never\n", cell(token.Name), local(token.ExpiresAt))
+			t.Note("the token %s expires at %s; --expires says when, or never\n", cell(token.Name), local(token.ExpiresAt))
 		} else if !token.ExpiresAt.IsZero() {
-			t.Note("the token %s ends at %s\n", cell(token.Name), local(token.ExpiresAt))
+			t.Note("the token %s expires at %s\n", cell(token.Name), local(token.ExpiresAt))
 		}
 		return nil
 	})

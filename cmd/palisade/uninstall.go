@@ -25,7 +25,7 @@ import (
 type UninstallCmd struct {
 	configFlag
 	Yes   bool `help:"Do it. Without this flag, nothing is changed."`
-	Force bool `help:"Also if the fleet can't be told, or moved VMs lose their network."`
+	Force bool `help:"Also if the fleet is unreachable, or moved VMs lose their network."`
 }
 
 func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
@@ -86,7 +86,7 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 	return printDone(g, "Palisade is removed from this node\n")
 }
 
-const quorumWarning = "If this node votes, the others may lose their QUORUM for good. If it is the only voter, they then need a backup."
+const quorumWarning = "If this node votes, the others may lose their QUORUM permanently. If it is the only voter, they then need a backup."
 
 // runningNode returns the id of the member that answers on the socket, "" if none does.
 func runningNode(ctx context.Context, g *Globals) string {

@@ -80,10 +80,10 @@ func (f *PasswordFlags) ask(g *Globals, user string) (string, error) {
 
 // UserAddCmd creates a user.
 type UserAddCmd struct {
-	Name  string `arg:"" help:"Name: what the user does appears in the audit as user:NAME."`
+	Name  string `arg:"" help:"Name: what the user does appears in the audit log as user:NAME."`
 	Scope string `required:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 	PasswordFlags
-	IfMissing bool `help:"If the user exists with this scope, say so and exit with 0; the password stays."`
+	IfMissing bool `help:"If the user exists with this role, say so and exit with 0; the password stays."`
 }
 
 // Run implements the command. A user that exists is left alone.
@@ -92,7 +92,7 @@ func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	case err == nil && c.IfMissing && u.Scope == c.Scope:
 		return alreadySo(g, "there is a user "+c.Name)
 	case err == nil:
-		return usagef("there is a user %q; passwd and scope change it", c.Name)
+		return usagef("the user %q exists already; change it with user passwd or user role", c.Name)
 	case !isNotFound(err):
 		return err
 	}
@@ -139,7 +139,7 @@ func (c *UserScopeCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 }
 
 func printUser(t feature.Terminal, u *client.User) error {
-	printf(t, "%s  scope %s\n", cell(u.Name), cell(u.Scope))
+	printf(t, "%s  role %s\n", cell(u.Name), cell(u.Scope))
 	return nil
 }
 
@@ -155,7 +155,7 @@ func (c *UserCodesCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 // UserRmCmd deletes users.
 type UserRmCmd struct {
 	Names  []string `arg:"" name:"name" help:"Names, as user ls shows them."`
-	Tokens bool     `help:"Also delete the API tokens and join tokens that the users made. Without it, they are named and go on working: a program may need one."`
+	Tokens bool     `help:"Also delete the API tokens and join tokens that the users made. Without it, they are named and keep working: a program may need one."`
 }
 
 func (c *UserRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
@@ -187,7 +187,7 @@ func printLeft(t feature.Terminal, u *client.User, deleted bool) {
 		case deleted:
 			t.Note("the %s that %s made are deleted, too: %s\n", kind.what, u.Name, list)
 		default:
-			t.Note("warning: %s that %s made go on working: %s; to delete them: palisade %s rm %s\n", kind.what, u.Name, list, kind.remove, list)
+			t.Note("warning: %s that %s made keep working: %s; to delete them: palisade %s rm %s\n", kind.what, u.Name, list, kind.remove, list)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func migrationText(m *client.Migration) string {
 
 // VMShowCmd shows one VM.
 type VMShowCmd struct {
-	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
 }
 
 func (c *VMShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
@@ -239,7 +239,7 @@ func boundTo(s *client.SourceGuard) string {
 
 // VMSetCmd changes those declared properties of a VM that are given as flags.
 type VMSetCmd struct {
-	VM          string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
+	VM          string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
 	Name        *string  `clear:"" single:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
 	Owner       *string  `clear:"" help:"Account that owns it; empty for none. If the node's inventory names an owner, its next report brings that back."`
 	Address     []string `sets:"addresses" sep:"none" single:"" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
@@ -299,7 +299,7 @@ func noteReplaced(t feature.Terminal, before, after []string) {
 
 // VMRmCmd removes a VM from the fleet's state.
 type VMRmCmd struct {
-	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
 	Writing
 }
 

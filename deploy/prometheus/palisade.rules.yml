@@ -9,8 +9,8 @@ groups:
           severity: warning
         annotations:
           summary: 'The agent of {{ $labels.instance }} can''t be reached'
-          description: 'Prometheus can''t scrape it. Its kernel goes on enforcing the blocks that it has, but receives no changes.'
-          runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is gone for good: `palisade node retire`.'
+          description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
+          runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoLeader
         expr: 'sum by (job) (palisade_cluster_is_leader) == 0'
@@ -20,7 +20,7 @@ groups:
         annotations:
           summary: 'No node leads the fleet'
           description: 'Nothing can be changed. All blocks stay in force.'
-          runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is lost for good: `palisade recover`.'
+          runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is permanently lost: `palisade recover`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoQuorum
         expr: 'palisade_cluster_has_quorum == 0'
@@ -29,7 +29,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} has no contact to a leader'
-          description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel goes on enforcing.'
+          description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel keeps enforcing.'
           runbook: 'If other nodes have a leader, check the network between this node and them. Otherwise follow the advice for PalisadeNoLeader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCannotCommit
@@ -38,7 +38,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The leader {{ $labels.instance }} can''t commit'
-          description: 'Its writes have not been committed for {{ $value | humanizeDuration }}. After 10 s, the process ends itself so that another node can lead.'
+          description: 'Its writes have not been committed for {{ $value | humanizeDuration }}. After 10 s, the process exits so that another node can lead.'
           runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeKernelBehind
@@ -96,7 +96,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Blocked packets pass on {{ $labels.instance }}'
-          description: 'The node sends itself test packets that its kernel must drop. They arrived twice in a row.'
+          description: 'The node sexits test packets that its kernel must drop. They arrived twice in a row.'
           runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCanarySilent
@@ -144,7 +144,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The disk of {{ $labels.instance }} is slow'
-          description: 'Writing entries of the log took {{ $value | humanizeDuration }}. If a write takes 5 s, the process ends itself so that another node can lead.'
+          description: 'Writing entries of the log took {{ $value | humanizeDuration }}. If a write takes 5 s, the process exits so that another node can lead.'
           runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeInventoryFailing
@@ -174,8 +174,8 @@ groups:
           severity: warning
         annotations:
           summary: 'The leader has no contact to {{ $value }} nodes'
-          description: 'Their kernels go on enforcing the blocks that they have, but receive no changes.'
-          runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are gone for good.'
+          description: 'Their kernels keep enforcing the blocks that they have, but receive no changes.'
+          runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are permanently gone.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeElections
         expr: 'changes(palisade_cluster_term[15m]) > 5'
@@ -193,7 +193,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The certificate of {{ $labels.instance }} ends soon'
-          description: 'It ends in {{ $value | humanizeDuration }}. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
+          description: 'It expires in {{ $value | humanizeDuration }}. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
           runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeAuditFailing

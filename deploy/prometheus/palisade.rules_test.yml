@@ -13,8 +13,8 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'warning'}
             exp_annotations:
-              description: 'Prometheus can''t scrape it. Its kernel goes on enforcing the blocks that it has, but receives no changes.'
-              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is gone for good: `palisade node retire`.'
+              description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
+              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The agent of n1:8440 can''t be reached'
   - name: PalisadeNodeDown does not fire
@@ -38,7 +38,7 @@ tests:
           - exp_labels: {job: 'palisade', severity: 'critical'}
             exp_annotations:
               description: 'Nothing can be changed. All blocks stay in force.'
-              runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is lost for good: `palisade recover`.'
+              runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is permanently lost: `palisade recover`.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'No node leads the fleet'
   - name: PalisadeNoLeader does not fire
@@ -61,7 +61,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'critical'}
             exp_annotations:
-              description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel goes on enforcing.'
+              description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel keeps enforcing.'
               runbook: 'If other nodes have a leader, check the network between this node and them. Otherwise follow the advice for PalisadeNoLeader.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'n1:8440 has no contact to a leader'
@@ -85,7 +85,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'critical'}
             exp_annotations:
-              description: 'Its writes have not been committed for 6s. After 10 s, the process ends itself so that another node can lead.'
+              description: 'Its writes have not been committed for 6s. After 10 s, the process exits so that another node can lead.'
               runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The leader n1:8440 can''t commit'
@@ -237,7 +237,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', code: 'canary_passes', severity: 'critical'}
             exp_annotations:
-              description: 'The node sends itself test packets that its kernel must drop. They arrived twice in a row.'
+              description: 'The node sexits test packets that its kernel must drop. They arrived twice in a row.'
               runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Blocked packets pass on n1:8440'
@@ -367,7 +367,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'warning'}
             exp_annotations:
-              description: 'Writing entries of the log took 3s. If a write takes 5 s, the process ends itself so that another node can lead.'
+              description: 'Writing entries of the log took 3s. If a write takes 5 s, the process exits so that another node can lead.'
               runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The disk of n1:8440 is slow'
@@ -443,8 +443,8 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'warning'}
             exp_annotations:
-              description: 'Their kernels go on enforcing the blocks that they have, but receive no changes.'
-              runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are gone for good.'
+              description: 'Their kernels keep enforcing the blocks that they have, but receive no changes.'
+              runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are permanently gone.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The leader has no contact to 1 nodes'
   - name: PalisadePeersSilent does not fire
@@ -497,7 +497,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'critical'}
             exp_annotations:
-              description: 'It ends in 9d 22h 55m 0s. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
+              description: 'It expires in 9d 22h 55m 0s. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
               runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The certificate of n1:8440 ends soon'

@@ -23,11 +23,11 @@ type commands struct {
 
 type exceptCmd struct {
 	Block   string  `arg:"" help:"Id of a block on all VMs."`
-	Target  string  `arg:"" optional:"" names:"vm" help:"VM id, or a name that only one VM has; an account or a remote network with its flag."`
+	Target  string  `arg:"" optional:"" names:"vm" help:"VM id, or a unique name; an account or a remote network with its flag."`
 	Account bool    `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
 	Remote  bool    `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
-	Note    string  `help:"Why, for people."`
-	For     string  `sets:"duration" placeholder:"DURATION" help:"End by itself after this time, for example 30d or 1y."`
+	Note    string  `help:"Free-text note: why it is protected."`
+	For     string  `sets:"duration" placeholder:"DURATION" help:"End automatically after this time, for example 30d or 1y."`
 	Billing *string `xor:"sort" enum:",allow,deny" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
 }
 

@@ -22,11 +22,11 @@ func New() feature.Feature {
 			Leading: []feature.Loop{{Name: "policies", Run: w.Run}},
 			Problems: []feature.Problem{{
 				Code: "policy_limit", Severity: fsm.Warning,
-				Advice: "See palisade answer ls: accept or decline each, or raise max_vms of the policy if it is right.",
+				Advice: "Accept or decline each proposal in palisade response ls. If the policy is right, raise its --max-vms.",
 				Look:   w.problem,
 			}, {
 				Code: "policy_older", Severity: fsm.Warning,
-				Advice: "Set the policy again: as it is, to have it act on the new kinds, or with --on for the kinds that you mean.",
+				Advice: "Save the policy again with palisade policy set: unchanged to act on the new kinds too, or with --on for the kinds that you want.",
 				Look:   func(time.Time) string { text, _ := w.older.Load().(string); return text },
 			}, {
 				Code: "syn_proxy_impossible", Severity: fsm.Warning,

@@ -16,14 +16,14 @@ import (
 )
 
 type commands struct {
-	Policy policyCmd `cmd:"" help:"Set what follows an incident: nothing, a proposal, or blocks that come by themselves."`
+	Policy policyCmd `cmd:"" help:"Set the response to incidents: nothing, a proposal, or automatic blocks."`
 	Answer answerCmd `cmd:"" help:"Show what policies did about incidents, and accept or decline what they propose."`
 }
 
 type policyCmd struct {
 	Ls  policyLsCmd  `cmd:"" aliases:"list" list:"" help:"List policies."`
 	Set policySetCmd `cmd:"" help:"Create or replace a policy."`
-	Rm  policyRmCmd  `cmd:"" several:"" help:"Remove a policy. Its blocks end by themselves."`
+	Rm  policyRmCmd  `cmd:"" several:"" help:"Remove a policy. Its blocks end automatically."`
 }
 
 type policyLsCmd struct{}
@@ -59,14 +59,14 @@ func (*policyLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type policySetCmd struct {
 	Name    string   `arg:"" help:"Name of the policy."`
-	On      []string `placeholder:"KIND" help:"Kinds of incidents, as in palisade incident ceilings. Or of reports, such as report_guessing. Without any: all but those about traffic quotas and reports."`
-	VM      string   `placeholder:"VM" xor:"whom" help:"Only incidents of this VM: its id, or a name that only one has."`
+	On      []string `placeholder:"KIND" help:"Kinds of incidents, as in palisade incident thresholds, or of reports, such as report_brute_force. By default, all kinds except those about traffic quotas and reports."`
+	VM      string   `placeholder:"VM" xor:"whom" help:"Only incidents of this VM: its id, or a unique name."`
 	Account string   `placeholder:"ID" xor:"whom" help:"Only incidents of VMs of this account."`
-	Mode    string   `enum:"tell,propose,act" default:"propose" help:"tell: no block; propose: somebody accepts the blocks (palisade answer accept); act: they come by themselves."`
+	Mode    string   `enum:"tell,propose,act" default:"propose" help:"tell: never block; propose: block once somebody accepts (palisade response accept); act: block automatically."`
 	Step    []string `sets:"steps" sep:"none" placeholder:"STEP" help:"What the policy does. A block: \"drop\", \"limit 10mbit out\", \"ports tcp/25,tcp/465 out\". Or \"abused\" to close the ports that the incident is about, \"sources\" to drop the packets of proven attackers, or \"synproxy 443\" to have the VM's node answer connection requests. Add \"public\" to ports, limit or abused to spare private traffic. A step such as \"+5m drop\" follows if the incident still lasts after five minutes. Can be repeated."`
 	Lasts   string   `default:"10m" placeholder:"DURATION" help:"How long blocks stay after the incident, 1m to 24h."`
 	MaxVMs  int      `name:"max-vms" default:"10" help:"The largest number of VMs on which the policy acts within an hour. Beyond that it only proposes."`
-	Trial   bool     `help:"When the customer says on his page that he has fixed the abuse, lift the blocks until it returns."`
+	Trial   bool     `help:"When the customer says on their page that they have fixed the abuse, lift the blocks until it returns."`
 	DryRun  bool     `help:"Change nothing; show what the policy would have done in the last day."`
 }
 
@@ -146,7 +146,7 @@ func (c *policyRmCmd) Run(ctx context.Context, t feature.Terminal) error {
 type answerCmd struct {
 	Ls      lsCmd      `cmd:"" aliases:"list" list:"since,until" help:"List what policies did or propose to do, the newest first."`
 	Accept  acceptCmd  `cmd:"" several:"" help:"Put the proposed blocks on the VM."`
-	Decline declineCmd `cmd:"" several:"" help:"Decline a proposal, or stop a policy; its blocks end by themselves."`
+	Decline declineCmd `cmd:"" several:"" help:"Decline a proposal, or stop a policy; its blocks end automatically."`
 }
 
 type lsCmd struct {
@@ -192,7 +192,7 @@ func (l *ListedAnswer) row() []string {
 }
 
 type acceptCmd struct {
-	Incident string `arg:"" help:"Id of the incident, as in: palisade answer ls"`
+	Incident string `arg:"" help:"Id of the incident, as in: palisade response ls"`
 }
 
 func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -200,7 +200,7 @@ func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type declineCmd struct {
-	Incident string `arg:"" help:"Id of the incident, as in: palisade answer ls"`
+	Incident string `arg:"" help:"Id of the incident, as in: palisade response ls"`
 }
 
 func (c *declineCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -215,5 +215,5 @@ func settle(ctx context.Context, t feature.Terminal, id, verb string) error {
 	if t.JSON() {
 		return t.PrintJSON(out)
 	}
-	return t.PrintText(fmt.Sprintf("the answer to incident %s is %s\n", id, out.State))
+	return t.PrintText(fmt.Sprintf("the response to incident %s is %s\n", id, out.State))
 }

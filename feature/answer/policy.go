@@ -28,11 +28,11 @@ type Policy struct {
 	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but those about traffic quotas and reports. For kinds of later releases it then only proposes" example:"mail"`
 	VM      string        `json:"vm,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of this VM: its id, or a name that only one has"`
 	Account string        `json:"account,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of VMs of this account"`
-	Mode    string        `json:"mode,omitempty" enum:"tell,propose,act" default:"tell" doc:"tell: no block; propose: somebody has to accept the blocks; act: they come by themselves"`
+	Mode    string        `json:"mode,omitempty" enum:"tell,propose,act" default:"tell" doc:"tell: never block; propose: block once somebody accepts; act: block automatically"`
 	Steps   []StepRequest `json:"steps,omitempty" nullable:"false" maxItems:"8" doc:"Blocks on the VM, the mildest first"`
 	Lasts   string        `json:"lasts,omitempty" maxLength:"32" default:"10m" doc:"How long the blocks stay after the incident has ended: 1m to 24h. Twice as long if the incident comes back within a day, and so on, up to 24h"`
 	MaxVMs  int           `json:"max_vms,omitempty" minimum:"1" maximum:"10000" default:"10" doc:"The largest number of VMs on which the policy acts within an hour, in the whole fleet. Beyond that it only proposes"`
-	Trial   bool          `json:"trial,omitempty" doc:"When the customer says that he has fixed the abuse, its blocks are lifted until the abuse returns"`
+	Trial   bool          `json:"trial,omitempty" doc:"When the customer says that they have fixed the abuse, its blocks are lifted until the abuse returns"`
 
 	Generation int    `json:"generation,omitempty" doc:"Which kinds of incidents existed when it was set. It is ignored in requests"`
 	Warning    string `json:"warning,omitempty" doc:"What it can't do now. It is ignored in requests"`

@@ -34,7 +34,7 @@ type Would struct {
 type WouldBlock struct {
 	Step  int        `json:"step" doc:"Number of the step, from 1"`
 	From  time.Time  `json:"from"`
-	Until *time.Time `json:"until,omitempty" doc:"Missing if the incident still goes on"`
+	Until *time.Time `json:"until,omitempty" doc:"Missing while the incident is open"`
 }
 
 // preview applies a policy to the incidents since a time, as if it had replaced the stored policy of the same name. It does not consider

@@ -38,9 +38,9 @@ type Answer struct {
 	InForce  []feature.StepInForce `json:"in_force,omitempty" nullable:"false" doc:"Steps in force that are not blocks"`
 
 	Deadline  time.Time   `json:"deadline,omitzero" doc:"When the first step is taken, while that is still to come"`
-	OnTrial   bool        `json:"on_trial,omitempty" doc:"The customer has said that he has fixed it, so no step is in force until the abuse returns"`
+	OnTrial   bool        `json:"on_trial,omitempty" doc:"The customer has said that they have fixed it, so no step is in force until the abuse returns"`
 	Trials    []time.Time `json:"trials,omitempty" nullable:"false" doc:"When its trials began"`
-	TrialFrom time.Time   `json:"trial_from,omitzero" doc:"From when the customer can have a trial; missing if he can't"`
+	TrialFrom time.Time   `json:"trial_from,omitzero" doc:"From when the customer can have a trial; missing if they can't"`
 }
 
 // lasts reports whether the answer has effects that, unlike blocks, do not end by themselves.

@@ -58,7 +58,7 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	h := state.Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: state.Invited,
 		Until: s.node.Now().Add(tokenLife).Truncate(time.Second)}
 	if h.Role == state.Back && h.Address.IsValid() {
-		return nil, httpapi.RefuseField("body.address", h.Address, "is for fronts; a back needs no public address, and its own is not stored")
+		return nil, httpapi.RefuseField("body.address", h.Address, "is for entry hosts; an app host needs no public address, and its own is not stored")
 	}
 	id := state.NewID("h")
 	token := hostapi.Token{Nodes: c.NodesFor(id), Pin: c.Pins[len(c.Pins)-1], Role: h.Role, Secret: hostapi.NewSecret()}

@@ -26,7 +26,7 @@ func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 	for _, name := range b.Unlink {
 		i := slices.IndexFunc(a.Links, func(l state.VMLink) bool { return l.Name == strings.ToLower(name) })
 		if i < 0 {
-			return httpapi.Refuse(wire.CodeNotFound, "the app %s has no link %s", a.ID, httpapi.Echo(name))
+			return httpapi.Refuse(wire.CodeNotFound, "the app %s has no private connection %s", a.ID, httpapi.Echo(name))
 		}
 		a.Links = slices.Delete(a.Links, i, i+1)
 	}
@@ -58,12 +58,12 @@ func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
 	case !linkName.MatchString(l.Name) || l.Name == "localhost":
 		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", vm.ID, r.Port)
 	case i != same && i >= 0:
-		return fmt.Errorf("can't have the name %s, which leads to %s at %s; unlink that first", l.Name, a.Links[i].VM, a.Links[i].Address)
+		return fmt.Errorf("can't have the name %s, which leads to %s at %s; disconnect that first", l.Name, a.Links[i].VM, a.Links[i].Address)
 	case i != same:
-		return fmt.Errorf("is linked as %s already; use that name", a.Links[same].Name)
+		return fmt.Errorf("is connected as %s already; use that name", a.Links[same].Name)
 	case i < 0 && len(a.Links) == state.MaxLinks,
 		i >= 0 && len(a.Links[i].Ports) == state.MaxLinkPorts && !slices.Contains(a.Links[i].Ports, r.Port):
-		return fmt.Errorf("is too much: an app can have %d links with %d ports each", state.MaxLinks, state.MaxLinkPorts)
+		return fmt.Errorf("exceeds the limit: an app can have %d private connections with %d ports each", state.MaxLinks, state.MaxLinkPorts)
 	case i < 0:
 		for slices.ContainsFunc(a.Links, func(other state.VMLink) bool { return other.Slot == l.Slot }) {
 			l.Slot++
@@ -102,7 +102,7 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 	case slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(chosen) }):
 		return chosen, nil
 	case vm.State == fsm.VMGone:
-		return chosen, fmt.Errorf("is on no node at present; link %s when it is back", vm.ID)
+		return chosen, fmt.Errorf("is on no node at present; connect %s when it is back", vm.ID)
 	case len(all) == 0:
 		return chosen, fmt.Errorf("has no IPv4 address that the fleet knows; declare one for %s", vm.ID)
 	case len(all) == 1 && all[0].IsSingleIP() && !chosen.IsValid():

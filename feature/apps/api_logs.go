@@ -18,8 +18,8 @@ type logsInput struct {
 	Name   string    `path:"name" maxLength:"255"`
 	Since  time.Time `query:"since" doc:"Only lines that were written since this time"`
 	Limit  int       `query:"limit" minimum:"1" maximum:"5000" default:"200"`
-	Place  string    `query:"place" maxLength:"64" doc:"Only lines of this copy"`
-	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of an answer, to get the lines before those of that answer"`
+	Place  string    `query:"place" maxLength:"64" doc:"Only lines of this replica"`
+	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of a response, to get the lines before those of that response"`
 }
 
 func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
@@ -38,7 +38,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	}
 	if in.Cursor != "" {
 		if q.Before = logstore.ParseCursor(in.Cursor); q.Before == nil {
-			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier answer")
+			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier response")
 		}
 	}
 	var all []logstore.Line

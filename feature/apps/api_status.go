@@ -92,13 +92,13 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 		shown := show(p, place)
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {
-			failed = fmt.Sprintf("%s on host %s: %s", state.RoleOf(place.Front), place.Host, shown.Reason)
+			failed = fmt.Sprintf("%s %s: %s", state.RoleName(place.Front), place.Host, shown.Reason)
 		}
 		if !place.Front || !p.Runs(place) {
 			continue
 		}
 		if a.Sticky && a.Backs > 1 && p.LastReport(place).Level == 0 {
-			out.Reason = cmp.Or(out.Reason, "a front runs an earlier version of Palisade, which does not keep visitors with one copy")
+			out.Reason = cmp.Or(out.Reason, "an entry host runs an earlier version of Palisade, which does not keep visitors with one replica")
 		}
 		for _, at := range p.Hosts[place.Host].Addresses() {
 			if !a.Worker {

@@ -65,13 +65,13 @@ func New() feature.Feature {
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{live.Section()}},
 			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
-				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "See palisade app show and palisade host ls.",
+				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "Find the reason with palisade app show. Then start the unreachable hosts in palisade host ls, add hosts, or scale the app down.",
 				Look: func(time.Time) string { return s.placer.Problem() },
 			}, {
-				Code: "app_crashing", Severity: fsm.Warning, Advice: "See palisade app logs. palisade app rollback goes back to an earlier version.",
+				Code: "app_crashing", Severity: fsm.Warning, Advice: "Find the cause with palisade app logs. Fix the app, or return to an earlier version with palisade app rollback.",
 				Look: func(time.Time) string { return s.placer.CrashProblem() },
 			}, {
-				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "See palisade app show.",
+				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "Read the error in palisade app show. Check that the domain resolves to the entry hosts, and that they are reachable from the internet.",
 				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
 			Routes:   s.routes(),

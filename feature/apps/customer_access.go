@@ -164,7 +164,7 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapsh
 	}
 	out := s.status(p, a, leader)
 	for i := range out.Places {
-		out.Reason = strings.ReplaceAll(out.Reason, " on host "+out.Places[i].Host, "")
+		out.Reason = strings.ReplaceAll(out.Reason, " host "+out.Places[i].Host+":", " host:")
 		out.Places[i].Host, out.Places[i].HostName = "", ""
 		if out.Places[i].Role == state.Front { // it serves other apps, too
 			out.Reason, out.Places[i].Reason = strings.TrimSuffix(out.Reason, out.Places[i].Reason), ""
@@ -172,8 +172,8 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapsh
 			out.Places[i].Reason = "" // it may have the limits that the host's owner has set
 		}
 	}
-	if out.Reason == "front: " {
-		out.Reason = "a front does not work"
+	if out.Reason == "entry host: " {
+		out.Reason = "an entry host does not work"
 	}
 	if out.State == "blocked" {
 		out.Reason = "the account is blocked"

@@ -164,7 +164,7 @@ func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p
 	case place.Host != host || place.Key == p.Key:
 		return nil
 	case holder != "" && holder != p.ID:
-		return httpapi.Refuse(wire.CodeConflict, "another place has this key")
+		return httpapi.Refuse(wire.CodeConflict, "another replica has this key")
 	case place.Key != hostapi.Key{} && s.node.Now().Sub(o.ChangedAt) < keyPause:
 		return httpapi.Refuse(wire.CodeConflict, "the key was changed a moment ago")
 	}

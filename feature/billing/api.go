@@ -22,13 +22,13 @@ type limitInput struct {
 
 func routes() []httpapi.Route {
 	return []httpapi.Route{
-		httpapi.Get(path, "billing-limit", "Show how many accounts a caller with the scope billing may block within an hour", httpapi.ScopeViewer,
+		httpapi.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", httpapi.ScopeViewer,
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: httpapi.BillingRateOf(f.View())}, nil
 			}),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
-			Summary: "Set how many accounts a caller with the scope billing may block within an hour",
+			Summary: "Set how many accounts a caller with the role billing may block within an hour",
 		}, func(ctx context.Context, f httpapi.Fleet, in *limitInput) (*output, error) {
 			op := shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate(in.Body), nil)
 			if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
@@ -40,7 +40,7 @@ func routes() []httpapi.Route {
 }
 
 type commands struct {
-	Limit limitCmd `cmd:"" help:"Show or set how many accounts a caller with the scope billing may block within an hour."`
+	Limit limitCmd `cmd:"" help:"Show or set how many accounts a caller with the role billing may block within an hour."`
 }
 
 type limitCmd struct {

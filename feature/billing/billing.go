@@ -48,12 +48,12 @@ func New() feature.Feature {
 			}}},
 			Problems: []feature.Problem{{
 				Code: "billing_limit", Severity: fsm.Warning,
-				Advice: "If that is right, allow more with palisade account limit. " +
+				Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
 					"If not, its token is stolen: delete it, and lift what it has blocked.",
 				Look: func(time.Time) string { text, _ := reached.Load().(string); return text },
 			}, {
 				Code: "sync_refused", Severity: fsm.Warning,
-				Advice: "Somebody who has paid may still be blocked, or the reverse. Correct the list: this ends with its next clean run.",
+				Advice: "A customer who has paid may still be blocked, or the reverse. Correct the refused lines, and run the sync again.",
 				Look: func(time.Time) string {
 					if !leads.Load() { // one node of the fleet is enough
 						return ""

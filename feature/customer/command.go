@@ -16,8 +16,8 @@ import (
 type commands struct {
 	Customer struct {
 		Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
-		Link   linkCmd   `cmd:"" help:"Print a link to the page of an account."`
-		Revoke revokeCmd `cmd:"" several:"" help:"Revoke all links that were made for an account so far."`
+		Link   linkCmd   `cmd:"" help:"Print a signed URL of the page of an account."`
+		Revoke revokeCmd `cmd:"" several:"" help:"Revoke all signed URLs that were made for an account so far."`
 		Token  struct {
 			Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
 			Ls     tokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used_at" help:"List the tokens of an account."`
@@ -30,7 +30,7 @@ type siteCmd struct {
 	URL       string  `name:"url" help:"Where customers reach customer.listen, such as https://status.example.net."`
 	Name      string  `help:"Your company's name, as customers know it."`
 	Contact   *string `clear:"" help:"How customers reach your staff, such as support@example.net."`
-	ValidDays int     `placeholder:"DAYS" help:"How long a link works, up to 90; 14 by default."`
+	ValidDays int     `placeholder:"DAYS" help:"How long a signed URL works, up to 90; 14 by default."`
 }
 
 func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -84,7 +84,7 @@ func (c *revokeCmd) Run(ctx context.Context, t feature.Terminal) error {
 type tokenCreateCmd struct {
 	accountCmd
 	Label     string `help:"What the token is for."`
-	ValidDays int    `placeholder:"DAYS" help:"After how many days it ends; never by default."`
+	ValidDays int    `placeholder:"DAYS" help:"After how many days it expires; never by default."`
 }
 
 func (c *tokenCreateCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -144,7 +144,7 @@ func (p *pages) sayFixed(r *http.Request, page *accountPage) (ok bool) {
 	}
 	_, err := p.node.Commit(r.Context(), "customer:"+page.Account, ops...)
 	if err != nil {
-		p.node.Log.Warn("a customer's word that he has fixed something is not recorded", "err", err)
+		p.node.Log.Warn("a customer's word that they have fixed something is not recorded", "err", err)
 	}
 	return err == nil
 }

@@ -31,7 +31,7 @@ func tokenRoutes() []httpapi.Route {
 		httpapi.Get(path, "list-account-tokens", "List the tokens of an account", httpapi.ScopeAuditor, listTokens),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: httpapi.ScopeAdmin, Status: http.StatusCreated,
-			Summary: "Make a token with which a customer manages his own apps, at the customers' listener",
+			Summary: "Make a token with which a customer manages their own apps, at the customers' listener",
 			Codes:   []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
 		}, createToken),
 		httpapi.Handle(httpapi.Operation{

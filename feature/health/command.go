@@ -132,7 +132,7 @@ func details(n *NodeHealth) (rows [][]string) {
 		add("packets", "%.0f/s taken by the cores, %.0f/s dropped, %d waiting", b.Packets, b.Dropped, b.Waiting)
 	}
 	for _, c := range n.NICs {
-		add("card "+c.Name, "%.0f packets/s, %.0f/s dropped, %.0f/s with errors", c.Packets, c.Dropped, c.Errors)
+		add("NIC "+c.Name, "%.0f packets/s, %.0f/s dropped, %.0f/s with errors", c.Packets, c.Dropped, c.Errors)
 	}
 	if c := n.Conntrack; c != nil {
 		add("conntrack", "%d entries of %d (%s)", c.Entries, c.Max, percent(share(c.Entries, c.Max)))

@@ -11,7 +11,7 @@ type Figures struct {
 	Pressure  Pressure      `json:"pressure" doc:"Pressure stall information (PSI) of the kernel"`
 	Backlog   *Backlog      `json:"backlog,omitempty"`
 	Disks     []Disk        `json:"disks" nullable:"false" doc:"File systems of the data directory and of VMs' disks"`
-	NICs      []NetworkCard `json:"nics" nullable:"false" doc:"Physical network cards"`
+	NICs      []NetworkCard `json:"nics" nullable:"false" doc:"Physical NICs"`
 	Conntrack *Conntrack    `json:"conntrack,omitempty"`
 	Services  []Service     `json:"services" nullable:"false"`
 	Unknown   []Unknown     `json:"unknown" nullable:"false" doc:"What this node can't measure, with the reason"`
@@ -38,7 +38,7 @@ type CPU struct {
 type Core struct {
 	Core int `json:"core"`
 	Load
-	Packets *float64   `json:"packets" nullable:"true" doc:"Packets a second that it took from network cards and other cores; null if unknown"`
+	Packets *float64   `json:"packets" nullable:"true" doc:"Packets a second that it took from NICs and other cores; null if unknown"`
 	Curve   []*float32 `json:"curve" nullable:"false" doc:"Busy in each of the last steps, like the curve of all cores"`
 }
 

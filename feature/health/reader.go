@@ -79,7 +79,7 @@ func (r *reader) Read() *reading {
 	out.conntrack, err = r.conntrack()
 	note("conntrack", err)
 	out.nics, err = r.cards()
-	note("network cards", err)
+	note("NICs", err)
 	for _, f := range r.disks {
 		d, err := f.Look(r.sys)
 		if f.usual && errors.Is(err, fs.ErrNotExist) {

@@ -24,7 +24,7 @@ func IsCaseID(id string) bool { return strings.HasSuffix(id, caseMark) }
 // AllKinds returns Kinds, and then the kinds of cases.
 func AllKinds() []Kind {
 	return append(Kinds(), []Kind{
-		{Reported + "guessing", "reported password guessing", "connections to SSH and RDP in five minutes", true},
+		{Reported + "guessing", "reported brute force", "connections to SSH and RDP in five minutes", true},
 		{Reported + "mail", "reported spam", "connections to mail servers in five minutes", true},
 		{Reported + "scan", "reported port scan", "connections in five minutes that nobody answered", true},
 		{Reported + "flood", "reported flood", "", true},
@@ -54,9 +54,9 @@ type Case struct {
 	To          time.Time `json:"to"`
 	ConfirmedBy string    `json:"confirmed_by,omitempty" doc:"The person who has confirmed it, although no measurement has"`
 	LastReport  time.Time `json:"last_report" doc:"When the last report came, to the hour"`
-	Returned    time.Time `json:"returned,omitzero" doc:"When the abuse was measured again after the customer had said that he has fixed it"`
+	Returned    time.Time `json:"returned,omitzero" doc:"When the abuse was measured again after the customer had said that they have fixed it"`
 	ClosedBy    string    `json:"closed_by,omitempty" doc:"The person who has closed it"`
-	Why         string    `json:"why,omitempty" doc:"What the check rests on, in one English sentence; older cases have none"`
+	Why         string    `json:"why,omitempty" doc:"What the check is based on, in one English sentence; older cases have none"`
 	Normal      float64   `json:"normal,omitempty" doc:"Connections in five minutes at the rate of the VM's busiest minute in past_days"`
 	PastDays    int       `json:"past_days,omitempty" doc:"Number of days that show what is normal for the VM; missing if too few are known"`
 	Reporters   int       `json:"reporters,omitempty" doc:"Number of domains whose reports were needed to confirm it"`

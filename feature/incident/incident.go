@@ -28,9 +28,9 @@ type Incident struct {
 	Node    string     `json:"node" doc:"Where it was seen last"`
 	Kind    string     `json:"kind" enum:"reflection,syn_flood,fragments,icmp_flood,udp_flood,flood_in,volume_in,spread_in,mail,guessing,reflection_out,syn_flood_out,scan,fragments_out,icmp_flood_out,udp_flood_out,flood_out,volume_out,traffic_day,traffic_month,quota_near,quota_used,report_guessing,report_mail,report_scan,report_flood,report_phishing,report_malware,report_copyright,report_child_abuse,report_other"`
 	Began   time.Time  `json:"began"`
-	Ended   *time.Time `json:"ended,omitempty" doc:"Missing while it goes on"`
+	Ended   *time.Time `json:"ended,omitempty" doc:"Missing while it is open"`
 	Peak    float64    `json:"peak" doc:"The highest value so far"`
-	Ceiling float64    `json:"ceiling" doc:"From which value on it is one: the ceiling, or less for a VM that never has such traffic"`
+	Ceiling float64    `json:"ceiling" doc:"The value at which traffic becomes an incident: the threshold, or less for a VM that never has such traffic"`
 	Case    *Case      `json:"case,omitempty" doc:"Only of the kinds that begin with report_"`
 }
 
@@ -134,9 +134,9 @@ func Kinds() []Kind {
 		{"udp_flood", "UDP flood", "UDP packets a second that it does not answer", false},
 		{"flood_in", "many packets to it", "packets a second to it", false},
 		{"volume_in", "much traffic to it", "Mbit/s to it that it does not acknowledge", false},
-		{Spread, "attack on a whole network", "percent of a ceiling that its VMs get together", false},
+		{Spread, "carpet bombing", "percent of a threshold that its VMs get together", false},
 		{"mail", "mass mailing", "connections to mail servers a minute", true},
-		{"guessing", "password guessing", "connections to SSH and RDP a minute", true},
+		{"guessing", "brute force", "connections to SSH and RDP a minute", true},
 		{"reflection_out", "attackers use it as a reflector", "answers a second that are far larger than the questions", true},
 		{"syn_flood_out", "SYN flood from it", "connections a second to few addresses that come to nothing", true},
 		{"scan", "port scan", "connections a second that nobody answers", true},
@@ -145,8 +145,8 @@ func Kinds() []Kind {
 		{"udp_flood_out", "UDP flood from it", "UDP packets a second to few addresses that nobody answers", true},
 		{"flood_out", "many packets from it", "packets a second from it", true},
 		{"volume_out", "much traffic from it", "Mbit/s to few addresses that nobody acknowledges", true},
-		{TrafficDay, "daily traffic above its ceiling", "GB in a day", true},
-		{TrafficMonth, "monthly traffic above its ceiling", "GB in a month", true},
+		{TrafficDay, "daily traffic above its threshold", "GB in a day", true},
+		{TrafficMonth, "monthly traffic above its threshold", "GB in a month", true},
 		{QuotaNear, "80 % of the traffic quota is used", "GB", true},
 		{QuotaUsed, "the traffic quota is used up", "GB", true},
 	}

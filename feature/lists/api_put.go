@@ -15,7 +15,7 @@ import (
 
 const putDescription = "The body has an address, a CIDR or a range on each line, with comments after #. It can also be a table, the output of a " +
 	"firewall, or JSON, see docs/lists.md, and can be packed with gzip. Repeated entries, and entries inside others, are merged. The new " +
-	"content replaces the old one at one log index. The same content again changes nothing, so a retry needs no Idempotency-Key. The answer " +
+	"content replaces the old one at one log index. The same content again changes nothing, so a retry needs no Idempotency-Key. The response " +
 	"names the first 100 bad lines."
 
 type putListInput struct {
@@ -32,7 +32,7 @@ type putListInput struct {
 
 // ForceInput lets an admin make a change of a list that would be refused otherwise.
 type ForceInput struct {
-	Force bool `query:"force" doc:"true: accept content for a blocked list that looks like a broken file (empty, mostly unreadable, or much smaller than before), or that blocks more than the settings allow. Needs the scope admin"`
+	Force bool `query:"force" doc:"true: accept content for a blocked list that looks like a broken file (empty, mostly unreadable, or much smaller than before), or that blocks more than the settings allow. Needs the role admin"`
 }
 
 // check returns an error if the caller sets force without having the scope admin.
@@ -44,7 +44,7 @@ func (in *ForceInput) check(ctx context.Context, f httpapi.Fleet) error {
 	if p == nil {
 		return nil
 	}
-	p.Errors = []wire.FieldError{{Location: "query.force", Message: "needs the scope admin", Value: true}}
+	p.Errors = []wire.FieldError{{Location: "query.force", Message: "needs the role admin", Value: true}}
 	return p
 }
 
@@ -55,7 +55,7 @@ func putList(ctx context.Context, f httpapi.Fleet, in *putListInput, w http.Resp
 	}
 	b, err := json.Marshal(out.result)
 	if err != nil {
-		return httpapi.Refuse(wire.CodeInternal, "the answer could not be encoded")
+		return httpapi.Refuse(wire.CodeInternal, "the response could not be encoded")
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/json")

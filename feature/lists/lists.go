@@ -45,7 +45,7 @@ func New() feature.Feature {
 			Leading: []feature.Loop{{Name: "feeds", Run: l.Run}},
 			Answers: map[string]fsm.Answerer{topic: answer, past: answerPast},
 			Problems: []feature.Problem{{
-				Code: "list_source_failing", Severity: fsm.Warning, Advice: "The list stays as it is. See palisade list show.",
+				Code: "list_source_failing", Severity: fsm.Warning, Advice: "The list keeps its last content. Read the error in palisade list show, then fix the feed or set another with palisade list source.",
 				Look: func(time.Time) string { return l.Problem() },
 			}},
 			Routes: routes(maxContentBytes),

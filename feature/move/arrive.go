@@ -57,7 +57,7 @@ type outcome struct {
 
 var (
 	// errUnsure means that a guest is probably in its home segment, but that can't be confirmed now.
-	errUnsure = errors.New("it is not known now whether the VM needs a link")
+	errUnsure = errors.New("it is not known now whether the VM needs a tunnel")
 	// errNoPort means that the VM's VLAN arrives here, and its hypervisor may yet make a bridge for it.
 	errNoPort = fmt.Errorf("%w: it has no port in a bridge yet", errUnsure)
 )
@@ -74,11 +74,11 @@ func (m *mover) arrive(ctx context.Context, g feature.Guest) error {
 			m.setOutcome(g.ID, outcome{at: o.at, waits: true})
 		}
 		if err != nil {
-			return fmt.Errorf("the VM has no link to its home segment, %s of %s: %w", homes[i].Home.Bridge, homes[i].Home.Node, err)
+			return fmt.Errorf("the VM has no tunnel to its home segment, %s of %s: %w", homes[i].Home.Bridge, homes[i].Home.Node, err)
 		}
 	}
 	if unknown != nil {
-		return fmt.Errorf("it is not known whether the VM needs a link to its home segment: %w", unknown)
+		return fmt.Errorf("it is not known whether the VM needs a tunnel to its home segment: %w", unknown)
 	}
 	m.setOutcome(g.ID, o)
 	return nil
@@ -125,7 +125,7 @@ func (m *mover) join(ctx context.Context, l *state.StoredLink, g feature.Guest, 
 		}
 	}
 	if against != nil {
-		m.node.Log.Info("a VM gets no link to its old segment", "vm", g.ID, "why", against.Why)
+		m.node.Log.Info("a VM gets no tunnel to its old segment", "vm", g.ID, "why", against.Why)
 		o.noLink(l, against)
 		return nil
 	}

@@ -50,14 +50,14 @@ func (m *mover) store(ctx context.Context, l *state.StoredLink) error {
 			return err
 		}
 		if address.Is4() != l.Home.Address.Is4() {
-			return fmt.Errorf("the addresses for links must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
+			return fmt.Errorf("the addresses for tunnels must be of one kind, IPv4 or IPv6, but %s has %v and %s has %v: set address in [move]",
 				l.Home.Node, l.Home.Address, m.node.ID, address)
 		}
 		l.Away, l.Replaces, l.Object = state.End{Node: m.node.ID, Address: address}, "", nil
 		if l.Number, err = m.freeNumber(); err != nil {
 			return err
 		}
-		m.node.Log.Info("a VM gets a link to its home segment", "vm", l.VM, "home", l.Home.Node, "bridge", l.Home.Bridge, "link", l.Number)
+		m.node.Log.Info("a VM gets a tunnel to its home segment", "vm", l.VM, "home", l.Home.Node, "bridge", l.Home.Bridge, "link", l.Number)
 	}
 	if !isNew && !l.Since.Before(now.Add(-renewAfter)) {
 		return nil
@@ -180,7 +180,7 @@ func (m *mover) address(ctx context.Context) (netip.Addr, error) {
 	}
 	found, err := m.resolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("address of %s for links: %w", m.node.ID, err)
+		return netip.Addr{}, fmt.Errorf("address of %s for tunnels: %w", m.node.ID, err)
 	}
 	return found[0].Unmap(), nil
 }

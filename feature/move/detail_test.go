@@ -108,7 +108,7 @@ func TestStuckVMs(t *testing.T) {
 		"bridge":          {fsm.NetworkBridge, protocol.HomeAnswer{Segments: []protocol.Segment{{Bridge: "br0", MACs: []fsm.MAC{mac}}}}, ""},
 		"bridge of VLANs": {fsm.NetworkBridge, vlans, "would lose its connections in another subnet: the bridge filters VLANs"},
 		"macvtap": {fsm.NetworkMacvtap, protocol.HomeAnswer{},
-			"would lose its connections in another subnet: interface … is on macvtap, and links need a Linux bridge"},
+			"would lose its connections in another subnet: interface … is on macvtap, and tunnels need a Linux bridge"},
 		"links are off":    {fsm.NetworkBridge, protocol.HomeAnswer{Off: true}, ""},
 		"a routing daemon": {fsm.NetworkRouted, protocol.HomeAnswer{}, ""},
 	} {

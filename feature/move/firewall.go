@@ -31,7 +31,7 @@ func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
 	defer m.setTesting(l.Number, false)                                        // reconcile removes the veth pair
 	for !topology.New(m.node.Links.All()).Named[l.TunnelName()].HasCarrier() { // reconcile makes it after the bridge
 		if !loop.Sleep(ctx, againPause/2) {
-			return fmt.Errorf("%s has not made the link's interfaces: %w", m.node.ID, ctx.Err())
+			return fmt.Errorf("%s has not made the tunnel's interfaces: %w", m.node.ID, ctx.Err())
 		}
 	}
 	limit := shareOf(ctx, 4, minForwardTime)
@@ -79,7 +79,7 @@ func missingRules(node string, got, need netdev.Passed) error {
 	if len(rules) == 0 {
 		return nil
 	}
-	return fmt.Errorf(`%w of %s drops %s in the bridges of links; run '%s', or add 'iifname "%s*" oifname "%[5]s*" accept' `+
+	return fmt.Errorf(`%w of %s drops %s in the bridges of tunnels; run '%s', or add 'iifname "%s*" oifname "%[5]s*" accept' `+
 		"to its forward chain", errFirewall, node, strings.Join(dropped, " and "), strings.Join(rules, "; "), state.SegmentPrefix)
 }
 

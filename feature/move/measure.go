@@ -102,7 +102,7 @@ func sendWhole(l *state.StoredLink, frame []byte) error {
 	conn, err := net.DialUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(l.Home.Address, 0)),
 		net.UDPAddrFromAddrPort(netip.AddrPortFrom(l.Away.Address, l.Port)))
 	if err != nil {
-		return fmt.Errorf("measure the path of a link: %w", err)
+		return fmt.Errorf("measure the path of a tunnel: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
 	raw, err := conn.SyscallConn()
@@ -111,7 +111,7 @@ func sendWhole(l *state.StoredLink, frame []byte) error {
 	}
 	var serr error
 	if err := raw.Control(func(fd uintptr) { serr = unix.SetsockoptInt(int(fd), level, option, probe) }); errors.Join(err, serr) != nil {
-		return fmt.Errorf("measure the path of a link: %w", errors.Join(err, serr))
+		return fmt.Errorf("measure the path of a tunnel: %w", errors.Join(err, serr))
 	}
 	const valid = 8 // the flag that there is an identifier (RFC 7348)
 	head := []byte{valid, 0, 0, 0, byte(l.Number >> 16), byte(l.Number >> 8), byte(l.Number), 0}

@@ -120,11 +120,11 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	p.Arriving = m.Arriving
 	p.Problems = []feature.Problem{{
 		Code: "vm_not_connected", Severity: fsm.Critical, After: 2 * time.Second,
-		Advice: "See docs/move.md. The nodes must reach each other at the UDP port of [move].",
+		Advice: "Check that the VM's home node runs, and that the nodes reach each other at the UDP port move.port (docs/move.md).",
 		Look:   func(time.Time) string { return cmp.Or(m.tasks.Failing(), m.brokenPaths(), m.firewallProblem()) },
 	}, {
 		Code: "vm_left_segment", Severity: fsm.Warning,
-		Advice: `If the VM works, run "palisade vm home VM --here". "palisade vm show VM" has the command that makes a link.`,
+		Advice: `If the VM works, run "palisade vm home VM --here". "palisade vm show VM" has the command that makes a tunnel.`,
 		Look:   m.doubts,
 	}, {
 		Code: "managed_nic_tunneled", Severity: fsm.Warning,
@@ -140,7 +140,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 
 type vmCommands struct {
 	Move migrate.Command `cmd:"" several:"" help:"Migrate a running VM to another node, by its hypervisor."`
-	Home homeapi.Command `cmd:"" help:"Connect a VM with the segment of another node by a link, or end its link."`
+	Home homeapi.Command `cmd:"" help:"Connect a VM with the segment of another node by a tunnel, or end its tunnel."`
 }
 
 // neededBy returns, by home node, the VMs that run elsewhere and whose packets pass that node.

@@ -115,7 +115,7 @@ func (m *mover) setBroken(broken map[state.Home]outage) {
 	defer m.mu.Unlock()
 	for home, o := range broken {
 		if m.broken[home].why != o.why {
-			m.node.Log.Warn("the path of links is broken", "err", o.describe(home))
+			m.node.Log.Warn("the path of tunnels is broken", "err", o.describe(home))
 		}
 	}
 	m.broken = broken

@@ -19,7 +19,7 @@ func validatePatterns(patterns []string) error {
 	for _, text := range patterns {
 		pattern := strings.TrimPrefix(text, "!")
 		if _, err := glob.Match(pattern, ""); err != nil || pattern == "" || strings.ContainsAny(pattern, " ,!") {
-			return fmt.Errorf(`bridges: %q is not a name or pattern such as "br0", "vmbr0/100" for one VLAN, or "!virbr*" for no links`, text)
+			return fmt.Errorf(`bridges: %q is not a name or pattern such as "br0", "vmbr0/100" for one VLAN, or "!virbr*" for no tunnels`, text)
 		}
 	}
 	return nil

@@ -146,7 +146,7 @@ func (m *mover) send(_ context.Context, q protocol.SendQuestion) *protocol.SendA
 func (m *mover) hear(ctx context.Context, q protocol.HearQuestion) *protocol.HearAnswer {
 	address, err := m.address(ctx)
 	if err != nil {
-		m.node.Log.Warn("can't answer another node's test of a link", "err", err)
+		m.node.Log.Warn("can't answer another node's test of a tunnel", "err", err)
 		return nil // an answer would mean that no frame has arrived
 	}
 	a, err := m.listenFor(q)

@@ -170,7 +170,7 @@ func (m *mover) doubts(now time.Time) string {
 		}
 		for _, made := range state.OffersOf(view, vm) {
 			if made.Doubt {
-				texts = append(texts, fmt.Sprintf("VM %s has no link to its old segment: %s", vm.ID, made.Why))
+				texts = append(texts, fmt.Sprintf("VM %s has no tunnel to its old segment: %s", vm.ID, made.Why))
 			}
 		}
 	}

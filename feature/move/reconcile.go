@@ -86,7 +86,7 @@ func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing top
 		return nil
 	}
 	if err := m.table.Apply(ctx, linkrules.Tables(m.node.ID, all, rooms, from)...); err != nil {
-		return fmt.Errorf("rules for packets of links: %w", err)
+		return fmt.Errorf("rules for packets of tunnels: %w", err)
 	}
 	m.rules = key
 	return nil
@@ -95,7 +95,7 @@ func (m *mover) filter(ctx context.Context, all []state.StoredLink, existing top
 // verify repairs interfaces and rules that differ from their links, for example because a link has another address now.
 func (m *mover) verify(ctx context.Context) error {
 	if err := m.table.Check(ctx); err != nil {
-		m.node.Log.Warn("another program has changed the rules for packets of links; restoring them", "err", err)
+		m.node.Log.Warn("another program has changed the rules for packets of tunnels; restoring them", "err", err)
 		m.rules = "" // so that reconcile writes them anew
 	}
 	if err := m.second.Check(ctx); err != nil {

@@ -94,9 +94,9 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 	note, old := state.NoteOf(view, vm.ID)
 	note.End(vm, state.Links(view), c.mac, place)
 	if _, err := m.node.Commit(ctx, m.actor(), state.NoteKind.Put(vm.ID, note, old)); err != nil {
-		return fmt.Errorf("VM %s is in %s now, and its link has not ended: %w", vm.ID, place, err)
+		return fmt.Errorf("VM %s is in %s now, and its tunnel has not ended: %w", vm.ID, place, err)
 	}
-	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its link", "vm", vm.ID, "bridge", place)
+	m.node.Log.Info("a VM was put into another bridge or VLAN, which ends its tunnel", "vm", vm.ID, "bridge", place)
 	return nil
 }
 

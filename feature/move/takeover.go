@@ -211,7 +211,7 @@ func (m *mover) replaceHome(ctx context.Context, l *state.StoredLink, spare stat
 		return errors.Join(err, m.remove(ctx, &replacement))
 	}
 	if err := m.amendLink(ctx, replacement.Number, func(now *state.Link) { now.Replaces = l.Home.Node }); err != nil {
-		m.node.Log.Warn("a takeover is missing in the time line", "vm", l.VM, "err", err)
+		m.node.Log.Warn("a takeover is missing in the timeline", "vm", l.VM, "err", err)
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (a *alone) write(view *fsm.View, since, now time.Time) {
 	}
 	e := &Occurrence{
 		Type: problem, Kind: codeNoQuorum, Node: a.node.ID, At: since.UTC(),
-		Text: "the fleet has no leader. Until it has one, blocks stay as they are, and no other messages are sent",
+		Text: "the fleet has no leader. Until it has one, blocks stay as they are, and no other notifications are sent",
 		key:  "alone " + a.node.ID + " " + since.UTC().Format(time.RFC3339Nano),
 	}
 	notices, _ := address(view, rules, []*Occurrence{e}, now)
@@ -132,6 +132,6 @@ func (a *alone) try(ctx context.Context, m *ownMessage, now time.Time) {
 		m.fail(now, err)
 	}
 	if err != nil {
-		a.node.Log.Warn("a message that the fleet has no leader could not be sent", "recipient", m.Recipient, "again", !m.done, "err", err)
+		a.node.Log.Warn("a notification that the fleet has no leader could not be sent", "recipient", m.Recipient, "again", !m.done, "err", err)
 	}
 }

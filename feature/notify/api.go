@@ -17,26 +17,26 @@ import (
 func routes() []httpapi.Route {
 	const admin = httpapi.ScopeAdmin
 	return []httpapi.Route{
-		httpapi.Get("/v1/notify", "notify-setup", "Show the gateways, recipients and rules of messages", httpapi.ScopeOperator, setup),
-		httpapi.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a gateway for e-mail or SMS", admin, kindGateway.Name(),
+		httpapi.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", httpapi.ScopeOperator, setup),
+		httpapi.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindGateway.Name(),
 			checkGateway, wire.CodeTooMany).WithSecrets(),
-		httpapi.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of messages", admin, kindRecipient.Name(),
+		httpapi.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of notifications", admin, kindRecipient.Name(),
 			checkRecipient, wire.CodeTooMany).WithSecrets(),
-		httpapi.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get messages about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
-		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a gateway", kindGateway.Name()),
+		httpapi.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get notifications about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
+		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a channel", kindGateway.Name()),
 		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient.Name()),
 		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule.Name()),
-		httpapi.Get("/v1/notify/messages", "list-notify-messages", "List messages that were sent, wait or failed, the newest first",
+		httpapi.Get("/v1/notify/messages", "list-notify-messages", "List sent, waiting and failed notifications, the newest first",
 			httpapi.ScopeOperator, messages),
-		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a message; if it waits, it is not sent", kindMessage.Name()),
+		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a notification; if it waits, it is not sent", kindMessage.Name()),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/messages/{id}/retry", ID: "retry-notify-message",
-			Summary: "Send a message again that was given up", Scope: httpapi.ScopeOperator, Status: http.StatusNoContent,
+			Summary: "Retry a failed notification", Scope: httpapi.ScopeOperator, Status: http.StatusNoContent,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision},
 		}, retry),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/recipients/{id}/test", ID: "test-notify-recipient",
-			Summary: "Send a test message, and return the answer of the gateway",
+			Summary: "Send a test notification, and return the response of the channel",
 			Scope:   httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany, wire.CodeNoQuorum},
 		}, sendTest),
 	}
@@ -125,7 +125,7 @@ func remove(path, id, summary, kind string) httpapi.Route {
 }
 
 type messagesInput struct {
-	State string `query:"state" enum:"waiting,sent,failed" doc:"Only messages in this state"`
+	State string `query:"state" enum:"waiting,sent,failed" doc:"Only notifications in this state"`
 	Limit int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
@@ -181,11 +181,11 @@ type retryInput struct {
 func retry(ctx context.Context, f httpapi.Fleet, in *retryInput) (*removeOutput, error) {
 	o, known := kindMessage.Object(f.View(), in.ID)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no message %q", httpapi.Echo(in.ID))
+		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no notification %q", httpapi.Echo(in.ID))
 	}
 	m, _ := kindMessage.Decode(o)
 	if m.State != failed {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the message is %s: only those that failed can be sent again", m.State)
+		return nil, httpapi.Refuse(wire.CodeConflict, "the notification is %s: only those that failed can be sent again", m.State)
 	}
 	m.State, m.After, m.Done, m.Answer = waiting, time.Now().UTC(), time.Time{}, ""
 	res, err := f.Propose(ctx, in.WriteInput, kindMessage.Put(in.ID, m, o),
@@ -210,7 +210,7 @@ func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Out
 	}
 	leader := f.Leader()
 	if leader == "" {
-		return nil, httpapi.Refuse(wire.CodeNoQuorum, "messages are sent by the leader, and there is none now")
+		return nil, httpapi.Refuse(wire.CodeNoQuorum, "notifications are sent by the leader, and there is none now")
 	}
 	if err := f.Record(ctx, ""); err != nil {
 		return nil, err
@@ -221,11 +221,11 @@ func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Out
 		result := TestResult{Answer: "the leader " + leader + " " + err.Error()}
 		return &feature.Output[TestResult]{Body: result}, nil //nolint:nilerr // the result has the error
 	case res == nil:
-		result := TestResult{Answer: "the leader " + leader + " has an older version, which can't send test messages"}
+		result := TestResult{Answer: "the leader " + leader + " has an older version, which can't send test notifications"}
 		return &feature.Output[TestResult]{Body: result}, nil
 	case res.Wait > 0:
 		return nil, httpapi.Refuse(wire.CodeTooMany,
-			"%d test messages were sent in the last hour, and no more are allowed, as each can cost money; try again in %s",
+			"%d test notifications were sent in the last hour, and no more are allowed, as each can cost money; try again in %s",
 			maxTests, res.Wait.Round(time.Minute)+time.Minute)
 	}
 	return &feature.Output[TestResult]{Body: res.TestResult}, nil

@@ -18,23 +18,23 @@ import (
 )
 
 type commands struct {
-	Notify notifyCmd `cmd:"" help:"Send messages about events by e-mail, SMS, chats and webhooks."`
+	Notify notifyCmd `cmd:"" help:"Send notifications about events by e-mail, SMS, chats and webhooks."`
 }
 
 type notifyCmd struct {
-	Gateways   gatewayCmd   `cmd:"" aliases:"gateway" help:"Gateways for e-mail and SMS."`
-	Recipients recipientCmd `cmd:"" aliases:"recipient" help:"People, chats and programs that get messages."`
-	Rules      ruleCmd      `cmd:"" aliases:"rule" help:"Which recipients get messages about which events, and when."`
-	Sent       sentCmd      `cmd:"" list:"created,done" help:"List messages that were sent, wait or failed."`
-	Retry      retryCmd     `cmd:"" help:"Send messages again that were given up."`
-	Forget     forgetCmd    `cmd:"" help:"Delete messages that were given up, which ends the problem in palisade status."`
-	Test       testCmd      `cmd:"" several:"" help:"Send a test message to a recipient and show what the gateway answered."`
+	Gateways   gatewayCmd   `cmd:"" aliases:"gateway" help:"Channels for e-mail and SMS."`
+	Recipients recipientCmd `cmd:"" aliases:"recipient" help:"People, chats and programs that get notifications."`
+	Rules      ruleCmd      `cmd:"" aliases:"rule" help:"Which recipients get notifications about which events, and when."`
+	Sent       sentCmd      `cmd:"" list:"created,done" help:"List sent, waiting and failed notifications."`
+	Retry      retryCmd     `cmd:"" help:"Retry failed notifications."`
+	Forget     forgetCmd    `cmd:"" help:"Delete failed notifications, which clears the problem in palisade status."`
+	Test       testCmd      `cmd:"" several:"" help:"Send a test notification to a recipient and show what the channel answered."`
 }
 
 type gatewayCmd struct {
-	Ls  gatewayLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the gateways."`
-	Set gatewaySetCmd `cmd:"" help:"Add a gateway, or replace it."`
-	Rm  gatewayRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a gateway."`
+	Ls  gatewayLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the channels."`
+	Set gatewaySetCmd `cmd:"" help:"Add a channel, or replace it."`
+	Rm  gatewayRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a channel."`
 }
 
 type gatewayLsCmd struct{}
@@ -55,14 +55,14 @@ func (*gatewayLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type gatewaySetCmd struct {
-	Name     string `arg:"" help:"Name of your choice. Several gateways for e-mail, or for SMS, are tried in the order of their names."`
+	Name     string `arg:"" help:"Name of your choice. Several channels for e-mail, or for SMS, are tried in the order of their names."`
 	URL      string `arg:"" optional:"" help:"smtp://HOST, smtps://HOST, smpp://HOST, https://HOST/PATH or gammu://NODE. If it has a password or a key, use --url-file."`
 	URLFile  string `placeholder:"FILE" help:"File with the URL, because others on the machine can read command lines; - is standard input."`
 	From     string `help:"Sender: an e-mail address, or for SMPP a number or a name."`
-	Body     string `help:"For an HTTP gateway: the form or JSON to post, with {to} and {text}. If it has a password or a key, use --body-file."`
+	Body     string `help:"For an HTTP channel: the form or JSON to post, with {to} and {text}. If it has a password or a key, use --body-file."`
 	BodyFile string `sets:"body" placeholder:"FILE" help:"File with the body, because others on the machine can read command lines; - is standard input."`
-	Expect   string `help:"For an HTTP gateway: a text that its answer has only if it accepted the message."`
-	Plain    bool   `help:"For an smpp URL: allow foreign networks on the way, where others can read the login and the messages."`
+	Expect   string `help:"For an HTTP channel: a text that its response has only if it accepted the notification."`
+	Plain    bool   `help:"For an smpp URL: allow foreign networks on the way, where others can read the login and the notifications."`
 }
 
 func (c *gatewaySetCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -88,7 +88,7 @@ func (c *gatewaySetCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type gatewayRmCmd struct {
-	Name string `arg:"" help:"Gateway."`
+	Name string `arg:"" help:"Channel."`
 }
 
 func (c *gatewayRmCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -131,7 +131,7 @@ func wholeText(name string) (string, error) {
 }
 
 type sentCmd struct {
-	State string `enum:"all,waiting,sent,failed" default:"all" help:"Only messages in this state: ${enum}."`
+	State string `enum:"all,waiting,sent,failed" default:"all" help:"Only notifications in this state: ${enum}."`
 	Limit int    `default:"50" all:"1000" help:"How many are listed, 1000 at most."`
 }
 
@@ -152,14 +152,14 @@ func (c *sentCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 // failedMessages selects messages that were given up: some by their ids, or all.
 type failedMessages struct {
-	IDs []string `arg:"" optional:"" name:"id" help:"Id of a message, as palisade notify sent --state failed shows it."`
-	All bool     `help:"All messages that were given up."`
+	IDs []string `arg:"" optional:"" name:"id" help:"Id of a notification, as palisade notify sent --state failed shows it."`
+	All bool     `help:"All failed notifications."`
 }
 
 // each sends a request for each message.
 func (c *failedMessages) each(ctx context.Context, t feature.Terminal, method, suffix string) error {
 	if c.All == (len(c.IDs) > 0) {
-		return errors.New("give either ids of messages or --all")
+		return errors.New("give either ids of notifications or --all")
 	}
 	ids := c.IDs
 	if c.All {

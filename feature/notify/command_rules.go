@@ -42,8 +42,8 @@ type recipientSetCmd struct {
 	Chat        string `sets:"address" placeholder:"URL" help:"URL of a chat: that of a webhook of Slack, Mattermost or Microsoft Teams, telegram://BOT-TOKEN@CHAT-ID or ntfy://HOST/TOPIC. It is a secret, so use --chat-file."`
 	ChatFile    string `sets:"address" placeholder:"FILE" help:"File with the URL of a chat, because others on the machine can read command lines; - is standard input."`
 	SecretFile  string `placeholder:"FILE" help:"File with the secret of the webhook; - is standard input. Without this flag, the secret stays as it is."`
-	Language    string `enum:"en,ru" default:"en" help:"Language of the messages: ${enum}."`
-	TimeZone    string `placeholder:"ZONE" help:"Time zone for the hours of rules and the times in messages, such as Europe/Moscow; default: UTC."`
+	Language    string `enum:"en,ru" default:"en" help:"Language of the notifications: ${enum}."`
+	TimeZone    string `placeholder:"ZONE" help:"Time zone for the hours of rules and the times in notifications, such as Europe/Moscow; default: UTC."`
 }
 
 func (c *recipientSetCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -115,7 +115,7 @@ func (*ruleLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 type ruleSetCmd struct {
 	Name   string   `arg:"" help:"Name of your choice."`
 	Events []string `required:"" help:"incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, problem, problem_over, each also with a kind (incident:mail); hourly or daily for the state of the fleet."`
-	To     []string `required:"" sets:"recipients" placeholder:"RECIPIENT" help:"Recipient of the messages."`
+	To     []string `required:"" sets:"recipients" placeholder:"RECIPIENT" help:"Recipient of the notifications."`
 	By     []string `help:"Only blocks that these callers have set or lifted: one (token:billing), or all of a kind (user, token, unix, node)."`
 	Owners []string `help:"Only events about VMs of these accounts."`
 	Nodes  []string `help:"Only events on these nodes."`

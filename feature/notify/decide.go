@@ -88,7 +88,7 @@ func (d *decider) reconcile(ctx context.Context) (time.Duration, error) {
 	text := ""
 	if err != nil && ctx.Err() == nil {
 		d.revision = 0 // read the progress again: the write may have been committed
-		text = "messages can't be written into the replicated state: " + err.Error()
+		text = "notifications can't be written into the replicated state: " + err.Error()
 	}
 	d.setProblem(text)
 	return reconcile.Idle, err

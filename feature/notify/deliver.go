@@ -82,7 +82,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		failures = append(failures, fmt.Errorf("%s: %w", o.ID, err))
 	}
 	if failures == nil {
-		return delivery{}, fmt.Errorf("no gateway sends %s: an admin has to add one", to.Channel)
+		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", to.Channel)
 	}
 	answer := errors.Join(failures...).Error()
 	if refused {
@@ -104,7 +104,7 @@ func (s *sender) withLinks(view *fsm.View, m *Message) *Message {
 		if _, made := links[e.Owner]; !made {
 			link, err := customers.NewLink(view, s.node.Secrets, e.Owner, s.node.Now())
 			if err != nil && !errors.Is(err, customers.ErrNoSite) {
-				s.node.Log.Warn("a message to a customer has no link to his page", "err", err)
+				s.node.Log.Warn("a notification to a customer has no signed URL of their page", "err", err)
 			}
 			links[e.Owner] = link.URL
 		}

@@ -44,7 +44,7 @@ type Occurrence struct {
 	Policy   string      `json:"policy,omitempty" doc:"Policy that waits for a decision, or that has answered the incident"`
 	Done     string      `json:"done,omitempty" doc:"What the policy's blocks do" example:"mail out closed"`
 	Link     string      `json:"link,omitempty" doc:"Page of the incident. Customers do not get it"`
-	State    *FleetState `json:"state,omitempty" doc:"State of the fleet, in hourly and daily messages"`
+	State    *FleetState `json:"state,omitempty" doc:"State of the fleet, in hourly and daily notifications"`
 
 	Check incident.Check `json:"check,omitempty" enum:"confirmed,not_seen,not_measurable" doc:"Of reported abuse: what the node's counts say"`
 	// ToOwner is set if the recipient gets the event as a customer. The link to his page is made when the message is sent, because it must not

@@ -59,11 +59,11 @@ func (l *lane) arrived() {
 // problem says why a recipient gets no messages, or "".
 func (l *lane) problem(recipient string, now time.Time) string {
 	if l.paused != 0 {
-		why := "its server answered that it wants no more messages (410)"
+		why := "its server answered that it wants no more notifications (410)"
 		if l.gone {
 			why = "its service answered that the chat, or the right to write there, is gone"
 		}
-		return recipient + " is paused, because " + why + "; change its address, or send it a test message, to go on"
+		return recipient + " is paused, because " + why + "; change its address, or send it a test notification, to go on"
 	}
 	since := l.since
 	for _, d := range l.refused {
@@ -74,7 +74,7 @@ func (l *lane) problem(recipient string, now time.Time) string {
 	if since.IsZero() || now.Sub(since) < alarmAfter {
 		return ""
 	}
-	return fmt.Sprintf("messages to %s have failed since %s", recipient, since.UTC().Format("2006-01-02 15:04:05Z"))
+	return fmt.Sprintf("notifications to %s have failed since %s", recipient, since.UTC().Format("2006-01-02 15:04:05Z"))
 }
 
 // about names the VMs, targets and nodes that a message is about. Messages about the same one stay in order.

@@ -69,7 +69,7 @@ func New() feature.Feature {
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{loadSection()}},
 			Problems: []feature.Problem{{
 				Code: "notify_failing", Severity: fsm.Warning,
-				Advice: "See palisade notify sent, and try the gateway with palisade notify test. Then send again what was given up: palisade notify retry --all.",
+				Advice: "Read the errors in palisade notify sent, fix the channel, and check it with palisade notify test. Then run palisade notify retry --all.",
 				Look:   func(now time.Time) string { return s.Problem(now) },
 			}, {
 				Code: "notify_rule_older", Severity: fsm.Warning,
@@ -77,11 +77,11 @@ func New() feature.Feature {
 				Look:   func(time.Time) string { text, _ := d.older.Load().(string); return text },
 			}, {
 				Code: "notify_undecided", Severity: fsm.Warning, After: 10 * time.Second,
-				Advice: "Nobody is told of new events until this ends. See the agent's log.",
+				Advice: "No notifications about new events are sent until this is fixed. Check the leader's log for the cause, and palisade status for a quorum.",
 				Look:   func(time.Time) string { return d.Problem() },
 			}, {
 				Code: "heartbeat_failing", Severity: fsm.Warning, After: 2 * time.Minute,
-				Advice: "The watchdog will take the fleet for dead. See that its URL in notify.heartbeat_file is right, and that this node reaches it.",
+				Advice: "The external watchdog may report the fleet as down. Check its URL in notify.heartbeat_file, and that this node reaches it.",
 				Look:   h.problem,
 			}},
 			Routes: routes(),

@@ -12,9 +12,9 @@ import (
 type Gateway struct {
 	URL    string `json:"url" minLength:"1" maxLength:"2000" example:"smtp://alerts@example.com:PASSWORD@mail.example.com" doc:"smtp, smtps or smtp+plain for e-mail; smpp, smpps, https, http or gammu for SMS. Passwords and queries are shown as xxxxx, and stay if the URL is sent back like that"`
 	From   string `json:"from,omitempty" maxLength:"255" doc:"Sender: an e-mail address, or for SMS by SMPP a number or a name"`
-	Body   string `json:"body,omitempty" maxLength:"2000" doc:"For an HTTP gateway: the form or JSON to post, with {to} and {text}. Without it, the request is a GET. It is shown as xxxxx, and stays if it is sent back like that for the same server"`
-	Expect string `json:"expect,omitempty" maxLength:"255" doc:"For an HTTP gateway: a text that its answer has only if it accepted the message"`
-	Plain  bool   `json:"plain,omitempty" doc:"For an smpp URL: allow foreign networks on the way, where others can read the login and the messages"`
+	Body   string `json:"body,omitempty" maxLength:"2000" doc:"For an HTTP channel: the form or JSON to post, with {to} and {text}. Without it, the request is a GET. It is shown as xxxxx, and stays if it is sent back like that for the same server"`
+	Expect string `json:"expect,omitempty" maxLength:"255" doc:"For an HTTP channel: a text that its response has only if it accepted the notification"`
+	Plain  bool   `json:"plain,omitempty" doc:"For an smpp URL: allow foreign networks on the way, where others can read the login and the notifications"`
 }
 
 // Recipient is a person, a chat or a program that gets messages.
@@ -23,7 +23,7 @@ type Recipient struct {
 	Address  string `json:"address" minLength:"1" maxLength:"2000" example:"ann@example.com" doc:"E-mail address; phone number with + and country code; or URL. For a chat: the URL of a webhook of Slack, Mattermost or Microsoft Teams; telegram://BOT-TOKEN@CHAT-ID; or ntfy://HOST/TOPIC"`
 	Secret   string `json:"secret,omitempty" maxLength:"255" doc:"For a webhook: whsec_ and 24 to 64 random bytes in base64. It is never shown, and stays if it is not given"`
 	Language string `json:"language,omitempty" enum:"en,ru" default:"en"`
-	TimeZone string `json:"time_zone,omitempty" maxLength:"64" example:"Europe/Moscow" doc:"Time zone for the hours of rules and the times in messages; UTC if it is missing"`
+	TimeZone string `json:"time_zone,omitempty" maxLength:"64" example:"Europe/Moscow" doc:"Time zone for the hours of rules and the times in notifications; UTC if it is missing"`
 }
 
 // Rule selects events, and the recipients who get messages about them.
@@ -103,12 +103,12 @@ type Message struct {
 	Recipient string       `json:"recipient"`
 	State     string       `json:"state" enum:"waiting,sent,failed"`
 	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report"`
-	Created   time.Time    `json:"created" doc:"When the message was made"`
-	After     time.Time    `json:"after,omitzero" doc:"Until when further events are added to the message before it is sent; or when somebody had a message sent again that was given up"`
-	Count     int          `json:"count" doc:"Number of events that the message is about"`
-	Subject   string       `json:"subject,omitempty" doc:"Subject of the message; missing while it waits"`
-	Done      time.Time    `json:"done,omitzero" doc:"When the message was sent or given up"`
-	Gateway   string       `json:"gateway,omitempty" doc:"Gateway that accepted the message"`
-	Answer    string       `json:"answer,omitempty" doc:"Last answer of the gateway"`
-	Events    []Occurrence `json:"events,omitempty" doc:"The first of the events; missing once the message is sent"`
+	Created   time.Time    `json:"created" doc:"When the notification was made"`
+	After     time.Time    `json:"after,omitzero" doc:"Until when further events are added to the notification before it is sent; or when somebody had a notification sent again that was given up"`
+	Count     int          `json:"count" doc:"Number of events that the notification is about"`
+	Subject   string       `json:"subject,omitempty" doc:"Subject of the notification; missing while it waits"`
+	Done      time.Time    `json:"done,omitzero" doc:"When the notification was sent or given up"`
+	Gateway   string       `json:"gateway,omitempty" doc:"Channel that accepted the notification"`
+	Answer    string       `json:"answer,omitempty" doc:"Last response of the channel"`
+	Events    []Occurrence `json:"events,omitempty" doc:"The first of the events; missing once the notification is sent"`
 }

@@ -17,7 +17,7 @@ type storedPause struct {
 // loadPauses takes over the pauses of the previous leader. The caller holds s.mu.
 func (s *sender) loadPauses() {
 	for o, p := range kindPause.All(s.node.View()) {
-		s.lanes[o.ID] = &lane{refused: map[string]*delay{}, paused: p.Revision, gone: p.Gone, answer: "its server takes no more messages"}
+		s.lanes[o.ID] = &lane{refused: map[string]*delay{}, paused: p.Revision, gone: p.Gone, answer: "its server takes no more notifications"}
 	}
 }
 

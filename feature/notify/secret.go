@@ -54,7 +54,7 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused string, err error) {
 	g, ok := kindSealedGateway.Parse(p.Data)
 	if sealed = &g; !ok {
-		return nil, "is not a gateway", nil
+		return nil, "is not a channel", nil
 	}
 	if sealed.Sealed != nil || sealed.SealedBody != nil {
 		return sealed, "", nil
@@ -95,7 +95,7 @@ func (g *sealedGateway) body(s feature.Secrets, id string) (string, error) {
 	}
 	whole, err := s.Open(sealBody, id, g.SealedBody)
 	if err != nil {
-		return "", fmt.Errorf("the sealed body can't be opened (set the gateway again): %w", err)
+		return "", fmt.Errorf("the sealed body can't be opened (set the channel again): %w", err)
 	}
 	return string(whole), nil
 }

@@ -189,9 +189,9 @@ func (s *sender) one(ctx context.Context, o stored, refused time.Time, first boo
 		m.State, m.Gateway, m.Answer, m.Subject = sent, result.gateway, result.answer, line(result.subject, maxText)
 	case final || now.Sub(m.dueSince()) > giveUp:
 		m.State, m.Answer = failed, line(err.Error(), maxText)
-		s.node.Log.Warn("a message is given up", "message", o.ID, "recipient", m.Recipient, "err", err)
+		s.node.Log.Warn("a notification is given up", "message", o.ID, "recipient", m.Recipient, "err", err)
 	default:
-		s.node.Log.Warn("a message could not be sent yet", "message", o.ID, "recipient", m.Recipient, "err", err)
+		s.node.Log.Warn("a notification could not be sent yet", "message", o.ID, "recipient", m.Recipient, "err", err)
 		s.release(o.ID)
 		return err
 	}
@@ -231,7 +231,7 @@ func (s *sender) mark(ctx context.Context, op fsm.PutObject) {
 			err = res.Err
 		}
 		if !loop.Sleep(ctx, sendEvery) {
-			s.node.Log.Warn("the outcome of a message can't be written into the state yet", "message", op.ID, "err", err)
+			s.node.Log.Warn("the outcome of a notification can't be written into the state yet", "message", op.ID, "err", err)
 			return
 		}
 	}
@@ -271,7 +271,7 @@ func (s *sender) Problem(now time.Time) string {
 		}
 	}
 	if lost > 0 {
-		texts = append(texts, fmt.Sprintf("messages given up in the last day: %d, the last one %s", lost, last))
+		texts = append(texts, fmt.Sprintf("notifications given up in the last day: %d, the last one %s", lost, last))
 	}
 	const limit = 2
 	return text.FirstFew(texts, limit, "; ")
@@ -302,7 +302,7 @@ func (s *sender) tidy(ctx context.Context, now time.Time) error {
 	defer cancel()
 	if _, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops}}); err != nil {
 		s.tidied = time.Time{} // so that the retry writes again
-		return fmt.Errorf("delete old messages: %w", err)
+		return fmt.Errorf("delete old notifications: %w", err)
 	}
 	return nil
 }

@@ -490,7 +490,7 @@ func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
 	b.set("recipients/bob", Recipient{Channel: gateway.Email, Address: "bob@example.com"})
 	s := newSender(b.node, gatewaytest.Loopback())
-	for to, want := range map[string]string{"ann": "no gateway sends sms", "bob": "mail: the sealed URL can't be opened"} {
+	for to, want := range map[string]string{"ann": "no channel sends sms", "bob": "mail: the sealed URL can't be opened"} {
 		if got := s.Test(t.Context(), testQuestion{Recipient: to, ID: "t1"}); !strings.HasPrefix(got.Answer, want) {
 			t.Errorf("%s: %q, want %q", to, got.Answer, want)
 		}

@@ -34,7 +34,7 @@ type testAnswer struct {
 type TestResult struct {
 	Sent    bool   `json:"sent"`
 	Gateway string `json:"gateway,omitempty"`
-	Answer  string `json:"answer" doc:"What the gateway answered, or why the message was not sent"`
+	Answer  string `json:"answer" doc:"What the channel answered, or why the notification was not sent"`
 }
 
 // Test answers askTest.
@@ -54,7 +54,7 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 	if err != nil {
 		answer := err.Error()
 		if ctx.Err() != nil { // err may only say that the connection was closed
-			answer = fmt.Sprintf("no answer within %s; a slow server may still deliver the message (%s)", gateway.Timeout, answer)
+			answer = fmt.Sprintf("no answer within %s; a slow server may still deliver the notification (%s)", gateway.Timeout, answer)
 		}
 		return &testAnswer{TestResult: TestResult{Answer: answer}}
 	}

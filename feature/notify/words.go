@@ -21,7 +21,7 @@ func english() words {
 		"check not_seen":       "its node has not seen it",
 		"check not_measurable": "counts can't decide it",
 		"deadline":             ". Unless it stops, the VM will be restricted at {starts}",
-		incidentFixed:          "the customer says that he has fixed it: {kind}, {target}",
+		incidentFixed:          "the customer says that they have fixed it: {kind}, {target}",
 		"page":                 "Your page says what is restricted, and what to do: {link}",
 
 		"incident account":      "{kind}: {target}, {peak} {unit}",
@@ -36,8 +36,8 @@ func english() words {
 		unconfirmed:     "The block on {target} ({kind}) ended because nobody confirmed it.",
 		problem:         "problem on {node}: {kind}",
 		problemOver:     "no longer a problem on {node}: {kind}",
-		test:            "This is a test of Palisade's messages.",
-		leaderless:      "the fleet had no leader from {starts} to {ends}. Meanwhile blocks could not be changed, and no messages were sent",
+		test:            "This is a test of Palisade's notifications.",
+		leaderless:      "the fleet had no leader from {starts} to {ends}. Meanwhile blocks could not be changed, and no notifications were sent",
 
 		"your server":         "your server {name}",
 		"your account":        "your account {name}",
@@ -89,8 +89,8 @@ func english() words {
 		"at least":   "at least {amount}",
 		"load":       "; highest load {load} on {node} with {cores} cores",
 		"overload":   "; {node} is OVERLOADED: load {load} with {cores} cores",
-		"normal":     ". Within the norm.",
-		"not normal": ". NOT within the norm: {incidents} incidents, {problems} problems",
+		"normal":     ". All is normal.",
+		"not normal": ". NOT normal: {incidents} incidents, {problems} problems",
 	}
 	maps.Copy(out, customers.English())
 	for _, k := range incident.AllKinds() {
@@ -127,8 +127,8 @@ func russian() words {
 		unconfirmed:     "{target}: блокировка с причиной «{kind}» закончилась, потому что её никто не подтвердил.",
 		problem:         "проблема на {node}: {kind}",
 		problemOver:     "проблема на {node} устранена: {kind}",
-		test:            "Это проверка сообщений Palisade.",
-		leaderless:      "у кластера не было лидера с {starts} до {ends}. Блокировки нельзя было менять, сообщения не отправлялись",
+		test:            "Это проверка уведомлений Palisade.",
+		leaderless:      "у кластера не было лидера с {starts} до {ends}. Блокировки нельзя было менять, уведомления не отправлялись",
 
 		"your server":         "вашего сервера {name}",
 		"your account":        "вашего аккаунта {name}",

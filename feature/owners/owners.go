@@ -21,7 +21,7 @@ func New() feature.Feature {
 			Leading: []feature.Loop{{Name: "history", Run: rec.Run}, {Name: "declared addresses", Run: overrule.run}},
 			Problems: []feature.Problem{{
 				Code: "owners_unrecorded", Severity: fsm.Warning, After: time.Minute,
-				Advice: "Nobody can say later who had a VM or an address now. See the agent's log.",
+				Advice: "Ownership changes are not being recorded. Check the leader's log for the cause, and palisade status for a quorum.",
 				Look:   func(time.Time) string { return rec.Problem() },
 			}, {
 				Code: "address_conflict", Severity: fsm.Warning,

@@ -80,7 +80,7 @@ func (a *api) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, 
 	_, noZone := time.LoadLocation(t.Zone)
 	switch {
 	case noZone != nil || t.Zone == "Local":
-		return nil, httpapi.RefuseField("body.zone", t.Zone, `is no time zone: want for example "Europe/Berlin" or "UTC"`)
+		return nil, httpapi.RefuseField("body.zone", t.Zone, `is not a valid time zone: want for example "Europe/Berlin" or "UTC"`)
 	case t.Then != thenLimit && t.Rate != 0:
 		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "belongs to then: limit")
 	case t.Then == thenLimit && (t.Rate < fsm.MinRateBits || t.Rate > fsm.MaxRateBits):

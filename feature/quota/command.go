@@ -17,13 +17,13 @@ import (
 
 type commands struct {
 	Quota   quotaCmd   `cmd:"" help:"Set and show how much public traffic a VM or an account may have in a month."`
-	Invoice invoiceCmd `cmd:"" list:"" help:"Show each customer's traffic for his invoice: allowance, added, used, excess and 95th percentile."`
+	Invoice invoiceCmd `cmd:"" list:"" help:"Show each customer's traffic for their invoice: allowance, added, used, excess and 95th percentile."`
 }
 
 type quotaCmd struct {
-	Set     setCmd     `cmd:"" several:"" help:"Set a quota, with all its terms. What is used stays."`
+	Set     setCmd     `cmd:"" several:"" help:"Set a quota, with all its terms. The usage so far is kept."`
 	Ls      listCmd    `cmd:"" aliases:"list" list:"" help:"List the quotas."`
-	Show    showCmd    `cmd:"" several:"" help:"Show a quota, and what is used of it."`
+	Show    showCmd    `cmd:"" several:"" help:"Show a quota and its usage."`
 	Extend  extendCmd  `cmd:"" several:"" help:"Add traffic to the present period. A limit ends within seconds."`
 	Reset   resetCmd   `cmd:"" several:"" help:"Begin a new period now."`
 	History historyCmd `cmd:"" list:"end" help:"Show the last 13 periods; by day as JSON or CSV."`
@@ -36,7 +36,7 @@ type quotaCmd struct {
 }
 
 type whose struct {
-	Target  string `arg:"" names:"vm" help:"VM id, or a name that only one VM has; an account with its flag."`
+	Target  string `arg:"" names:"vm" help:"VM id, or a unique name; an account with its flag."`
 	Account bool   `help:"TARGET is an account, whose VMs share the quota."`
 }
 
@@ -49,11 +49,11 @@ func (w *whose) path() string {
 
 type setCmd struct {
 	whose
-	Size   size   `arg:"" sets:"bytes" help:"In each period, for example 500GB, 1.5TB or 1TiB."`
+	Size   size   `arg:"" sets:"bytes" help:"Traffic allowed in each period, for example 500GB, 1.5TB or 1TiB."`
 	Counts string `enum:"out,in,both,larger" default:"both" help:"What counts: out (from the VMs), in, both, or the larger of the two."`
 	Day    int    `default:"1" help:"A period begins on this day of each month."`
 	Zone   string `default:"UTC" help:"Time zone of the days, for example Europe/Berlin."`
-	Then   string `default:"bill" sets:"bits_per_second" placeholder:"bill|block|RATE" help:"What follows when it is used up: only a message, a block, or a rate for public traffic, such as 10mbit."`
+	Then   string `default:"bill" sets:"bits_per_second" placeholder:"bill|block|RATE" help:"What follows when it is used up: only a notification, a block, or a rate for public traffic, such as 10mbit."`
 }
 
 func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -137,7 +137,7 @@ func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
 type extendCmd struct {
 	whose
 	Size      size   `arg:"" sets:"bytes" help:"For example 500GB."`
-	Reference string `help:"Of the order. Traffic with the same reference is added only once."`
+	Reference string `help:"Order reference. Traffic with the same reference is added only once."`
 }
 
 func (c *extendCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -13,7 +13,7 @@ const countingPath = "/v1/traffic-counting"
 // trafficCounting says whether nodes count public traffic.
 type trafficCounting struct {
 	usage.Counting
-	Now bool `json:"counting" doc:"They count it now, by this setting, or because there is or was a quota or a ceiling for a day or month"`
+	Now bool `json:"counting" doc:"They count it now, by this setting, or because there is or was a quota or a threshold for a day or month"`
 }
 
 func showCounting(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[trafficCounting], error) {
@@ -55,7 +55,7 @@ func (c *countCmd) Run(ctx context.Context, t feature.Terminal) error {
 	case out.Always:
 		return t.PrintText("the public traffic of all VMs is counted; see palisade invoice\n")
 	case out.Now:
-		return t.PrintText("traffic is still counted; remove all quotas and ceilings for a day or month, and repeat this\n")
+		return t.PrintText("traffic is still counted; remove all quotas and thresholds for a day or month, and repeat this\n")
 	}
-	return t.PrintText("traffic is not counted any more; the sums so far stay\n")
+	return t.PrintText("traffic is not counted any more; the totals so far stay\n")
 }

@@ -163,7 +163,7 @@ func (l *ledger) save(now time.Time) error {
 		l.name = l.open.fileName(dayOf(now))
 	}
 	if err := l.dir.PutJSON(l.name, l.open); err != nil {
-		return fmt.Errorf("save the sums of traffic: %w", err)
+		return fmt.Errorf("save the traffic totals: %w", err)
 	}
 	if dayOf(now) <= dayOfFile(l.name) { // also if the clock was set back
 		return nil

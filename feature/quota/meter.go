@@ -307,7 +307,7 @@ func (m *meter) noteUnseen(view *fsm.View) (found bool) {
 func (m *meter) save(now time.Time) {
 	m.saved = now
 	if err := m.ledger.save(now); err != nil {
-		m.node.Log.Warn("sums of public traffic would be lost in a restart of the node", "err", err)
+		m.node.Log.Warn("public traffic totals would be lost in a restart of the node", "err", err)
 	}
 }
 

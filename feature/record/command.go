@@ -9,7 +9,7 @@ import (
 )
 
 type commands struct {
-	Record showCmd `cmd:"" several:"" list:"" help:"Show whether nodes reach the database that keeps the record, and what waits for it."`
+	Record showCmd `cmd:"" several:"" list:"" help:"Show whether nodes reach the reporting database, and how much data waits to be written."`
 }
 
 type showCmd struct {

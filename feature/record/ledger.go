@@ -55,13 +55,13 @@ func (r *recorder) copyLedger(ctx context.Context) error {
 func (r *recorder) readLedger(ctx context.Context) ([]usage.Row, error) {
 	report, err := r.node.Ask(ctx, r.node.ID, usage.AskLedger.Ask(time.Time{}))
 	if err != nil {
-		return nil, fmt.Errorf("read the sums of public traffic: %w", err)
+		return nil, fmt.Errorf("read the public traffic totals: %w", err)
 	}
 	if rows := usage.AskLedger.Answer(&report); rows != nil {
 		return *rows, nil
 	}
 	if usage.Wanted(r.node.View()) {
-		return nil, errors.New("can't read the sums in data_dir/public-traffic")
+		return nil, errors.New("can't read the totals in data_dir/public-traffic")
 	}
 	return nil, nil
 }

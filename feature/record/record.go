@@ -61,11 +61,11 @@ func newRecorder(cfg *Config, n feature.Node) *recorder {
 func (r *recorder) problems() []feature.Problem {
 	return []feature.Problem{{
 		Code: "record_held", Severity: fsm.Warning, After: 2 * time.Minute,
-		Advice: "What is to be recorded waits, and nothing else depends on it. See that the database runs, has space, and lets the agent's user in (docs/nodes.md).",
+		Advice: "The data is queued, and nothing else is affected. Check that the database runs, has space, and accepts the agent's login (docs/nodes.md).",
 		Look:   func(time.Time) string { why, _ := r.state.held(); return why },
 	}, {
 		Code: "record_lost", Severity: fsm.Warning,
-		Advice: "The record has a gap there. If the database was away for long, raise record.spool_max_bytes; else look at the disk of data_dir.",
+		Advice: "The recorded data has a gap. If the database was unreachable for long, raise record.spool_max_bytes. Otherwise check the disk of data_dir.",
 		Look:   r.state.loss,
 	}}
 }

@@ -64,7 +64,7 @@ func TestWhatConfirmsAReport(t *testing.T) {
 		why   string
 	}{
 		"new and busy":           {rate: 200, want: open, why: "too little of its past"},
-		"new, above its ceiling": {rate: 400, want: yes, why: "reaches the VM's ceiling"},
+		"new, above its ceiling": {rate: 400, want: yes, why: "reaches the VM's threshold"},
 		"new, with an incident":  {rate: 200, had: mailing, want: yes, why: "had an incident"},
 		"a raised ceiling":       {rate: 200, had: incident.Incident{Kind: "mail", Began: mailing.Began, Peak: 299}, want: open},
 		"less than a week":       {days: 6, peaks: weekly, rate: 200, want: open, why: "too little of its past"},

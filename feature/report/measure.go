@@ -94,19 +94,19 @@ func (e *evidence) measure(b baseline) measurement {
 	case m.Enough > 0 && count >= m.Enough:
 		m.Check, m.From, m.To, m.Why = incident.Confirmed, end.Add(-window), end, seen+"while "+b.text()
 		if b.PastDays == 0 {
-			m.Why = seen + "which reaches the VM's ceiling"
+			m.Why = seen + "which reaches the VM's threshold"
 		} else if b.Reporters > 0 {
 			m.Why += fmt.Sprintf(", and %d domains have reported it", b.Reporters)
 		}
 	case len(steps) == 0:
 		m.Why = "no node has counts of the VM's connections from that time"
 	case m.Enough == 0:
-		m.Why = "the ceiling for " + e.span.Kind + " is switched off for this VM"
+		m.Why = "the threshold for " + e.span.Kind + " is switched off for this VM"
 	case hadIncident && b.PastDays == 0 && count > 0:
 		m.Check, m.From, m.To = incident.Confirmed, end.Add(-window), end
 		m.Why = seen + "and the VM had an incident of this kind then"
 	case count >= lowestLevel(ceiling) && b.PastDays == 0:
-		m.Why = seen + "which is below the VM's ceiling, and too little of its past is known to say what is normal"
+		m.Why = seen + "which is below the VM's threshold, and too little of its past is known to say what is normal"
 	case count >= lowestLevel(ceiling):
 		m.Why = seen + "which proves nothing, because " + b.text()
 	case hadIncident:
@@ -114,7 +114,7 @@ func (e *evidence) measure(b baseline) measurement {
 	case !e.complete(steps):
 		m.Why = seen + "but " + partlyCounted
 	default:
-		m.Check, m.Why = incident.NotSeen, seen+"which is less than a tenth of the VM's ceiling"
+		m.Check, m.Why = incident.NotSeen, seen+"which is less than a tenth of the VM's threshold"
 	}
 	return m
 }

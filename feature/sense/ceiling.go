@@ -39,9 +39,9 @@ func (c Ceilings) Validate() error {
 	for kind, v := range c {
 		switch {
 		case !slices.Contains(kinds, kind):
-			return fmt.Errorf("there is no ceiling %q; the kinds are %s", kind, strings.Join(kinds, ", "))
+			return fmt.Errorf("there is no threshold %q; the kinds are %s", kind, strings.Join(kinds, ", "))
 		case !(v >= 0) || math.IsInf(v, 0): // also NaN
-			return fmt.Errorf("ceiling %s=%g: give a number from 0 on; 0 switches the kind off", kind, v)
+			return fmt.Errorf("threshold %s=%g: give a number from 0 on; 0 switches the kind off", kind, v)
 		}
 	}
 	return nil

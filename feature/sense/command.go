@@ -11,11 +11,11 @@ import (
 
 type commands struct {
 	Traffic  trafficCmd  `cmd:"" list:"" help:"List the VMs with the most traffic now."`
-	Incident incidentCmd `cmd:"" help:"List abuse by VMs and attacks on them, and set the ceilings from which on traffic counts as one."`
+	Incident incidentCmd `cmd:"" help:"List abuse by VMs and attacks on them, and set the thresholds for detecting them."`
 }
 
 type trafficCmd struct {
-	VM    string `arg:"" optional:"" names:"vm" help:"Only this VM: its id, or a name that only one has."`
+	VM    string `arg:"" optional:"" names:"vm" help:"Only this VM: its id, or a unique name."`
 	Order string `enum:"bytes,packets,bytes_in,bytes_out,packets_in,packets_out,connections,mail" default:"bytes" help:"What the VMs are sorted by: ${enum}; in is to the VM, mail is new connections to mail servers."`
 	Limit int    `default:"20" help:"How many VMs are listed, 500 at most."`
 	Node  string `placeholder:"ID" help:"Only VMs on this node."`

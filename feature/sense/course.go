@@ -15,7 +15,7 @@ type Details struct {
 	Seen   *Seen   `json:"seen,omitempty" doc:"What a look at its packets has shown"`
 	Blocks []Held  `json:"blocks,omitempty" doc:"Blocks that were in force on the VM during the incident"`
 
-	Log        []LogLine `json:"log,omitempty" doc:"Lines that the kernel and the agent of the VM's nodes logged during the incident; only with the scope operator"`
+	Log        []LogLine `json:"log,omitempty" doc:"Lines that the kernel and the agent of the VM's nodes logged during the incident; only with the role operator"`
 	LogCut     bool      `json:"log_cut,omitempty" doc:"Lines in the middle were left out, because there were too many"`
 	LogProblem string    `json:"log_problem,omitempty" doc:"Why the kernel's log is missing"`
 }

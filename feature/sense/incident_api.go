@@ -121,9 +121,9 @@ func incidentPackets(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*
 }
 
 type ceilingsInput struct {
-	VM      string `query:"vm" maxLength:"255" doc:"Show the ceilings that apply to this VM. Without a parameter, those for VMs without ceilings of their own"`
-	Account string `query:"account" maxLength:"255" doc:"Show those for VMs of this account without ceilings of their own"`
-	Prefix  string `query:"prefix" maxLength:"64" doc:"Show those for VMs with an address in this prefix, without ceilings of their own" example:"192.0.2.0/24"`
+	VM      string `query:"vm" maxLength:"255" doc:"Show the thresholds that apply to this VM. Without a parameter, those for VMs without thresholds of their own"`
+	Account string `query:"account" maxLength:"255" doc:"Show those for VMs of this account without thresholds of their own"`
+	Prefix  string `query:"prefix" maxLength:"64" doc:"Show those for VMs with an address in this prefix, without thresholds of their own" example:"192.0.2.0/24"`
 }
 
 func ceilings(_ context.Context, f httpapi.Fleet, in *ceilingsInput) (*feature.Output[Ceilings], error) {

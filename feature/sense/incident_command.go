@@ -17,11 +17,11 @@ type incidentCmd struct {
 	Ls       incidentLsCmd     `cmd:"" aliases:"list" several:"" list:"began..ended" help:"List incidents, those that still last first."`
 	Show     incidentShowCmd   `cmd:"" several:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
 	Export   incidentExportCmd `cmd:"" help:"Write an incident into a folder: a summary, all data as JSON, and the packets."`
-	Ceilings ceilingsCmd       `cmd:"" list:"" help:"Show and set ceilings, the values from which on traffic is an incident."`
+	Ceilings ceilingsCmd       `cmd:"" list:"" help:"Show and set the thresholds at which traffic becomes an incident."`
 }
 
 type incidentLsCmd struct {
-	VM string `arg:"" optional:"" names:"vm" help:"Only of this VM: its id, or a name that only one has."`
+	VM string `arg:"" optional:"" names:"vm" help:"Only of this VM: its id, or a unique name."`
 }
 
 func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -43,11 +43,11 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type ceilingsCmd struct {
-	VM      string `placeholder:"VM" xor:"of" help:"Ceilings of this VM alone: its id, or a name that only one has."`
-	Account string `placeholder:"ACCOUNT" xor:"of" help:"Ceilings of the VMs of this account."`
-	Prefix  string `placeholder:"PREFIX" xor:"of" help:"Ceilings of the VMs with an address in this prefix, as in 192.0.2.0/24."`
+	VM      string `placeholder:"VM" xor:"of" help:"Thresholds of this VM alone: its id, or a unique name."`
+	Account string `placeholder:"ACCOUNT" xor:"of" help:"Thresholds of the VMs of this account."`
+	Prefix  string `placeholder:"PREFIX" xor:"of" help:"Thresholds of the VMs with an address in this prefix, as in 192.0.2.0/24."`
 
-	Set []string `arg:"" optional:"" placeholder:"KIND=VALUE" help:"For example mail=500 for a VM that sends a newsletter; 0 switches a kind off. Without an argument, the command only shows the ceilings."`
+	Set []string `arg:"" optional:"" placeholder:"KIND=VALUE" help:"For example mail=500 for a VM that sends a newsletter; 0 switches a kind off. Without an argument, the command only shows the thresholds."`
 }
 
 // Validate implements kong's check of arguments.
@@ -62,7 +62,7 @@ func (c *ceilingsCmd) ceilings() (Ceilings, error) {
 		kind, number, _ := strings.Cut(text, "=")
 		value, err := strconv.ParseFloat(number, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%q is not a ceiling, which looks like mail=500", text)
+			return nil, fmt.Errorf("%q is not a threshold, which looks like mail=500", text)
 		}
 		set[kind] = value
 	}

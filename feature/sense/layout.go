@@ -74,7 +74,7 @@ func unseen(network string) string {
 	case "":
 		return ""
 	case fsm.NetworkHostdev:
-		return "it has a network card to itself (SR-IOV), whose packets do not pass the node's kernel"
+		return "it has a NIC to itself (SR-IOV), whose packets do not pass the node's kernel"
 	case fsm.NetworkVhostUser, fsm.NetworkVDPA:
 		return "its packets do not pass the node's kernel (" + network + ")"
 	case fsm.NetworkUser:

@@ -36,7 +36,7 @@ type quotas struct {
 
 func (q *quotas) problem(time.Time) string {
 	if n := q.unreported.Load(); n > 0 {
-		return fmt.Sprintf("%d VMs and accounts are above a ceiling for a day or month, besides the %d that can be reported", n, maxNotes)
+		return fmt.Sprintf("%d VMs and accounts are above a threshold for a day or month, besides the %d that can be reported", n, maxNotes)
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ type Config struct {
 // Validate implements feature.Config.
 func (c *Config) Validate() error {
 	if c.Counters != byEBPF && c.Counters != byTC && c.Counters != byInterface {
-		return fmt.Errorf("counters: %q is none of %q, %q and %q", c.Counters, byEBPF, byTC, byInterface)
+		return fmt.Errorf("counters: %q is not one of %q, %q and %q", c.Counters, byEBPF, byTC, byInterface)
 	}
 	if c.EvidenceMaxBytes < 0 {
 		return fmt.Errorf("evidence_max_bytes: %d is less than 0", c.EvidenceMaxBytes)
@@ -113,7 +113,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 				Advice: "Packets of all VMs are lost when an uplink is full. See who has the traffic: palisade traffic. Block an attacker or the target of an attack, or move VMs to other nodes.",
 			}, {
 				Code: "ceilings_unreported", Severity: fsm.Warning, Look: limits.problem,
-				Advice: "They get no message, and no policy acts on them. Raise the ceilings traffic_day and traffic_month, or use quotas.",
+				Advice: "The VMs and accounts beyond that number cause no notification, and no policy acts on them. Raise the thresholds traffic_day and traffic_month, or use quotas.",
 			}},
 			Answers: answers,
 			Reported: nodereport.Contribution{
@@ -139,10 +139,10 @@ func routes() []httpapi.Route {
 			httpapi.ScopeViewer, getOne, wire.CodeNotFound),
 		httpapi.Get("/v1/incidents/{id}/packets", "incident-packets", "Get the packets of an incident from its node, as a pcap file",
 			httpapi.ScopeOperator, incidentPackets, wire.CodeNotFound),
-		httpapi.Get("/v1/ceilings", "get-ceilings", "Show the ceilings, the values from which on traffic is an incident", httpapi.ScopeViewer, ceilings,
+		httpapi.Get("/v1/ceilings", "get-ceilings", "Show the thresholds at which traffic becomes an incident", httpapi.ScopeViewer, ceilings,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		httpapi.Put("/v1/ceilings/{id}", "put-ceilings",
-			"Set ceilings for all VMs (fleet), for those of an account (account:NAME) or in a prefix (prefix:192.0.2.0/24), or for one VM (its id, or vm:NAME)",
+			"Set thresholds for all VMs (fleet), for those of an account (account:NAME) or in a prefix (prefix:192.0.2.0/24), or for one VM (its id, or vm:NAME)",
 			httpapi.ScopeAdmin, kindCeilings.Name(), ceilingsObject,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 	}

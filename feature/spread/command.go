@@ -10,7 +10,7 @@ import (
 )
 
 type commands struct {
-	Cores coresCmd `cmd:"" list:"" help:"Show which cores process the packets of network cards."`
+	Cores coresCmd `cmd:"" list:"" help:"Show which cores process the packets of NICs."`
 }
 
 type coresCmd struct {

@@ -13,7 +13,7 @@ import (
 
 // Report says which cores of a node process packets.
 type Report struct {
-	Interfaces []CardCores   `json:"interfaces" nullable:"false" doc:"Physical network cards, and the interfaces that the config names"`
+	Interfaces []CardCores   `json:"interfaces" nullable:"false" doc:"Physical NICs, and the interfaces that the config names"`
 	Packets    []CorePackets `json:"packets" nullable:"false" doc:"How many packets each core processes, of all interfaces together"`
 }
 

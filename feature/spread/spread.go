@@ -31,7 +31,7 @@ type Config struct {
 // Validate implements feature.Config.
 func (c *Config) Validate() error {
 	if c.Mode != off && c.Mode != byHash && c.Mode != byLoad {
-		return fmt.Errorf("mode: %q is none of %q, %q and %q", c.Mode, off, byHash, byLoad)
+		return fmt.Errorf("mode: %q is not one of %q, %q and %q", c.Mode, off, byHash, byLoad)
 	}
 	for _, name := range c.Interfaces {
 		if name == "" || name == "." || name == ".." || filepath.Base(name) != name {
@@ -67,7 +67,7 @@ func New() feature.Feature {
 				Look:   s.Problem,
 			}},
 			Routes: []httpapi.Route{
-				httpapi.Get("/v1/cores", "cores", "Show which cores process the packets of network cards", httpapi.ScopeViewer, ask, wire.CodeNotFound),
+				httpapi.Get("/v1/cores", "cores", "Show which cores process the packets of NICs", httpapi.ScopeViewer, ask, wire.CodeNotFound),
 			},
 		}
 	}}

@@ -159,8 +159,8 @@ func TestTheProblemIsDocumented(t *testing.T) {
 func TestConfig(t *testing.T) {
 	for want, c := range map[string]Config{
 		"": {Mode: byLoad, Interfaces: []string{"eth0", "enp3s0f0np0"}},
-		`mode: "on" is none of "off", "hash" and "load"`:   {Mode: "on"},
-		`interfaces: "../x" is not a name of an interface`: {Mode: off, Interfaces: []string{"../x"}},
+		`mode: "on" is not one of "off", "hash" and "load"`: {Mode: "on"},
+		`interfaces: "../x" is not a name of an interface`:  {Mode: off, Interfaces: []string{"../x"}},
 	} {
 		got := ""
 		if err := c.Validate(); err != nil {

@@ -29,7 +29,7 @@ func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type replacedVM struct {
-	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"The new or the old VM: its id, or a name that only one VM has."`
+	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"The new or the old VM: its id, or a unique name."`
 }
 
 type acceptCmd struct{ replacedVM }

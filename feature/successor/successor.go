@@ -20,7 +20,7 @@ func New() feature.Feature {
 			Leading: []feature.Loop{{Name: "successors", Run: w.run}},
 			Problems: []feature.Problem{{
 				Code: "vm_successor", Severity: fsm.Warning,
-				Advice: "If it is the same customer's, palisade successor accept VM lets them follow; if not, palisade successor decline VM ends this.",
+				Advice: "If both VMs belong to the same customer, run palisade successor accept VM to transfer the blocks, owner and settings. Otherwise run palisade successor decline VM.",
 				Look:   func(time.Time) string { text, _ := w.open.Load().(string); return text },
 			}},
 			Routes: w.routes(),

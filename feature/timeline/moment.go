@@ -15,7 +15,7 @@ import (
 
 // Moment is something that happened. Fields that do not apply to its type are absent.
 type Moment struct {
-	ID     string       `json:"id" doc:"Number of its record in the audit. If a record has several moments, a suffix tells them apart"`
+	ID     string       `json:"id" doc:"Number of its record in the audit log. If a record has several moments, a suffix tells them apart"`
 	At     time.Time    `json:"at"`
 	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner,exception,quota,quota_added,quota_reset,fixed"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`

@@ -75,11 +75,11 @@ func (m *marker) Run(ctx context.Context) error {
 	m.run.Store(&agentRun{Started: m.node.Now().UTC(), Killed: err == nil})
 	m.node.Reports.Changed(string(askRun))
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		m.node.Log.Warn("if this agent is killed, the time line will not say so", "err", err)
+		m.node.Log.Warn("if this agent is killed, the timeline will not say so", "err", err)
 	}
 	<-ctx.Done()
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		m.node.Log.Warn("the time line will take this end of the agent for a kill", "err", err)
+		m.node.Log.Warn("the timeline will take this end of the agent for a kill", "err", err)
 	}
 	return nil
 }

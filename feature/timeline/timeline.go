@@ -83,7 +83,7 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 	switch {
 	case in.Cursor != "":
 		if end, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
-			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a value of next in an answer")
+			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
 		}
 	case in.Until != "":
 		if end, err = w.lastUntil(ctx, end); err != nil {
@@ -102,7 +102,7 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 }
 
 func unread(err error) error {
-	return httpapi.Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", err)
+	return httpapi.Refuse(wire.CodeInternal, "the audit log of this node can't be read: %s; another node may have it", err)
 }
 
 // readTime reads a time, or how long ago it was. An empty text is now.

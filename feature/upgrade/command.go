@@ -11,11 +11,11 @@ import (
 )
 
 type commands struct {
-	Upgrade upgradeCmd `cmd:"" help:"Show how far an upgrade of the fleet is, and make it final."`
+	Upgrade upgradeCmd `cmd:"" help:"Show the progress of an upgrade of the fleet, and make it final."`
 }
 
 type upgradeCmd struct {
-	Show   showCmd   `cmd:"" default:"1" help:"Show how far an upgrade of the fleet is."`
+	Show   showCmd   `cmd:"" default:"1" help:"Show the progress of an upgrade of the fleet."`
 	Finish finishCmd `cmd:"" help:"Make an upgrade final: the fleet uses the new functions, and no node can go back to the earlier version."`
 }
 

@@ -23,7 +23,7 @@ func New() feature.Feature {
 			Answers: map[string]fsm.Answerer{topic: answer},
 			Problems: []feature.Problem{{
 				Code: "upstream_failing", Severity: fsm.Warning, After: 30 * time.Second,
-				Advice: "See palisade upstream, and the section [upstream] of the config.",
+				Advice: "Check the BGP session with palisade upstream, and compare the section [upstream] of the config with the router's settings.",
 				Look:   k.problem,
 			}},
 			Routes:   routes(),

@@ -17,7 +17,7 @@ type commands struct {
 
 type watchCmd struct {
 	State   string        `arg:"" optional:"" enum:",on,off" default:"" help:"on or off, for all nodes; without it, show what they do."`
-	Timeout time.Duration `default:"5s" help:"How long to wait until the nodes have followed."`
+	Timeout time.Duration `default:"5s" help:"How long to wait until all nodes have switched."`
 }
 
 func (c *watchCmd) Run(ctx context.Context, t feature.Terminal) error {

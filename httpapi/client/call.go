@@ -109,7 +109,7 @@ var ErrNoAnswer = errors.New("the node did not answer in time")
 
 // errForeign is wrapped by the error for an answer that can't be decoded, such as a proxy's page. The same URL would give it again, so each
 // node is asked once at most.
-var errForeign = errors.New("the answer is not what this client understands")
+var errForeign = errors.New("the response is not what this client understands")
 
 // attempt sends a call once. sent is false only if the server has certainly not acted on it.
 func (c *Client) attempt(ctx context.Context, q call, body []byte) (a answer, sent bool, err error) {
@@ -127,7 +127,7 @@ func (c *Client) attempt(ctx context.Context, q call, body []byte) (a answer, se
 	defer res.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	if err != nil {
-		return a, true, fmt.Errorf("the answer was cut off: %w", err)
+		return a, true, fmt.Errorf("the response was cut off: %w", err)
 	}
 	a = answer{status: res.StatusCode, replayed: res.Header.Get("Idempotency-Replayed") == "true"}
 	if q.read != nil && res.Header.Get("Content-Type") == jsonLines {

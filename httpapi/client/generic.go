@@ -114,7 +114,7 @@ func (c *Client) download(ctx context.Context, path string, q url.Values, w io.W
 	}
 	defer body.Close()
 	if _, err := io.Copy(w, body); err != nil {
-		return fmt.Errorf("the answer was cut off: %w", err)
+		return fmt.Errorf("the response was cut off: %w", err)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (c *Client) open(ctx context.Context, path string, q url.Values) (body io.R
 		defer res.Body.Close()
 		b, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 		if err != nil {
-			return fmt.Errorf("the answer was cut off: %w", err)
+			return fmt.Errorf("the response was cut off: %w", err)
 		}
 		return problemOf(res, b)
 	})

@@ -85,7 +85,7 @@ func (c *Client) ListEntries(ctx context.Context, name, within string) iter.Seq2
 			}
 		}
 		if err := lines.Err(); err != nil {
-			yield("", fmt.Errorf("the answer was cut off: %w", err))
+			yield("", fmt.Errorf("the response was cut off: %w", err))
 		}
 	}
 }

@@ -49,7 +49,7 @@ type User struct {
 
 // UserRequest creates or changes a user. A change ends all sessions of the user.
 type UserRequest struct {
-	Scope    string `json:"scope,omitempty" enum:"admin,operator,billing,auditor,viewer,metrics" doc:"Without it, the scope stays; a new user needs one"`
+	Scope    string `json:"scope,omitempty" enum:"admin,operator,billing,auditor,viewer,metrics" doc:"Without it, the role stays; a new user needs one"`
 	Password string `json:"password,omitempty" maxLength:"1024" doc:"Without it, the password stays; a new user needs one. At least 12 characters"`
 
 	ChangePassword bool `json:"change_password,omitempty" doc:"The user must choose another password before anything else"`
@@ -116,7 +116,7 @@ type Whoami struct {
 	CodesSince time.Time `json:"codes_since,omitzero" doc:"Since when the user logs in with one-time codes; absent if without"`
 	// CSRFHeader is only set for callers that need it.
 	CSRFHeader string   `json:"csrf_header,omitempty" doc:"Header, of any value, that every request of this session must have that changes something"`
-	May        []string `json:"may" nullable:"false" doc:"What the scope may do: ids of operations of this document, sorted"`
+	May        []string `json:"may" nullable:"false" doc:"What the role may do: ids of operations of this document, sorted"`
 	Node       string   `json:"node" doc:"The node that answered"`
 	Version    string   `json:"version" doc:"Of that node"`
 	Fleet      string   `json:"fleet,omitempty"`

@@ -25,11 +25,11 @@ type BlockRequest struct {
 	Duration string    `json:"duration,omitempty" minLength:"1" maxLength:"32" doc:"Instead of ends_at: how long after its start it ends" example:"72h"`
 	// ConfirmWithin and Force are the two ways to block more than the settings allow.
 	ConfirmWithin string `json:"confirm_within,omitempty" minLength:"1" maxLength:"32" doc:"It ends by itself this long after its start, unless somebody confirms it before" example:"10m"`
-	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the scope admin"`
+	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the role admin"`
 
 	PublicOnly bool `json:"public_only,omitempty" doc:"For kinds ports and limit on a VM, an account or all VMs: spare traffic between private addresses, multicast and link-local traffic"`
 
-	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the scope operator"`
+	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the role operator"`
 }
 
 // UpstreamRoute is a route by which a router outside of the fleet discards packets.

@@ -42,7 +42,7 @@ type Fleet struct {
 	Since       *Epoch      `json:"since,omitempty" doc:"How the present epoch began; absent in the first"`
 	FormedAt    time.Time   `json:"formed_at"`
 	Authorities []Authority `json:"authorities" nullable:"false" doc:"All that are trusted, the current one last"`
-	Awaiting    []string    `json:"awaiting" nullable:"false" doc:"Nodes without a certificate of the current authority; a rotation ends when there are none"`
+	Awaiting    []string    `json:"awaiting" nullable:"false" doc:"Nodes without a certificate of the current CA; a rotation ends when there are none"`
 	GossipKeys  []GossipKey `json:"gossip_keys" nullable:"false"`
 	Revision    uint64      `json:"revision"`
 }
@@ -89,7 +89,7 @@ type Certificate struct {
 
 // RetireRequest ends a node's membership.
 type RetireRequest struct {
-	Force bool `json:"force,omitempty" doc:"Also if it was not drained, or VMs on other nodes need it: for a node that is gone for good"`
+	Force bool `json:"force,omitempty" doc:"Also if it was not drained, or VMs on other nodes need it: for a node that is permanently gone"`
 }
 
 // SettleRequest allows the nodes to delete blocks that are in their kernels but, after a recovery, not in the replicated state.

@@ -73,7 +73,7 @@ type ListResult struct {
 
 // ListProblem is an entry that a list can't have.
 type ListProblem struct {
-	Line   int    `json:"line" doc:"From 1; in JSON the place in the array"`
+	Line   int    `json:"line" doc:"From 1; in JSON the position in the array"`
 	Text   string `json:"text"`
 	Detail string `json:"detail"`
 }

@@ -3,7 +3,7 @@ package wire
 // Text is a text in which VMs, accounts and addresses are looked for.
 type Text struct {
 	Text   string `json:"text" minLength:"1" maxLength:"1000000" doc:"A mail, a log, a column of a table …" example:"SRC=192.0.2.7 DPT=25"`
-	Column int    `json:"column,omitempty" minimum:"1" doc:"If the text is a table: look only in the column with this number, see columns in the answer"`
+	Column int    `json:"column,omitempty" minimum:"1" doc:"If the text is a table: look only in the column with this number, see columns in the response"`
 }
 
 // Named has the VMs, accounts and addresses that a text names.

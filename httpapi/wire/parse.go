@@ -37,7 +37,7 @@ func ParseRate(s string) (Rate, error) {
 	case err != nil:
 		return Rate{}, fmt.Errorf("%q is too large", s)
 	case n == 0:
-		return Rate{}, fmt.Errorf("%q lets nothing pass: for that, leave the rate away", s)
+		return Rate{}, fmt.Errorf("%q lets nothing pass: for that, leave out the rate", s)
 	case strings.HasPrefix(strings.ToLower(m[4]), "p"):
 		return Rate{PacketsPerSecond: n}, nil
 	}

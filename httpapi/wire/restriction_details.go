@@ -8,7 +8,7 @@ import (
 // RestrictionDetails says whether the VMs of a target run, what restricts them, why, and what ends it.
 type RestrictionDetails struct {
 	State        Verdict `json:"state" enum:"online,stopped,restricted,cut_off,uncertain,not_enforced" doc:"Like verdict, but blocks on all VMs count, and planned blocks do not"`
-	VMs          int     `json:"vms" doc:"Number of VMs that the answer is about"`
+	VMs          int     `json:"vms" doc:"Number of VMs that the response is about"`
 	Running      int     `json:"running" doc:"How many of them run"`
 	AntiSpoofing int     `json:"anti_spoofing" doc:"For how many of them anti-spoofing is switched on"`
 	Active       []Cause `json:"active" nullable:"false" doc:"What restricts it now, blocks on all VMs last; at most 100"`

@@ -13,7 +13,7 @@ type Upgrade struct {
 	Next    uint32    `json:"next" doc:"Command format that the log has once the upgrade is final" example:"5"`
 	Behind  []string  `json:"behind" nullable:"false" doc:"The nodes that have an older version"`
 	FinalAt time.Time `json:"final_at,omitzero" doc:"When the upgrade becomes final by itself; left out if it does not, or while nodes have an older version"`
-	Lost    []string  `json:"lost,omitempty" doc:"What would stop working if the nodes went back. Only in the answers of /v1/upgrade"`
+	Lost    []string  `json:"lost,omitempty" doc:"What would stop working if the nodes went back. Only in the responses of /v1/upgrade"`
 	UpgradeTimer
 }
 

@@ -16,7 +16,7 @@ type Target struct {
 	// Account and List include what belongs to them now and later.
 	Account string `json:"account,omitempty" maxLength:"255" doc:"Every VM with this owner, now and later"`
 	List    string `json:"list,omitempty" maxLength:"255" doc:"Every prefix of the list with this name, now and later"`
-	AllVMs  bool   `json:"all_vms,omitempty" doc:"Every VM, now and later, unless it has an exception. Only for the kinds ports and limit; needs the scope admin"`
+	AllVMs  bool   `json:"all_vms,omitempty" doc:"Every VM, now and later, unless it has an exception. Only for the kinds ports and limit; needs the role admin"`
 }
 
 // String returns the field that is set.
@@ -56,7 +56,7 @@ type Block struct {
 	TargetLabel string        `json:"target_label,omitempty" doc:"Label of the target VM or account, if it has one"`
 	Reason      string        `json:"reason"`
 	Note        string        `json:"note" hide:"viewer"`
-	PublicNote  string        `json:"public_note,omitempty" doc:"What the customer reads on his page"`
+	PublicNote  string        `json:"public_note,omitempty" doc:"What the customer reads on their page"`
 	Actor       string        `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
 	Kind        string        `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" example:"drop"`
 	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`
@@ -82,7 +82,7 @@ type Block struct {
 	// StillBlocked is the reverse of NotCutOff. It is absent in lists.
 	StillBlocked []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"For a block that is over: running VMs that it applied to and whose packets are still stopped, at most 100. A write that waits is answered with 202 while one of them has why"`
 	Restriction  *Restriction   `json:"restriction,omitempty" doc:"Once the block is over: what is left on its VM, account or address"`
-	Warning      string         `json:"warning,omitempty" doc:"In answers to writes: a likely mistake of the caller, for example an account without VMs" example:"account act-1001 covers no VM now; accounts with a similar id: acct-1001"`
+	Warning      string         `json:"warning,omitempty" doc:"In responses to writes: a likely mistake of the caller, for example an account without VMs" example:"account act-1001 covers no VM now; accounts with a similar id: acct-1001"`
 	// WarningCode is for programs, which can't read Warning.
 	WarningCode  WarningCode      `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
 	TargetGone   bool             `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
@@ -91,9 +91,9 @@ type Block struct {
 	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
 	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
 	// These three are only in answers to writes.
-	Unblock     *Unblocking  `json:"unblock,omitempty" doc:"In the answer to an unblock: what it does"`
-	Reblock     *Reblock     `json:"reblock,omitempty" doc:"In the answer to a lift: a program will block the target again"`
-	OutlastedBy []OtherBlock `json:"outlasted_by,omitempty" nullable:"false" doc:"In answers to writes: blocks that apply before its start or after its end"`
+	Unblock     *Unblocking  `json:"unblock,omitempty" doc:"In the response to an unblock: what it does"`
+	Reblock     *Reblock     `json:"reblock,omitempty" doc:"In the response to a lift: a program will block the target again"`
+	OutlastedBy []OtherBlock `json:"outlasted_by,omitempty" nullable:"false" doc:"In responses to writes: blocks that apply before its start or after its end"`
 	// Upstream is absent in lists.
 	Upstream []UpstreamRoute `json:"upstream,omitempty" nullable:"false" doc:"For a block with upstream: the routes by which routers outside of the fleet discard packets to the target"`
 }
@@ -138,7 +138,7 @@ type StillBlocked struct {
 	Name         string      `json:"name,omitempty"`
 	Node         string      `json:"node" doc:"Where it runs"`
 	By           []BlockedBy `json:"by,omitempty" nullable:"false" doc:"The active blocks that stop its packets"`
-	OtherReasons bool        `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's scope may not read"`
+	OtherReasons bool        `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's role may not read"`
 	Why          string      `json:"why,omitempty" hide:"quotes" doc:"Why its node may still enforce the block that is over, and what to do" example:"its agent does not answer; start it there: systemctl start palisade"`
 	WhyCode      WhyCode     `json:"why_code,omitempty" enum:"agent_silent,unconfirmed,no_member,unidentified" doc:"The kind of reason that why gives; absent if why is the text of a node"`
 }
@@ -199,16 +199,16 @@ type VM struct {
 	OwnerLabel   string            `json:"owner_label,omitempty" doc:"The name of its project on the platform"`
 	Blocked      bool              `json:"blocked" doc:"At least one active block applies to it, completely or in part"`
 	Blocks       []string          `json:"blocks" nullable:"false" doc:"Ids of the active blocks that stop any of its packets: on the VM, on its account, on one of its addresses, or on another VM with one of its addresses"`
-	OtherReasons bool              `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's scope may not read. These blocks are not in blocks, and their effects are not in restriction"`
+	OtherReasons bool              `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's role may not read. These blocks are not in blocks, and their effects are not in restriction"`
 	Restriction  Restriction       `json:"restriction"`
 	Sighting     *Sighting         `json:"sighting,omitempty" doc:"Where it is by gossip, if that is newer than the log"`
 	// DoNotBlockUntil is zero if it was not set for the VM itself.
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused"`
 	SourceGuard     string    `json:"source_guard" enum:"on,off,inherit" doc:"Anti-spoofing: whether it can only use its registered addresses. inherit: as the fleet's settings say"`
 	// GuardedSource is nil in lists and in answers to writes.
-	GuardedSource *SourceGuard `json:"guarded_source,omitempty" doc:"State of the anti-spoofing, if that is on; only in answers about a single VM"`
-	SynProxy      *SynProxy    `json:"syn_proxy,omitempty" doc:"The ports on which its node answers connection requests for it; only in answers about a single VM"`
-	Details       Details      `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in answers about a single VM"`
+	GuardedSource *SourceGuard `json:"guarded_source,omitempty" doc:"State of the anti-spoofing, if that is on; only in responses about a single VM"`
+	SynProxy      *SynProxy    `json:"syn_proxy,omitempty" doc:"The ports on which its node responses connection requests for it; only in responses about a single VM"`
+	Details       Details      `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in responses about a single VM"`
 }
 
 // Details are the documents that features add to an answer, by the name of the feature. The OpenAPI document has their types.
@@ -245,8 +245,8 @@ type VMRequest struct {
 	Name            string    `json:"name,omitempty" maxLength:"255" doc:"Empty keeps the name"`
 	Owner           string    `json:"owner,omitempty" maxLength:"255" doc:"Account"`
 	Addresses       []string  `json:"addresses,omitempty" nullable:"false" doc:"Addresses and prefixes routed to the VM, at most 1024"`
-	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused. Only the scope admin can change it"`
-	SourceGuard     string    `json:"source_guard,omitempty" enum:"on,off,inherit" doc:"Anti-spoofing: whether it can only use its registered addresses. If absent, it stays as it is. Only the scope admin can change it"`
+	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused. Only the role admin can change it"`
+	SourceGuard     string    `json:"source_guard,omitempty" enum:"on,off,inherit" doc:"Anti-spoofing: whether it can only use its registered addresses. If absent, it stays as it is. Only the role admin can change it"`
 }
 
 // Node is a peer of the fleet on a virtualization host.
@@ -287,7 +287,7 @@ type Guard struct {
 	Actor    string `json:"actor"`
 	Revision uint64 `json:"revision"`
 	Why      string `json:"why,omitempty" hide:"quotes" doc:"With all=true: why it can't be blocked"`
-	Removed  bool   `json:"removed,omitempty" doc:"Only in the answer to a retry: the protection that the first request added was removed since"`
+	Removed  bool   `json:"removed,omitempty" doc:"Only in the response to a retry: the protection that the first request added was removed since"`
 }
 
 // GuardRequest is the body of POST /v1/guards: exactly one of Prefix and VM is set.

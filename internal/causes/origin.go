@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,9 +77,21 @@ func IsOfQuota(b *fsm.Block) bool {
 	return b.Actor == QuotaActor || b.Reason == QuotaReason && strings.HasPrefix(b.Note, QuotaNote) && !b.EndsAt.IsZero()
 }
 
+// namesInNotes maps the names of incident kinds to those in the notes of blocks, where they differ. Notes are stored, and older agents
+// recognize the kind by them.
+func namesInNotes() map[string]string {
+	return map[string]string{
+		"brute force":                         "password guessing",
+		"reported brute force":                "reported password guessing",
+		"carpet bombing":                      "attack on a whole network",
+		"daily traffic above its threshold":   "daily traffic above its ceiling",
+		"monthly traffic above its threshold": "monthly traffic above its ceiling",
+	}
+}
+
 // PolicyNote returns the note of a block that a policy makes. kindName is the English name of the incident's kind.
 func PolicyNote(incident, kindName, policy string) string {
-	return fmt.Sprintf("incident %s: %s, by policy %s", incident, kindName, policy)
+	return fmt.Sprintf("incident %s: %s, by policy %s", incident, cmp.Or(namesInNotes()[kindName], kindName), policy)
 }
 
 // ReadPolicyNote returns the parts of a PolicyNote, or empty strings for any other note.
@@ -89,5 +102,10 @@ func ReadPolicyNote(note string) (incident, kindName string) {
 		return "", ""
 	}
 	incident, kindName, _ = strings.Cut(rest, ": ")
+	for name, inNote := range namesInNotes() {
+		if kindName == inNote {
+			return incident, name
+		}
+	}
 	return incident, kindName
 }

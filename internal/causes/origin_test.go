@@ -37,3 +37,13 @@ func TestWhatEndsABlock(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicyNotesKeepTheOriginalNamesOfKinds(t *testing.T) {
+	const stored = "incident i1: password guessing, by policy p"
+	if note := causes.PolicyNote("i1", "brute force", "p"); note != stored {
+		t.Errorf("the note is %q, want %q", note, stored)
+	}
+	if _, name := causes.ReadPolicyNote(stored); name != "brute force" {
+		t.Errorf("the kind is %q", name)
+	}
+}

@@ -256,7 +256,7 @@ func (r *Replicator) setProblem(name string, err error) {
 	defer r.mu.Unlock()
 	delete(r.problems, name)
 	if err != nil {
-		r.problems[name] = fmt.Sprintf("%s has too few copies: %v", name, err)
+		r.problems[name] = fmt.Sprintf("%s has too few replicas: %v", name, err)
 	}
 }
 

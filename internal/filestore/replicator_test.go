@@ -235,7 +235,7 @@ func TestTooFewCopiesAreSaid(t *testing.T) {
 	f.must(f.dirOf(n, "n0").Put("day", []byte("1")))
 	f.must(os.WriteFile(filepath.Join(f.nodes[2].dataDir, copiesDir), nil, 0o600)) // its disk takes no copies
 	f.rounds()
-	if problem := n.Problem(time.Now()); !strings.Contains(problem, "bills has too few copies: n2") {
+	if problem := n.Problem(time.Now()); !strings.Contains(problem, "bills has too few replicas: n2") {
 		t.Errorf("the problem is %q", problem)
 	}
 	if f.nodes[1].HandOver(t.Context(), "n0") == nil {

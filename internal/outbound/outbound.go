@@ -97,8 +97,8 @@ func (n *Network) Check(s Server, to netip.Addr) error {
 	case s.foreign, contains(n.Allowed, to):
 		return nil
 	case where == public && s.Plain:
-		return fmt.Errorf("%s is a public address, to which messages are only sent encrypted: "+
-			"use https, smtp or smpps, or allow plain text for an smpp gateway", to)
+		return fmt.Errorf("%s is a public address, to which notifications are only sent encrypted: "+
+			"use https, smtp or smpps, or allow plain text for an smpp channel", to)
 	case where == public, where == inner && (itself || s.Inner), itself && n.Local:
 		return nil
 	case itself:

@@ -188,7 +188,7 @@ func listing(local []instance, known knownVMs) (l poll.Listing) {
 		}
 		if len(vm.NICs) > fsm.MaxNICs { // the registry would refuse the whole VM
 			vm.NICs, vm.Devices = vm.NICs[:fsm.MaxNICs], append(vm.Devices, vmdevice.ExcessNICs())
-			l.Odd = append(l.Odd, fmt.Sprintf("%s: only the first %d network cards can be blocked", vm.ID, fsm.MaxNICs))
+			l.Odd = append(l.Odd, fmt.Sprintf("%s: only the first %d NICs can be blocked", vm.ID, fsm.MaxNICs))
 		}
 		l.VMs = append(l.VMs, vm)
 	}

@@ -275,12 +275,12 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	b.go_(link)
 	b.until("he is online", says("h1", "guest1 is online"))
 	d.Within(t, 2*time.Minute, "the case ends", func() error {
-		if mails := d.mailsTo("alice"); !strings.Contains(mails, "closed: reported password guessing") {
+		if mails := d.mailsTo("alice"); !strings.Contains(mails, "closed: reported brute force") {
 			return fmt.Errorf("he has %q", mails)
 		}
 		return nil
 	})
-	if mails := d.mailsTo("staff"); !strings.Contains(mails, "the customer says that he has fixed it") || strings.Contains(mails, "/c/") {
+	if mails := d.mailsTo("staff"); !strings.Contains(mails, "the customer says that they have fixed it") || strings.Contains(mails, "/c/") {
 		t.Errorf("the staff has %q", mails)
 	}
 	b.quiet()

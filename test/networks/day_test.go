@@ -27,7 +27,7 @@ func (v *vm) awaitBridge(t *testing.T, bridge string) {
 
 func (v *vm) awaitNoLink(t *testing.T) document {
 	t.Helper()
-	return v.await(t, "has no link", func(d *document) bool { return len(d.Details.Move.Links)+len(d.Details.Move.Kept) == 0 })
+	return v.await(t, "has no tunnel", func(d *document) bool { return len(d.Details.Move.Links)+len(d.Details.Move.Kept) == 0 })
 }
 
 func (s *site) restartAgent(t *testing.T, node string) {
@@ -96,12 +96,12 @@ func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
 	t.Run("by command", func(t *testing.T) {
 		v := s.away(t, s.into("br0"))
 		s.says(t, false, "node-4 has no bridge", "vm", "home", v.id, "--here", "--bridge", "br9")
-		s.says(t, true, "has no link", "vm", "home", v.id, "--here")
+		s.says(t, true, "has no tunnel", "vm", "home", v.id, "--here")
 		if bridge := v.bridge(t); bridge != "br0" {
 			t.Errorf("after the command, the VM is in %s", bridge)
 		}
 		eventually(t, "the VM is in its node's segment", func() error { return errorIf(!v.isIn(t, routerB), "no answer") })
-		s.says(t, true, "needs no link", "vm", "home", v.id, "node-3", "--bridge", "br0")
+		s.says(t, true, "needs no tunnel", "vm", "home", v.id, "node-3", "--bridge", "br0")
 		s.says(t, false, "name a bridge of node-2", "vm", "home", v.id, "node-2")
 
 		in(t, s.ns("node-2"), "nft", "add table inet closed { chain in { type filter hook input priority 0; udp dport 4789 drop; }; }")
@@ -111,7 +111,7 @@ func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
 		}
 		v.awaitNoLink(t)
 		in(t, s.ns("node-2"), "nft", "delete table inet closed")
-		s.says(t, true, "has a link to br0 of node-2", "vm", "home", v.id, "node-2", "--bridge", "br0")
+		s.says(t, true, "has a tunnel to br0 of node-2", "vm", "home", v.id, "node-2", "--bridge", "br0")
 		if !strings.HasPrefix(v.bridge(t), "ps") {
 			t.Error("the command has returned before the VM was connected")
 		}
@@ -201,15 +201,15 @@ func TestSlowALinkKeepsWhatTheHosterSet(t *testing.T) {
 		v.reaches(t, neighbour.address, true)
 
 		v, _ = moved("never0", "192.168.2.")
-		if u := v.await(t, "got no link", unlinked).Details.Move.Unlinked[0]; u.Doubt || !strings.Contains(u.Why, "excludes never0") {
+		if u := v.await(t, "got no tunnel", unlinked).Details.Move.Unlinked[0]; u.Doubt || !strings.Contains(u.Why, "excludes never0") {
 			t.Errorf("%+v", u)
 		}
 
 		v, neighbour = moved("unknown0", "192.168.3.")
-		u := v.await(t, "got no link", unlinked).Details.Move.Unlinked[0]
+		u := v.await(t, "got no tunnel", unlinked).Details.Move.Unlinked[0]
 		s.awaitProblem(t, "node-4", "unknown0 of node-1 has no uplink", true)
 		s.says(t, true, u.Command, "vm", "show", v.id)
-		s.says(t, true, "has a link to unknown0 of node-1", strings.Fields(u.Command)[1:]...)
+		s.says(t, true, "has a tunnel to unknown0 of node-1", strings.Fields(u.Command)[1:]...)
 		v.reaches(t, neighbour.address, true)
 		s.awaitProblem(t, "node-4", "vm_left_segment", false)
 	})

@@ -240,7 +240,7 @@ func (v *vm) awaitRunning(t *testing.T) {
 // awaitLink waits until the VM is connected through a home node, and has a spare if one is named.
 func (v *vm) awaitLink(t *testing.T, home, spare string) document {
 	t.Helper()
-	return v.await(t, "has a link to "+home, func(d *document) bool {
+	return v.await(t, "has a tunnel to "+home, func(d *document) bool {
 		links := d.Details.Move.Links
 		return len(links) == 1 && links[0].Home == home && links[0].Why == "" && strings.Contains(fmt.Sprint(links[0].Spares), spare)
 	})

@@ -66,7 +66,7 @@ func TestSlowNetworksWithVLANs(t *testing.T) {
 	}
 	ip(t, v.ns, "link del tagged")
 	batch(t, "bridge", s.ns(v.node), "vlan add dev "+v.tap+" vid 400 pvid untagged")
-	v.await(t, "has no link after an admin has changed its VLAN", func(d *document) bool { return len(d.Details.Move.Links) == 0 })
+	v.await(t, "has no tunnel after an admin has changed its VLAN", func(d *document) bool { return len(d.Details.Move.Links) == 0 })
 	v.reaches(t, outside, false)
 	eventually(t, "the VM is in its new VLAN", func() error { return errorIf(!v.isIn(t, otherVLANRouter), "it is in "+v.bridge(t)) })
 }
@@ -113,11 +113,11 @@ func tryKinds(t *testing.T, s *site, vlans bool) map[string]*vm {
 	return vms
 }
 
-// check fails unless a VM has a link exactly if its kind needs one, and reaches what it should and nothing else.
+// check fails unless a VM has a tunnel exactly if its kind needs one, and reaches what it should and nothing else.
 func (k *kind) check(t *testing.T, v *vm, when string, want reach) {
 	t.Helper()
 	t.Log(k.name, when)
-	v.await(t, fmt.Sprintf("has a link: %v", k.link), func(d *document) bool { return len(d.Details.Move.Links) > 0 == k.link })
+	v.await(t, fmt.Sprintf("has a tunnel: %v", k.link), func(d *document) bool { return len(d.Details.Move.Links) > 0 == k.link })
 	v.reaches(t, outside, want == own)
 	for _, router := range k.others {
 		if want == foreign {

@@ -129,7 +129,7 @@ func (b *Balancer) States() (backs []hostapi.BackState, requests uint64) {
 	return backs, b.requests
 }
 
-var errNoBack = errors.New("no back can take the request")
+var errNoBack = errors.New("no app host can take the request")
 
 // begin returns the back whose turn it is, or nil if every one was tried. Backs that are not ready or failed lately are left out, but if
 // none is better, the one that failed longest ago is taken: a site must not be down because all of its backs are busy or had one bad

@@ -73,7 +73,7 @@ func nft(ctx context.Context, script string) error {
 	c.Stdin = strings.NewReader(script)
 	out, err := runForStderr(c)
 	if errors.Is(err, exec.ErrNotFound) {
-		return errors.New("a front needs the program nft: install the package nftables")
+		return errors.New("an entry host needs the program nft: install the package nftables")
 	}
 	if err != nil {
 		line, _, _ := bytes.Cut(out, []byte("\n"))

@@ -65,10 +65,10 @@ func (j *Joined) text() string {
 	case j.NoWay != nil:
 		return fmt.Sprintf("This machine has joined, but visitors don't reach apps here yet: %v\n", j.NoWay)
 	case w.Front.IsValid():
-		text += fmt.Sprintf("The front at %s answers after %s and takes packets of up to %d bytes.\n", w.Front,
+		text += fmt.Sprintf("The entry host at %s answers after %s and takes packets of up to %d bytes.\n", w.Front,
 			w.RoundTrip.Round(100*time.Microsecond), w.Largest)
 		if w.Largest < tunnel.Packet {
-			text += fmt.Sprintf("Tunnels send packets of %d bytes, so large answers will hang: raise the MTU of this line or VPN.\n", tunnel.Packet)
+			text += fmt.Sprintf("Tunnels send packets of %d bytes, so large responses will hang: raise the MTU of this line or VPN.\n", tunnel.Packet)
 		}
 	}
 	return text

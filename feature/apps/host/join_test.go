@@ -22,8 +22,8 @@ func TestTheOwnerLearnsWhatWasMeasured(t *testing.T) {
 		want   string
 	}{
 		{Joined{Offer: lends}, ready},
-		{Joined{Offer: lends, Way: way}, ready + "The front at 203.0.113.5 answers after 12.3ms and takes packets of up to 1500 bytes.\n"},
-		{Joined{Offer: lends, Way: narrow}, "up to 1300 bytes.\nTunnels send packets of 1340 bytes, so large answers will hang"},
+		{Joined{Offer: lends, Way: way}, ready + "The entry host at 203.0.113.5 answers after 12.3ms and takes packets of up to 1500 bytes.\n"},
+		{Joined{Offer: lends, Way: narrow}, "up to 1300 bytes.\nTunnels send packets of 1340 bytes, so large responses will hang"},
 		{Joined{Offer: lends, NoWay: errors.New("UDP is shut")},
 			"This machine has joined, but visitors don't reach apps here yet: UDP is shut\n"},
 	} {

@@ -95,7 +95,7 @@ func kernel() string {
 // tryFront checks what a front needs.
 func tryFront() error {
 	if _, err := exec.LookPath("nft"); err != nil {
-		return errors.New("a front needs the program nft: install the package nftables")
+		return errors.New("an entry host needs the program nft: install the package nftables")
 	}
 	return tryTunnel()
 }

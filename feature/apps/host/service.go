@@ -95,7 +95,7 @@ func (s *Service) answerProbes(ctx context.Context) {
 	for logged := ""; ctx.Err() == nil; loop.Sleep(ctx, time.Minute) {
 		if err := tunnel.AnswerProbes(ctx); err != nil && err.Error() != logged {
 			logged = err.Error()
-			s.Log.Warn("backs can't measure their way to this front", "err", err)
+			s.Log.Warn("app hosts can't measure their path to this entry host", "err", err)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func (s *Service) apply(ctx context.Context) {
 	}
 	entries, err := os.ReadDir(s.dir.file("places"))
 	if err != nil {
-		s.Log.Error("list the places", "err", err)
+		s.Log.Error("list the replicas", "err", err)
 	}
 	for _, e := range entries {
 		if id := e.Name(); !wanted[id] && !s.old[id] {

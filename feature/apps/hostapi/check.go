@@ -19,7 +19,7 @@ func (b *Back) Check() error {
 	}
 	for _, f := range b.Fronts {
 		if !f.Endpoint.IsValid() || !reachable(f.Addresses) {
-			return fmt.Errorf("the assignment does not say where the front %s is", f.ID)
+			return fmt.Errorf("the assignment does not say where the entry host %s is", f.ID)
 		}
 	}
 	return nil
@@ -32,12 +32,12 @@ func (f *Front) Check() error {
 	}
 	for _, l := range f.Links {
 		if !l.Address.Is4() || len(l.Ports) == 0 {
-			return errors.New("the assignment has a link without an address or a port")
+			return errors.New("the assignment has a private connection without an address or a port")
 		}
 	}
 	for _, b := range f.Backs {
 		if b.Port == 0 && !f.Worker || !reachable(b.Addresses) {
-			return fmt.Errorf("the assignment does not say where the back %s is", b.ID)
+			return fmt.Errorf("the assignment does not say where the app host %s is", b.ID)
 		}
 	}
 	return nil

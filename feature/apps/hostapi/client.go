@@ -85,7 +85,7 @@ func verify(chain []*x509.Certificate, pins []Hash) error {
 	}
 	if !found {
 		return errors.New("this is another fleet, or something between here and the fleet reads along: " +
-			"its certificate is not from the authority that the token names")
+			"its certificate is not from the CA that the token names")
 	}
 	_, err := chain[0].Verify(o)
 	return err
@@ -213,7 +213,7 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 		return nil
 	}
 	if err := json.NewDecoder(io.LimitReader(res.Body, 16<<20)).Decode(out); err != nil {
-		return fmt.Errorf("read the answer of the fleet: %w", err)
+		return fmt.Errorf("read the response of the fleet: %w", err)
 	}
 	return nil
 }

@@ -5,9 +5,9 @@ import "math"
 // Usage is what copies of an app have used. It is computed from what the fleet has reserved for them and from the traffic that fronts have
 // counted, never from what the hosts of the copies report.
 type Usage struct {
-	CoreHours   float64 `json:"core_hours" doc:"Cores of the running copies, multiplied by the hours that they ran"`
-	MemoryHours float64 `json:"memory_gib_hours" doc:"GiB of memory of the running copies, multiplied by the hours that they ran"`
-	Sent        uint64  `json:"sent" doc:"Bytes that the copies have sent, as fronts have counted them"`
+	CoreHours   float64 `json:"core_hours" doc:"Cores of the running replicas, multiplied by the hours that they ran"`
+	MemoryHours float64 `json:"memory_gib_hours" doc:"GiB of memory of the running replicas, multiplied by the hours that they ran"`
+	Sent        uint64  `json:"sent" doc:"Bytes that the replicas have sent, as entry hosts have counted them"`
 }
 
 // Add adds another usage.

@@ -17,7 +17,7 @@ func (f *fronts) endpointFile() string { return filepath.Join(f.dir, "endpoints.
 func (f *fronts) loadEndpoints() {
 	if b, err := os.ReadFile(f.endpointFile()); err == nil {
 		if err := json.Unmarshal(b, &f.endpoints); err != nil {
-			f.log.Warn("read where the backs were", "err", err)
+			f.log.Warn("read where the app hosts were", "err", err)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func (f *fronts) saveEndpoints() {
 		err = files.ReplaceBytes(f.endpointFile(), b)
 	}
 	if err != nil {
-		f.log.Warn("save where the backs are", "err", err)
+		f.log.Warn("save where the app hosts are", "err", err)
 		return
 	}
 	f.saved = now

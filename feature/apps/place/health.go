@@ -210,7 +210,7 @@ func (s *notReadySign) show(shown bool) {
 	l, err := s.link.Listen(s.address)
 	if err != nil {
 		if !s.failed {
-			s.log.Warn("fronts can't see that the app is not ready", "err", err)
+			s.log.Warn("entry hosts can't see that the app is not ready", "err", err)
 		}
 		s.failed = true
 		return

@@ -83,5 +83,5 @@ func (b *back) beginTask(ctx context.Context, w *ways) error {
 			return b.saveOutcome(outcome{Reason: "its host has interrupted it"})
 		}
 	}
-	return errors.New("no front answers, so it would have no network")
+	return errors.New("no entry host answers, so it would have no network")
 }

@@ -142,7 +142,7 @@ func (w *ways) problem() string {
 			w.asked = time.Now()
 			go w.explain(f.Endpoint)
 		}
-		return cmp.Or(w.why, fmt.Sprintf("the front at %s does not answer", f.Endpoint))
+		return cmp.Or(w.why, fmt.Sprintf("the entry host at %s does not answer", f.Endpoint))
 	}
 	w.why = ""
 	return ""

@@ -156,14 +156,14 @@ func probe(c *net.UDPConn, size int, wait time.Duration) (time.Duration, error) 
 func explain(to netip.AddrPort, err error) error {
 	switch {
 	case errors.Is(err, unix.ECONNREFUSED):
-		return fmt.Errorf("the front at %s refuses UDP on port %d: does the service palisade-host run there?", to.Addr(), to.Port())
+		return fmt.Errorf("the entry host at %s refuses UDP on port %d: does the service palisade-host run there?", to.Addr(), to.Port())
 	case errors.Is(err, unix.ENETUNREACH), errors.Is(err, unix.EHOSTUNREACH):
-		return fmt.Errorf("this machine has no way to the front at %s: is it connected to the internet?", to.Addr())
+		return fmt.Errorf("this machine has no route to the entry host at %s: is it connected to the internet?", to.Addr())
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):
-		return fmt.Errorf("a firewall on this machine forbids UDP to the front at %s, port %d", to.Addr(), to.Port())
+		return fmt.Errorf("a firewall on this machine forbids UDP to the entry host at %s, port %d", to.Addr(), to.Port())
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("no UDP packet comes back from the front at %s, port %d: a firewall drops it here, in the router or at the front, "+
-			"or the front is down", to.Addr(), to.Port())
+		return fmt.Errorf("no UDP packet comes back from the entry host at %s, port %d: a firewall drops it here, in the router or at the entry host, "+
+			"or the entry host is down", to.Addr(), to.Port())
 	}
 	return err
 }
@@ -176,7 +176,7 @@ func Explain(ctx context.Context, front netip.AddrPort) string {
 	if _, err := Measure(ctx, front.Addr()); err != nil {
 		return err.Error()
 	}
-	return fmt.Sprintf("the front at %s answers on UDP port %d, but not on port %d: does a firewall there shut it? Or is the clock of this "+
+	return fmt.Sprintf("the entry host at %s answers on UDP port %d, but not on port %d: does a firewall there shut it? Or is the clock of this "+
 		"machine wrong?", front.Addr(), ProbePort, front.Port())
 }
 

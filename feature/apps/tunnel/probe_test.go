@@ -68,7 +68,7 @@ func TestWhyAFrontIsNotReached(t *testing.T) {
 		t.Fatal(err)
 	}
 	firewall("meta l4proto udp")
-	why("no UDP packet comes back from the front at 192.0.2.1")
+	why("no UDP packet comes back from the entry host at 192.0.2.1")
 	back.IP("link set wire down")
-	why("this machine has no way to the front")
+	why("this machine has no route to the entry host")
 }

@@ -28,7 +28,7 @@ type Site struct {
 	URL       string `json:"url" maxLength:"200" example:"https://status.example.net" doc:"Where customers reach the listener customer.listen"`
 	Name      string `json:"name" maxLength:"100" example:"Example Hosting" doc:"The hoster's name, as customers know it"`
 	Contact   string `json:"contact,omitempty" maxLength:"200" example:"support@example.net" doc:"How customers reach the staff"`
-	ValidDays int    `json:"valid_days,omitempty" minimum:"1" maximum:"90" default:"14" doc:"How long a link works"`
+	ValidDays int    `json:"valid_days,omitempty" minimum:"1" maximum:"90" default:"14" doc:"How long a signed URL works"`
 }
 
 // Key signs links. Every node can check a link, but only voters can make one.
@@ -74,7 +74,7 @@ func NewLink(view *fsm.View, secrets feature.Secrets, account string, now time.T
 	}
 	seed, err := secrets.Open(KindKey.Name(), Fleet, key.Sealed)
 	if err != nil {
-		return Link{}, fmt.Errorf("open the key that signs links: %w", err)
+		return Link{}, fmt.Errorf("open the key that signs URLs: %w", err)
 	}
 	if revoked, _ := shared.Revocations.Get(view, AccountID(account)); !now.After(revoked.Until.Add(time.Millisecond)) {
 		now = revoked.Until.Add(time.Millisecond) // the node that revoked may have a faster clock

@@ -11,7 +11,7 @@ func Russian() map[string]string {
 		"kind udp_flood": "UDP-флуд", "unit udp_flood": "пакетов/с",
 		"kind flood_in": "слишком много пакетов к ней", "unit flood_in": "пакетов/с",
 		"kind volume_in": "слишком большой трафик к ней", "unit volume_in": "Мбит/с",
-		"kind spread_in": "атака на всю сеть", "unit spread_in": "% от порога",
+		"kind spread_in": "ковровая атака", "unit spread_in": "% от порога",
 		"kind mail": "массовая рассылка почты", "unit mail": "соединений/мин",
 		"kind guessing": "подбор паролей", "unit guessing": "соединений/мин",
 		"kind reflection_out": "используется как отражатель", "unit reflection_out": "пакетов/с",

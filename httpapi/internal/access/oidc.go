@@ -74,7 +74,7 @@ func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redire
 	if who.Scope == "" {
 		s.Refusals.Note(user, api.CallerOf(ctx).From)
 		s.logins.WithLabelValues("refused").Inc()
-		return nil, api.Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a scope here")
+		return nil, api.Refuse(wire.CodeLoginRefused, "the identity provider knows you, but none of your groups has a role here")
 	}
 	_, session, err := s.startSession(ctx, fsm.CreateSession{User: user, Scope: api.Scope(who.Scope)})
 	if err != nil {

@@ -127,8 +127,8 @@ func (s *Resource) tell(ctx context.Context) {
 	switch {
 	case err != nil:
 		s.Refusals.putBack(op)
-		s.Log.Warn("refused logins are not yet in the audit", "logins", op.Total, "error", err)
+		s.Log.Warn("refused logins are not yet in the audit log", "logins", op.Total, "error", err)
 	case res.Err != nil:
-		s.Log.Error("refused logins could not be put into the audit", "logins", op.Total, "error", res.Err)
+		s.Log.Error("refused logins could not be put into the audit log", "logins", op.Total, "error", res.Err)
 	}
 }

@@ -33,12 +33,12 @@ func CallerMayRead(ctx context.Context, b *fsm.Block) bool { return MayRead(Call
 // the request has the reason or id; "" if there is no single place.
 func NotBillable(c *Caller, needed Scope, location string, value any) *wire.Problem {
 	p := Refuse(wire.CodeForbidden,
-		"%s has scope %q, which is for blocks of the reason unpaid on VMs and accounts, and for owners of VMs; this needs %s",
+		"%s has role %q, which is for blocks of the reason unpaid on VMs and accounts, and for owners of VMs; this needs %s",
 		c.Actor, c.Scope, scopesThat(Covering(needed)))
 	if location == "" {
 		return p
 	}
-	p.Errors = []wire.FieldError{{Location: location, Message: "is not for the scope billing", Value: Echo(value)}}
+	p.Errors = []wire.FieldError{{Location: location, Message: "is not for the role billing", Value: Echo(value)}}
 	return p
 }
 

@@ -22,7 +22,7 @@ const (
 
 // BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate struct {
-	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one caller with the scope billing may block within an hour. By default a quarter of the accounts that have VMs, but at least 100"`
+	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one caller with the role billing may block within an hour. By default a quarter of the accounts that have VMs, but at least 100"`
 }
 
 // BillingRateOf returns the limit that is in force.

@@ -21,6 +21,6 @@ func (s *Shared) RecordDownload(ctx context.Context, what string, recipients []s
 		err = res.Err
 	}
 	if err != nil {
-		s.Log.Warn("a download is not in the audit", "what", what, "actor", c.Actor, "from", c.From, "recipients", recipients, "err", err)
+		s.Log.Warn("a download is not in the audit log", "what", what, "actor", c.Actor, "from", c.From, "recipients", recipients, "err", err)
 	}
 }

@@ -29,7 +29,7 @@ func newMetrics(reg *prometheus.Registry, s *Shared) *metrics {
 		}, []string{"route", "method", "code"}),
 		seconds: to.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "palisade_http_request_seconds",
-			Help:    "Time from the request's headers to the end of the answer, by route, method and class of the status code; streams are not counted.",
+			Help:    "Time from the request's headers to the end of the response, by route, method and class of the status code; streams are not counted.",
 			Buckets: []float64{.0005, .001, .002, .003, .005, .01, .02, .05, .1, .3, 1, 5, 30},
 		}, []string{"route", "method", "code"}),
 		Refused: to.NewCounter(prometheus.CounterOpts{

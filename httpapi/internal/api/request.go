@@ -14,7 +14,7 @@ import (
 
 // ReadInput has the parameters of every read.
 type ReadInput struct {
-	Consistency string `query:"consistency" enum:"local,strong" default:"local" doc:"strong: the answer includes every write that was answered before; needs a quorum"`
+	Consistency string `query:"consistency" enum:"local,strong" default:"local" doc:"strong: the response includes every write that was answered before; needs a quorum"`
 }
 
 // ReadHeaders say how old the state behind an answer is.
@@ -25,7 +25,7 @@ type ReadHeaders struct {
 
 // WriteInput has the parameters of every write.
 type WriteInput struct {
-	Key    string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, or 65,536 writes of the fleet if that is sooner, repeated requests with the same key take effect only once; the answer has the present state of the object. After that, the key can be used for another request"`
+	Key    string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, or 65,536 writes of the fleet if that is sooner, repeated requests with the same key take effect only once; the response has the present state of the object. After that, the key can be used for another request"`
 	DryRun bool   `query:"dry_run" doc:"true: change nothing, and answer 200 with a Preview of what would happen"`
 
 	force bool // see ForceInput

@@ -65,5 +65,5 @@ func scopesThat(may func(Scope) bool) string {
 
 // TooNarrow returns the problem for a caller whose scope does not allow something. It names the scopes that do.
 func TooNarrow(c *Caller, what string, may func(Scope) bool) *wire.Problem {
-	return Refuse(wire.CodeForbidden, "%s has scope %q; %s needs %s", c.Actor, c.Scope, what, scopesThat(may))
+	return Refuse(wire.CodeForbidden, "%s has role %q; %s needs %s", c.Actor, c.Scope, what, scopesThat(may))
 }

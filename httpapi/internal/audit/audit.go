@@ -33,7 +33,7 @@ const (
 
 type listAuditInput struct {
 	api.PageInput
-	Order   string `query:"order" enum:"newest,oldest" default:"newest" doc:"What comes first"`
+	Order   string `query:"order" enum:"newest,oldest" default:"newest" doc:"Sort order"`
 	After   uint64 `query:"after" doc:"Only records after this number"`
 	Actor   string `query:"actor" maxLength:"255" doc:"Only records of this actor; me stands for the caller itself"`
 	Object  string `query:"object" maxLength:"255" doc:"Only records about the object with this id"`
@@ -77,8 +77,8 @@ func (s *Resource) listAudit(ctx context.Context, in *listAuditInput) (*api.Body
 }
 
 func (s *Resource) auditProblem(err error) error {
-	s.Log.Error("can't read the audit", "err", err)
-	return api.Refuse(wire.CodeInternal, "the audit of this node can't be read: %s; another node may have it", api.FirstLine(err))
+	s.Log.Error("can't read the audit log", "err", err)
+	return api.Refuse(wire.CodeInternal, "the audit log of this node can't be read: %s; another node may have it", api.FirstLine(err))
 }
 
 // auditList collects one page.
@@ -233,7 +233,7 @@ type exportAuditInput struct {
 
 func (s *Resource) exportRoute() api.Route {
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
-		Summary: "Export the audit as JSON lines",
+		Summary: "Export the audit log as JSON lines",
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
 			"`palisade audit verify FILE` checks it."},
 		s.beginExport, api.LongAnswer, api.Answers(api.Body{Description: "One AuditRecord on each line",
@@ -273,7 +273,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 		return
 	}
 	if err != nil {
-		s.Log.Error("can't read the audit", "err", err)
+		s.Log.Error("can't read the audit log", "err", err)
 	}
 	// The connection is cut off, so that the caller does not take the answer for complete.
 	panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
@@ -281,7 +281,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 
 func (s *Resource) verifyRoute() api.Route {
 	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
-		Summary: "Check this node's copy of the audit"},
+		Summary: "Check this node's copy of the audit log"},
 		s.verify, api.LongAnswer, api.Answers(api.Body{Description: "The result, also if the chain is broken",
 			Types: map[string]any{"application/json": wire.AuditCheck{}}}))
 }

@@ -21,7 +21,7 @@ func New(shared *api.Shared) *Resource {
 func (s *Resource) Routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Scope: api.ScopeAuditor,
-			Summary: "List the records of the audit"},
+			Summary: "List the records of the audit log"},
 			s.listAudit),
 		s.exportRoute(),
 		s.verifyRoute(),

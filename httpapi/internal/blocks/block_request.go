@@ -80,13 +80,13 @@ func AddFields(b *wire.BlockRequest) api.Fields {
 // AddOp converts a request to an op.
 func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	if b.Force && !api.Allows(c.Scope, api.ScopeAdmin) {
-		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the scope admin", Value: true},
+		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the role admin", Value: true},
 			"%s, confirm_within does not", api.TooNarrow(c, "force", api.Covering(api.ScopeAdmin)))
 	}
 	if b.Target.AllVMs && (c == nil || !api.Allows(c.Scope, api.ScopeAdmin)) {
-		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.target.all_vms", Message: "needs the scope admin",
+		return op, api.ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.target.all_vms", Message: "needs the role admin",
 			Value: true},
-			"a block on all VMs needs the scope admin")
+			"a block on all VMs needs the role admin")
 	}
 	op = fsm.AddBlock{
 		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote,
@@ -98,7 +98,7 @@ func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Proble
 	if b.Rate != nil {
 		if *b.Rate == (wire.Rate{}) {
 			return op, api.RefuseField("body.rate", nil,
-				"lets nothing pass; give bits_per_second or packets_per_second, or leave the rate away to drop everything")
+				"lets nothing pass; give bits_per_second or packets_per_second, or leave out the rate to drop everything")
 		}
 		op.Rate = fsm.Rate{Bits: b.Rate.BitsPerSecond, Packets: b.Rate.PacketsPerSecond}
 	}
@@ -153,7 +153,7 @@ func portRange(p wire.Port) (fsm.PortRange, error) {
 	if !ok {
 		n, err := strconv.ParseUint(p.Protocol, 10, 8)
 		if err != nil || n == 0 {
-			return fsm.PortRange{}, fmt.Errorf("the protocol %q is none of tcp, udp, sctp, icmp, icmpv6, gre, esp, and no number from 1 to 255",
+			return fsm.PortRange{}, fmt.Errorf("the protocol %q is not one of tcp, udp, sctp, icmp, icmpv6, gre, esp, or a number from 1 to 255",
 				p.Protocol)
 		}
 		number = uint8(n)

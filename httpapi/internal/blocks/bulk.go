@@ -69,8 +69,8 @@ func (s *Resource) bulkRoute() api.Route {
 		Summary: "Add, lift and change thousands of blocks",
 		Codes:   []wire.Code{wire.CodeAborted}, MaxBody: s.Opts.MaxBulkBytes,
 		Description: "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +
-			"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The answer has a BulkResult on each line, in the same order: " +
-			"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the answer is 409. " +
+			"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The response has a BulkResult on each line, in the same order: " +
+			"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the response is 409. " +
 			"If a commit fails, the elements after it are not tried; the same request with the same Idempotency-Key goes on where it stopped."},
 		answer, api.BillingInPart, api.Documented(describe), api.ReadsItself(body))
 }

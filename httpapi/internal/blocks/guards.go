@@ -143,7 +143,7 @@ func (s *Resource) deleteGuard(ctx context.Context, in api.WriteInput, match api
 	fields api.Fields) (*api.DeletedOutput, error) {
 	if match.IfMatch != "" {
 		// An ignored condition would be worse than an error.
-		return nil, api.RefuseField("header.If-Match", match.IfMatch, "guards have no conditional removal; send it without")
+		return nil, api.RefuseField("header.If-Match", match.IfMatch, "protected prefixes and VMs have no conditional removal; send the request without this header")
 	}
 	return s.Remove(ctx, in, match, fields, func(uint64) fsm.Op { return op })
 }

@@ -54,7 +54,7 @@ func (s *Resource) eventsRoute() api.Route {
 		Codes:   []wire.Code{wire.CodeTooManyStreams},
 		Description: "The id of an event is its log index; of several events with one index only the last has an id, so that " +
 			"resuming after it loses none. The event \"reset\" says that the feed no longer reaches back to where the client was: " +
-			"read everything again. Callers with the scope billing get the events of VMs, accounts and the blocks that they may read. Comments keep the connection alive. With live=true there is the event \"standing\" too, at the start, when " +
+			"read everything again. Callers with the role billing get the events of VMs, accounts and the blocks that they may read. Comments keep the connection alive. With live=true there is the event \"standing\" too, at the start, when " +
 			"something in it changes, and every 3 s: a client that hears nothing for longer is cut off. It has no id."},
 		s.follow, api.BillingInPart, api.LongAnswer, api.Documented(describe))
 }

@@ -71,7 +71,7 @@ func (p *patient) Write(b []byte) (int, error) {
 const debugBundleTime = time.Minute
 
 type debugBundleInput struct {
-	Trace int `query:"trace" minimum:"0" maximum:"30" doc:"Length in seconds of an execution trace of the agent to add. The answer comes after that time"`
+	Trace int `query:"trace" minimum:"0" maximum:"30" doc:"Length in seconds of an execution trace of the agent to add. The response comes after that time"`
 }
 
 func (s *Resource) debugBundleRoute() api.Route {

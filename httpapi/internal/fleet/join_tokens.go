@@ -71,7 +71,7 @@ func (s *Resource) newJoinToken() (pki.JoinToken, error) {
 	ca, _ := f.CurrentCA()
 	cert, err := x509.ParseCertificate(ca.Certificate)
 	if err != nil {
-		return pki.JoinToken{}, api.Refuse(wire.CodeInternal, "the fleet's authority can't be read")
+		return pki.JoinToken{}, api.Refuse(wire.CodeInternal, "the fleet's CA can't be read")
 	}
 	return pki.NewJoinToken(pki.KeyHash(cert)), nil
 }

@@ -114,12 +114,12 @@ func (s *Resource) retireNode(ctx context.Context, in *retireInput) (*api.Object
 		const shown = 5
 		named := text.FirstFew(vms, shown, ", ")
 		return nil, api.Refuse(wire.CodeConflict, "VMs on other nodes reach their network through %s: %s. Drain it so that another node takes over, "+
-			"migrate them home, or use force if the node is gone for good", in.ID, named)
+			"migrate them home, or use force if the node is permanently gone", in.ID, named)
 	}
 	if s.Opts.HandOver != nil {
 		if err := s.Opts.HandOver(ctx, in.ID); err != nil && !in.Body.Force {
-			return nil, api.Refuse(wire.CodeConflict, "%s has not handed over all its files (%s). Mend that and try again, "+
-				"or use force and risk losing traffic sums, abuse reports and images", in.ID, err)
+			return nil, api.Refuse(wire.CodeConflict, "%s has not handed over all its files (%s). Fix that and try again, "+
+				"or use force and risk losing traffic totals, abuse reports and images", in.ID, err)
 		}
 	}
 	return s.leave(ctx, in.WriteInput, in.ID, fsm.RetireNode{ID: in.ID, Force: in.Body.Force})

@@ -79,7 +79,7 @@ func (s *Resource) Routes() []api.Route {
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict}},
 			s.undrainNode),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/nodes/{id}/retire", ID: "retire-node", Scope: api.ScopeAdmin,
-			Summary: "Remove a node from the fleet for ever; VMs that are still there are marked as lost",
+			Summary: "Remove a node from the fleet permanently; VMs that are still there are marked as lost",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict}},
 			s.retireNode),
 		api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/fleet/settle", ID: "settle-epoch", Scope: api.ScopeAdmin,

@@ -127,7 +127,7 @@ func silent(r *receipts.Reply, quorum bool) wire.NodeProblem {
 		p.Text += ". This node has no quorum, so the fault may be here: run palisade check, and look at its firewall."
 		return p
 	}
-	p.Text += ". Its kernel goes on enforcing what it has. Start its agent, or retire the node if it is gone for good."
+	p.Text += ". Its kernel keeps enforcing what it has. Start its agent, or retire the node if it is permanently gone."
 	return p
 }
 

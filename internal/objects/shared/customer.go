@@ -22,7 +22,7 @@ var Revocations = objects.Declare(objects.Spec[Revocation]{
 	Lifecycle: objects.Lifecycle{MaxAge: MaxLinkValidity + time.Hour},
 	Restore: &objects.Restore[Revocation]{
 		Title: func(_ string, _ *Revocation, o objects.Owner) string {
-			return "the revocation of links to the page of " + o.String()
+			return "the revocation of signed URLs of the page of " + o.String()
 		},
 	},
 })

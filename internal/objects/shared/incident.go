@@ -26,7 +26,7 @@ var Ceilings = objects.Declare(objects.Spec[Thresholds]{
 	Owner:     objects.OwnerInID[Thresholds],
 	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true},
 	Restore: &objects.Restore[Thresholds]{
-		Title: func(_ string, _ *Thresholds, o objects.Owner) string { return "the set of ceilings of " + o.String() },
+		Title: func(_ string, _ *Thresholds, o objects.Owner) string { return "the set of thresholds of " + o.String() },
 		Rules: objects.RestoreRules{CustomersOnly: true},
 	},
 })

@@ -15,7 +15,7 @@ type QuotaTerms struct {
 	Counts string `json:"counts,omitempty" enum:"out,in,both,larger" doc:"out is from the VMs; both if empty"`
 	Day    int    `json:"day,omitempty" minimum:"1" maximum:"31" doc:"A period begins on this day of each month, or on the last day of a shorter month; 1 if absent"`
 	Zone   string `json:"zone,omitempty" maxLength:"64" example:"Europe/Berlin" doc:"Days begin at midnight there; UTC if empty"`
-	Then   string `json:"then,omitempty" enum:"bill,limit,block" doc:"What follows when it is used up. bill, or empty: only a message"`
+	Then   string `json:"then,omitempty" enum:"bill,limit,block" doc:"What follows when it is used up. bill, or empty: only a notification"`
 	Rate   uint64 `json:"bits_per_second,omitempty" doc:"For limit: the rate of public traffic, for each interface and direction"`
 }
 

@@ -96,26 +96,26 @@ replaces the list nevertheless, unless it is refused.`,
     palisade join - --zone rack-2
     palisade join 10.0.0.1:7420 --token-file kvm7.join
 
-A node that was away until its certificate ended gets a new one in the same way, with a token made with --again.`,
+A node that was offline until its certificate expired gets a new one in the same way, with a token made with --again.`,
 		"join-token create": `Only the token is printed to standard output. Examples:
 
     palisade join-token create --uses 40
     palisade join-token create --node kvm7 --zone rack-2 --ttl 1h
     palisade join-token create --node kvm7 --again
 
-With --again, the node kvm7, whose certificate has ended, gets a new one and stays a member.`,
+With --again, the node kvm7, whose certificate has expired, gets a new one and stays a member.`,
 		"ca show": `Examples:
 
     palisade ca show
     palisade ca show --pem`,
-		"ca rotate": `Every node renews its certificate by itself; then the old authority ends.
+		"ca rotate": `Every node renews its certificate automatically. After that, the old CA is no longer trusted.
 
 The seal key can't be replaced. It is on the disks of voters and in backups. A thief who has it can read the secrets in the stolen state,
-and in any later copy of the state that they get, including the new authority's key.
+and in any later copy of the state that they get, including the new CA's key.
 
-After a theft, retire the stolen node, and rotate the authority and the gossip key. Then replace the credentials of feeds, gateways and
+After a theft, retire the stolen node, and rotate the CA and the gossip key. Then replace the credentials of feeds, channels and
 webhooks, the passwords and one-time codes of users, and the secrets and certificates of apps. Only a new fleet has a new seal key, and a
-new key for customers' links; a restored backup has the old ones.
+new key for customers' signed URLs; a restored backup has the old ones.
 
 Example:
 

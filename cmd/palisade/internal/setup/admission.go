@@ -33,7 +33,7 @@ func (c *checker) admission(ctx context.Context) *agent.CallBack {
 	case err != nil:
 		c.add("admission", Failed, "%v", err)
 	case none == nil && !id.Expired():
-		c.add("admission", Failed, "this node belongs to the fleet %s already; to join another, move %s away", id.Fleet(), cfg.DataDir)
+		c.add("admission", Failed, "this node belongs to the fleet %s already; to join another, move %s aside", id.Fleet(), cfg.DataDir)
 	case back == nil:
 		c.add("ports in", Warning, "not tried: %s does not call back; it has admitted this node before, or its version is older", c.Member)
 	}

@@ -59,7 +59,7 @@ func Retired(cfg *agent.Config) error {
 }
 
 func retiredError(cfg *agent.Config) error {
-	return fmt.Errorf("node %s was retired; to use this machine again, move %s away and join under a new id", MemberID(cfg), cfg.DataDir)
+	return fmt.Errorf("node %s was retired; to use this machine again, move %s aside and join under a new id", MemberID(cfg), cfg.DataDir)
 }
 
 // FormedBefore reports whether an error of agent.Init means that this node has a fleet.

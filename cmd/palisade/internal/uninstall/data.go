@@ -21,7 +21,7 @@ func deleteData(dir string) Step {
 			return err
 		}}
 	}
-	text := "delete the node's identity, state and saved blocks in " + dir + "; other files there stay, such as the audit"
+	text := "delete the node's identity, state and saved blocks in " + dir + "; other files there stay, such as the audit log"
 	return Step{Text: text, Do: func() error {
 		if !exists(filepath.Join(dir, "identity", "fleet.json")) {
 			return nil

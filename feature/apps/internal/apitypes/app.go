@@ -25,34 +25,34 @@ type StoredImage struct {
 type AppRequest struct {
 	Image       string            `json:"image,omitempty" doc:"Digest of an image that was uploaded"`
 	Account     *string           `json:"account,omitempty" doc:"A block on this account stops the app. Another account than the app has is refused: see POST /v1/apps/{name}/transfer"`
-	Fronts      int               `json:"fronts,omitempty" doc:"On how many fronts visitors reach it; 1 by default"`
-	Backs       int               `json:"backs,omitempty" doc:"How many copies run; 1 by default"`
+	Fronts      int               `json:"fronts,omitempty" doc:"Number of entry hosts through which visitors reach it; 1 by default"`
+	Backs       int               `json:"backs,omitempty" doc:"How many replicas run; 1 by default"`
 	Port        uint16            `json:"port,omitempty" doc:"Port at which the app listens; by default the one that the image exposes, or has as PORT"`
 	Listen      uint16            `json:"listen,omitempty" doc:"Port for visitors; chosen by the fleet by default"`
 	Environment map[string]string `json:"environment,omitzero" doc:"Environment variables. They replace all earlier ones, and are stored encrypted"`
-	CPU         float64           `json:"cpu,omitempty" doc:"Cores of each copy; 0.5 by default"`
-	Memory      int64             `json:"memory,omitempty" doc:"Bytes for each copy; 256 MiB by default"`
-	Disk        int64             `json:"disk,omitempty" doc:"Bytes that each copy can write; 1 GiB by default"`
+	CPU         float64           `json:"cpu,omitempty" doc:"Cores of each replica; 0.5 by default"`
+	Memory      int64             `json:"memory,omitempty" doc:"Bytes for each replica; 256 MiB by default"`
+	Disk        int64             `json:"disk,omitempty" doc:"Bytes that each replica can write; 1 GiB by default"`
 
 	SetVariables   map[string]string `json:"set_variables,omitempty" doc:"Environment variables to add or change. The others stay"`
 	UnsetVariables []string          `json:"unset_variables,omitempty" maxItems:"1000" doc:"Names of environment variables to remove"`
-	Health         string            `json:"health,omitempty" doc:"A path that a healthy copy answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
-	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin an answer; 60 by default"`
-	StopFirst      bool              `json:"stop_first,omitempty" doc:"End all copies of the old version before the new one starts. The app is down meanwhile"`
-	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a copy and its being killed; 30 by default"`
+	Health         string            `json:"health,omitempty" doc:"A path that a healthy replica answers with a status below 400; port if an open port is enough; auto, the default, for the image's HEALTHCHECK or else a status below 500 for /"`
+	Timeout        int               `json:"timeout,omitempty" doc:"Seconds that the app may take to begin a response; 60 by default"`
+	StopFirst      bool              `json:"stop_first,omitempty" doc:"End all replicas of the old version before the new one starts. The app is down meanwhile"`
+	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a replica and its being killed; 30 by default"`
 
-	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy; true by default"`
-	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other links stay"`
-	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of links to remove"`
+	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one replica; true by default"`
+	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other private connections stay"`
+	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of private connections to remove"`
 
 	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
 	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
 	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
 
-	Restart  bool  `json:"restart,omitempty" doc:"Replace all copies, as in an update, even if nothing else changes"`
-	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a link or a volume, if there are any"`
+	Restart  bool  `json:"restart,omitempty" doc:"Replace all replicas, as in an update, even if nothing else changes"`
+	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a private connection or a volume, if there are any"`
 
-	Volume *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one copy. It can't be changed or removed"`
+	Volume *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one replica. It can't be changed or removed"`
 }
 
 // LinkRequest adds a port of a VM to the links of an app.

@@ -18,8 +18,8 @@ type ListedHost struct {
 	Name    string        `json:"name,omitempty" doc:"As the machine calls itself"`
 	Role    string        `json:"role" enum:"back,front"`
 	State   string        `json:"state" enum:"invited,ready,silent,leaving,gone"`
-	Owner   string        `json:"owner,omitempty" doc:"Two copies of an app never run with one owner"`
-	Address netip.Addr    `json:"address,omitzero" doc:"Where visitors reach a front"`
+	Owner   string        `json:"owner,omitempty" doc:"Replicas of one app always run on hosts with different owners"`
+	Address netip.Addr    `json:"address,omitzero" doc:"Where visitors reach an entry host"`
 	Offer   hostapi.Offer `json:"offer" doc:"What its owner lends"`
 	Free    hostapi.Offer `json:"free" doc:"The part of the offer that no app uses"`
 	Heard   *time.Time    `json:"heard,omitempty" doc:"When the host last called the fleet"`
@@ -32,9 +32,9 @@ type ListedHost struct {
 
 // Invitation is the body of POST /v1/hosts: the role, owner and address of a new host.
 type Invitation struct {
-	Role    string     `json:"role" enum:"back,front" doc:"A back runs apps. A front reads all that visitors send: it must be trusted"`
-	Owner   string     `json:"owner,omitempty" maxLength:"64" doc:"Two copies of an app never run with one owner"`
-	Address netip.Addr `json:"address,omitzero" doc:"Of a front: where visitors reach it. By default the address from which it joins"`
+	Role    string     `json:"role" enum:"back,front" doc:"An app host runs apps. An entry host reads all that visitors send: it must be trusted"`
+	Owner   string     `json:"owner,omitempty" maxLength:"64" doc:"Replicas of one app always run on hosts with different owners"`
+	Address netip.Addr `json:"address,omitzero" doc:"The address at which visitors reach an entry host. By default the address from which it joins"`
 }
 
 // Invited is a token for one machine.

@@ -19,8 +19,8 @@ type AppLines struct {
 
 // AppLine is a line that an app has written.
 type AppLine struct {
-	Place  string    `json:"place" doc:"Id of the copy that wrote it"`
+	Place  string    `json:"place" doc:"Id of the replica that wrote it"`
 	Time   time.Time `json:"time"`
 	Text   string    `json:"text"`
-	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a copy"`
+	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a replica"`
 }

@@ -20,28 +20,28 @@ type AppList struct {
 type AppStatus struct {
 	Name    string `json:"name"`
 	Account string `json:"account,omitempty"`
-	State   string `json:"state" enum:"starting,running,failed,blocked" doc:"running: visitors get answers, maybe from too few copies"`
+	State   string `json:"state" enum:"starting,running,failed,blocked" doc:"running: visitors get responses, maybe from too few replicas"`
 	Reason  string `json:"reason,omitempty" doc:"Why it does not run, or not as it should"`
 	// Addresses are URLs. All of them lead to the same copies.
 	Addresses []string             `json:"addresses" nullable:"false" doc:"Where visitors reach it"`
 	Domains   []AppDomain          `json:"domains,omitempty" doc:"Its host names. The first one is below the fleet's domain"`
 	Failed    *state.FailedVersion `json:"failed,omitempty" doc:"A newer version that did not start, so the app went back to this one"`
-	Fronts    int                  `json:"fronts" doc:"How many fronts it should have"`
-	Backs     int                  `json:"backs" doc:"How many copies should run"`
+	Fronts    int                  `json:"fronts" doc:"How many entry hosts it should have"`
+	Backs     int                  `json:"backs" doc:"How many replicas should run"`
 	Image     string               `json:"image" doc:"Digest of the container image"`
 	Version   int                  `json:"version" doc:"Grows with each change that needs new containers"`
 	Port      uint16               `json:"port" doc:"Where it listens in its container"`
-	Limits    hostapi.Limits       `json:"limits" doc:"Limits of each copy"`
+	Limits    hostapi.Limits       `json:"limits" doc:"Limits of each replica"`
 	Variables []string             `json:"variables,omitempty" doc:"Names of its environment variables"`
 	Places    []AppPlace           `json:"places" nullable:"false"`
-	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the answer of GET /v1/apps/{name}"`
+	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the response of GET /v1/apps/{name}"`
 
-	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the fronts report"`
+	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the entry hosts report"`
 	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
 	Health  string       `json:"health" doc:"auto, port, or a path"`
-	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin an answer"`
-	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one copy"`
-	Links   []AppLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the answer of GET /v1/apps/{name}"`
+	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin a response"`
+	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one replica"`
+	Links   []AppLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the response of GET /v1/apps/{name}"`
 
 	Worker  bool            `json:"worker,omitempty" doc:"It has no port and no visitors"`
 	Command []string        `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
@@ -49,7 +49,7 @@ type AppStatus struct {
 	Volume  *AppVolume      `json:"volume,omitempty"`
 
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
-	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a copy has to end; missing for the default of 30"`
+	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a replica has to end; missing for the default of 30"`
 }
 
 // AppVersion is a version of an app that has worked.
@@ -81,7 +81,7 @@ type AppPlace struct {
 	Role     string       `json:"role" enum:"back,front"`
 	State    string       `json:"state" enum:"waiting,starting,fetching,running,failed,paused,silent,ending" doc:"waiting: its host has not reported it yet"`
 	Reason   string       `json:"reason,omitempty"`
-	Version  int          `json:"version,omitempty" doc:"Version of the app that a back runs"`
+	Version  int          `json:"version,omitempty" doc:"Version of the app that an app host runs"`
 	Used     hostapi.Used `json:"used" doc:"What it uses, as its host reports"`
 }
 

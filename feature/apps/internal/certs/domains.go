@@ -85,7 +85,7 @@ func wildcardRecord(c *state.Catalog) string {
 		}
 	}
 	if len(records) == 0 {
-		return "*." + c.Web.Domain + ". with the address of a front"
+		return "*." + c.Web.Domain + ". with the address of an entry host"
 	}
 	slices.Sort(records)
 	return strings.Join(records, ", ")

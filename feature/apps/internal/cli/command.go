@@ -26,22 +26,22 @@ type Commands struct {
 type appCmd struct {
 	Run      runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
 	Update   updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
-	Restart  restartCmd  `cmd:"" several:"" help:"Replace all copies of an app by new ones, as an update does."`
+	Restart  restartCmd  `cmd:"" several:"" help:"Replace all replicas of an app by new ones, as an update does."`
 	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables and limits."`
 	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, output and earlier versions."`
 	Ls       appLsCmd    `cmd:"" aliases:"list" list:"" help:"List the apps."`
 	Show     showCmd     `cmd:"" several:"" help:"Show an app and where it runs."`
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
-	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables and links of an app. Ends with its exit code."`
+	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables and private connections of an app. Ends with its exit code."`
 	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many hosts an app runs."`
-	Domain   domainCmd   `cmd:"" help:"Add and remove host names of customers at which an app answers."`
+	Domain   domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
-	Unlink   unlinkCmd   `cmd:"" several:"link" help:"End the link from an app to a VM."`
+	Unlink   unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM."`
 	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app, and list the volumes that are kept."`
 	Usage    usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
 	Stop     stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
-	Rm       appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume for good."`
+	Rm       appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume permanently."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
@@ -85,10 +85,10 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
-			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each copy",
+			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each replica",
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", apitypes.VersionList(a.Earlier)},
-			{"same copy for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
+			{"same replica for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
 			{"volume", volumeText(a.Volume)}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,

@@ -10,7 +10,7 @@ import (
 )
 
 type domainCmd struct {
-	Add domainAddCmd    `cmd:"" several:"domain" help:"Let an app answer at a host name of a customer, who has to set the DNS record that this prints."`
+	Add domainAddCmd    `cmd:"" several:"domain" help:"Serve an app at a customer's domain. The customer must set the DNS record that this prints."`
 	Rm  domainRemoveCmd `cmd:"" aliases:"remove" several:"domain" help:"Remove a host name from an app."`
 }
 
@@ -36,7 +36,7 @@ func (c *domainAddCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err := t.PrintText(added.Record + "\n"); err != nil {
 		return err
 	}
-	t.Note("A name such as example.org can't have a CNAME record. Give it the addresses of the fronts, and set the record for\n"+
+	t.Note("A name such as example.org can't have a CNAME record. Give it the addresses of the entry hosts, and set the record for\n"+
 		"_palisade.%s instead.\n"+
 		"The certificate follows by itself, mostly within a minute. \"palisade app show %s\" says how far it is.\n", added.Name, c.App)
 	return nil

@@ -26,9 +26,9 @@ type hostCmd struct {
 }
 
 type inviteCmd struct {
-	Role    string `enum:"back,front" default:"back" help:"A back runs apps. A front reads all that visitors send: it must be trusted."`
-	Owner   string `placeholder:"WORD" help:"Who owns the machine: two copies of an app never run with one owner."`
-	Address string `placeholder:"IP" help:"Of a front: where visitors reach it. By default the address from which it joins."`
+	Role    string `enum:"back,front" default:"back" placeholder:"ROLE" help:"app (the default) or entry. An app host runs apps. An entry host can read all traffic of visitors, so it must be trusted."`
+	Owner   string `placeholder:"WORD" help:"Who owns the machine. Replicas of one app always run on hosts with different owners."`
+	Address string `placeholder:"IP" help:"The address at which visitors reach an entry host. By default the address from which it joins."`
 }
 
 func (c *inviteCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -38,7 +38,7 @@ func parseLinks(given ...string) (all []apitypes.LinkRequest, _ error) {
 type linkCmd struct {
 	Name string        `arg:"" help:"App."`
 	Port string        `arg:"" name:"vm-port" help:"Such as db1:5432. In full: NAME=VM@ADDRESS:PORT, with the host name for the app and one of the VM's addresses."`
-	Wait time.Duration `default:"1m" help:"How long to wait until the link works; 0 does not wait."`
+	Wait time.Duration `default:"1m" help:"How long to wait until the private connection works; 0 does not wait."`
 }
 
 func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -64,7 +64,7 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 		case l.State == "ready":
 			return t.PrintText(fmt.Sprintf("%s reaches %s:%d. The VM sees it come from %s.\n", c.Name, l.Name, asked[0].Port, l.From))
 		case l.State == "blocked" || time.Now().After(end):
-			return fmt.Errorf("the link is stored, but does not work now: %s", l.Reason)
+			return fmt.Errorf("the private connection is stored, but does not work now: %s", l.Reason)
 		}
 	}
 	return ctx.Err()
@@ -72,7 +72,7 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type unlinkCmd struct {
 	Name string `arg:"" help:"App."`
-	Link string `arg:"" help:"Host name of the link, as app show lists it."`
+	Link string `arg:"" help:"Host name of the private connection, as app show lists it."`
 }
 
 func (c *unlinkCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -27,7 +27,7 @@ type logsCmd struct {
 	Since  when.PastFlag `placeholder:"TIME" help:"Only the lines since this time: 10m (ago), yesterday or 2026-01-31 08:00."`
 	Limit  int           `default:"200" help:"How many lines, 5000 at most."`
 	All    bool          `help:"All lines that are kept, whatever --limit says."`
-	Follow bool          `short:"f" help:"Go on printing new lines, until interrupted."`
+	Follow bool          `short:"f" help:"Keep printing new lines, until interrupted."`
 }
 
 func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -15,9 +15,9 @@ import (
 type quotaCmd struct {
 	Account string     `arg:"" optional:"" help:"Account; a customer leaves it out."`
 	Apps    *int       `help:"How many apps it may have."`
-	CPU     *float64   `name:"cpu" placeholder:"CORES" help:"Cores of all copies."`
-	Memory  *host.Size `placeholder:"SIZE" help:"Memory of all copies."`
-	Disk    *host.Size `placeholder:"SIZE" help:"Disk of all copies, each with its image."`
+	CPU     *float64   `name:"cpu" placeholder:"CORES" help:"Cores of all replicas."`
+	Memory  *host.Size `placeholder:"SIZE" help:"Memory of all replicas."`
+	Disk    *host.Size `placeholder:"SIZE" help:"Disk of all replicas, each with its image."`
 }
 
 func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -31,27 +31,27 @@ type runCmd struct {
 	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD."`
 	Name        string        `help:"Name of the app; by default that of the file."`
 	Tag         string        `help:"The image to take, if the archive has several."`
-	Fronts      int           `help:"On how many fronts visitors reach it; 1 by default."`
-	Backs       int           `help:"How many copies run; 1 by default."`
+	Fronts      int           `help:"Number of entry hosts through which visitors reach it; 1 by default."`
+	Backs       int           `help:"How many replicas run; 1 by default."`
 	Account     string        `help:"Account that it belongs to: a block on the account stops the app."`
 	Port        uint16        `help:"Where the app listens in its container; by default the port that the image exposes."`
 	Listen      uint16        `help:"Port for visitors; chosen by the fleet by default."`
 	Env         []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
 	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
-	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app reaches, as with app link."`
+	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app may reach, as with app connect."`
 	Worker      bool          `help:"The new app has no port and no visitors."`
 	NoCommand   bool          `help:"Run the image's own command again."`
 	Before      string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`
-	Health      string        `placeholder:"PATH" help:"Path that a healthy copy answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
-	Timeout     time.Duration `sets:"timeout" help:"How long the app may take to begin an answer; 60s by default."`
-	Sticky      *bool         `negatable:"" help:"Keep each visitor with one copy, by a cookie; on by default for a new app."`
-	StopFirst   bool          `help:"End all old copies before the new version starts. The app is down meanwhile."`
-	StopTimeout time.Duration `sets:"stop_timeout" help:"How long a copy may take to end before it is killed; 30s by default."`
-	OwnHosts    *bool         `negatable:"" help:"Run only on the hoster's own hosts; on by default for a new app with a link or a volume, if there are any."`
-	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each copy; 0.5 by default."`
-	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each copy; 256MiB by default."`
-	Disk        host.Size     `placeholder:"SIZE" help:"What each copy can write; 1GiB by default."`
-	Volume      string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one copy."`
+	Health      string        `placeholder:"PATH" help:"Path that a healthy replica answers, such as /up; or port, if an open port is enough. By default the image's HEALTHCHECK, or any status below 500."`
+	Timeout     time.Duration `sets:"timeout" help:"How long the app may take to begin a response; 60s by default."`
+	Sticky      *bool         `negatable:"" help:"Keep each visitor with one replica, by a cookie; on by default for a new app."`
+	StopFirst   bool          `help:"End all old replicas before the new version starts. The app is down meanwhile."`
+	StopTimeout time.Duration `sets:"stop_timeout" help:"How long a replica may take to end before it is killed; 30s by default."`
+	OwnHosts    *bool         `negatable:"" help:"Run only on the hoster's own hosts; on by default for a new app with a private connection or a volume, if there are any."`
+	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each replica; 0.5 by default."`
+	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each replica; 256MiB by default."`
+	Disk        host.Size     `placeholder:"SIZE" help:"What each replica can write; 1GiB by default."`
+	Volume      string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica."`
 	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
 	Wait        time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
@@ -210,13 +210,13 @@ func (c *runCmd) upload(ctx context.Context, t feature.Terminal, archive string)
 
 type scaleCmd struct {
 	Name   string `arg:"" help:"App."`
-	Fronts int    `help:"On how many fronts visitors reach it."`
-	Backs  int    `help:"How many copies run."`
+	Fronts int    `help:"Number of entry hosts through which visitors reach it."`
+	Backs  int    `help:"How many replicas run."`
 }
 
 func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Fronts == 0 && c.Backs == 0 {
-		return errors.New("give --fronts, --backs or both; \"palisade app stop\" ends an app")
+		return errors.New("give --entry-hosts, --app-hosts or both; \"palisade app stop\" ends an app")
 	}
 	var status apitypes.AppStatus
 	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
@@ -229,7 +229,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 	}
 	if !placed(&status) {
-		t.Note("Warning: the app is on fewer hosts than it should be, and the fleet goes on trying: %s\n",
+		t.Note("Warning: the app is on fewer hosts than it should be, and the fleet keeps trying: %s\n",
 			cmp.Or(status.Reason, "see palisade app show"))
 	}
 	return nil
@@ -249,7 +249,7 @@ func placed(a *apitypes.AppStatus) bool {
 type rollbackCmd struct {
 	Name      string        `arg:"" help:"App."`
 	Version   int           `arg:"" optional:"" help:"One of the earlier versions that app show lists; by default the last one that has worked."`
-	StopFirst bool          `help:"End all copies before the earlier version starts. The app is down meanwhile."`
+	StopFirst bool          `help:"End all replicas before the earlier version starts. The app is down meanwhile."`
 	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 

@@ -67,7 +67,7 @@ func endPath(in endRequest) string {
 
 type restartCmd struct {
 	Name      string        `arg:"" help:"App."`
-	StopFirst bool          `help:"End all copies before new ones start. The app is down meanwhile."`
+	StopFirst bool          `help:"End all replicas before new ones start. The app is down meanwhile."`
 	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 

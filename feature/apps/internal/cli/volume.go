@@ -20,7 +20,7 @@ type volumeCmd struct {
 	Save volumeSaveCmd `cmd:"" help:"Copy the volume into a file. The app is stopped while its host sends it."`
 	Load volumeLoadCmd `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
 	Ls   volumeLsCmd   `cmd:"" aliases:"list" list:"since" help:"List the volumes of stopped apps and of hosts that were lost."`
-	Rm   volumeRmCmd   `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume for good."`
+	Rm   volumeRmCmd   `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume permanently."`
 }
 
 type volumeSaveCmd struct {

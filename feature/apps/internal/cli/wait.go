@@ -52,7 +52,7 @@ func await(ctx context.Context, t feature.Terminal, asked *apitypes.AppStatus, l
 		case !failing.IsZero() && time.Since(failing) > failingFor:
 			return fmt.Errorf("the app does not start: %s%s", status.Reason, lastLines(ctx, t, name, ""))
 		case time.Now().After(end):
-			return fmt.Errorf("the app does not answer after %s, and the fleet goes on trying: %s", limit,
+			return fmt.Errorf("the app does not answer after %s, and the fleet keeps trying: %s", limit,
 				cmp.Or(status.Reason, "see palisade app show"))
 		}
 		for _, reason := range reasons(&status) {

@@ -59,7 +59,8 @@ func (p *plan) chooseAmong(
 		return best, ""
 	}
 	if len(why) == 0 {
-		return nil, fmt.Sprintf("no host is a %s yet: palisade host invite --role %s", role, role)
+		name := state.RoleName(isFront)
+		return nil, fmt.Sprintf("there is no %s yet: palisade host invite --role %s", name, strings.TrimSuffix(name, " host"))
 	}
 	var parts []string
 	for _, fault := range slices.Sorted(maps.Keys(why)) {
@@ -104,9 +105,9 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		case h.Role == state.Front || other == nil: // fronts belong to the fleet's owner, so they need not have different owners
 		case h.Own && other.Own: // the hoster does not take all of his machines back at once
 		case h.Owner != "" && h.Owner == other.Owner:
-			return "of an owner who runs a copy already"
+			return "of an owner who runs a replica already"
 		case sameHome(p.Contacts[h.ID].From, p.Contacts[place.Host].From):
-			return "behind the same public address as another copy"
+			return "behind the same public address as another replica"
 		}
 	}
 	if h.Role == state.Front {

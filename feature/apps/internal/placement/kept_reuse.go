@@ -32,13 +32,13 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 	switch {
 	case len(p.ops[state.KeptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
 	case v.Last.Fault != "" && p.Now.Sub(v.Last.At) < failsFor:
-		p.explain(a, "no copy yet, because its kept volume could not be loaded: "+v.Last.Fault)
+		p.explain(a, "no replica yet, because its kept volume could not be loaded: "+v.Last.Fault)
 	case archived && p.lostPlace(place):
 		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
 	case archived && !p.Heard(place.Host):
-		p.explain(a, "no copy yet, because the host with its kept volume is silent")
+		p.explain(a, "no replica yet, because the host with its kept volume is silent")
 	case !p.fitsAgain(a, place):
-		p.explain(a, "no copy yet, because its kept volume must move to another host first")
+		p.explain(a, "no replica yet, because its kept volume must move to another host first")
 	default:
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}

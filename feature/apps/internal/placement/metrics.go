@@ -59,8 +59,8 @@ func NewMetrics(p *Placer) prometheus.Collector {
 	labels := []string{"app", "account"}
 	return &metrics{
 		placer:  p,
-		wanted:  prometheus.NewDesc("palisade_app_copies_wanted", "Copies that an app should have; 0 while its account is blocked.", labels, nil),
-		healthy: prometheus.NewDesc("palisade_app_copies_healthy", "Copies of an app that are healthy and get visitors.", labels, nil),
+		wanted:  prometheus.NewDesc("palisade_app_copies_wanted", "Replicas that an app should have; 0 while its account is blocked.", labels, nil),
+		healthy: prometheus.NewDesc("palisade_app_copies_healthy", "Replicas of an app that are healthy and get visitors.", labels, nil),
 	}
 }
 

@@ -141,7 +141,7 @@ func TestHostsThatFailAreReplaced(t *testing.T) {
 	w := newWorld(t)
 	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(2 * time.Second)
-	w.want("without hosts", "", "no host is a front yet")
+	w.want("without hosts", "", "there is no entry host yet")
 	w.host("f", state.Front, nil)
 	w.host("a", state.Back, nil)
 	w.host("b", state.Back, nil)
@@ -203,7 +203,7 @@ func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 	w.host("b", state.Back, func(h *state.Host) { h.Owner = "ann" })
 	w.app(func(a *state.App) { a.Backs = 3 })
 	w.pass(5 * time.Second)
-	w.want("one owner", "a:1", "1 of an owner who runs a copy already")
+	w.want("one owner", "a:1", "1 of an owner who runs a replica already")
 	w.host("c", state.Back, nil)
 	w.contacts["c"] = live.Contact{From: w.contacts["a"].From}
 	w.host("d", state.Back, func(h *state.Host) { h.Arch = "arm64" })

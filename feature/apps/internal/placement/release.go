@@ -49,7 +49,7 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 		return
 	case failed != nil:
 		report := p.LastReport(failed)
-		failure.Reason, failure.Place = cmp.Or(report.Reason, report.Crash, "no front reaches it"), failed.ID
+		failure.Reason, failure.Place = cmp.Or(report.Reason, report.Crash, "no entry host reaches it"), failed.ID
 	case p.noRoom[a.ID] != "" && p.Now.Sub(a.Stored.ChangedAt) > state.RoomFor && p.Now.Sub(p.Began) > live.SilentAfter:
 		failure.Reason = p.noRoom[a.ID]
 	default:

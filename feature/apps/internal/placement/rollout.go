@@ -23,7 +23,7 @@ func (p *plan) reconcile(a *state.App, front bool) {
 		p.markSickAlone(good)
 		if why := p.tooLarge(a, good); why != "" {
 			p.noRoom[a.ID] = why
-			p.explain(a, fmt.Sprintf("0 of %d backs: %s", want, why))
+			p.explain(a, fmt.Sprintf("0 of %d app hosts: %s", want, why))
 			return
 		}
 		if a.StopFirst && p.stopOtherVersions(a, old) {
@@ -34,7 +34,7 @@ func (p *plan) reconcile(a *state.App, front bool) {
 	for len(good) < want {
 		h, why := p.choose(a, front, good, p.Left)
 		if h == nil {
-			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, state.RoleOf(front), why))
+			p.explain(a, fmt.Sprintf("%d of %d %ss: %s", len(good), want, state.RoleName(front), why))
 			if ready && !front {
 				p.makeRoom(a, good, old)
 			}
@@ -194,7 +194,7 @@ func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
 	})
 	others := slices.ContainsFunc(p.serving(a), func(place *state.Place) bool { return place != first && p.Works(place) })
 	if !others && first.Drain.IsZero() && p.Runs(first) {
-		p.noRoom[a.ID] = "no host has room for it beside the last copy of the old one; --stop-first ends that copy first"
+		p.noRoom[a.ID] = "no host has room for it beside the last replica of the old one; --stop-first ends that replica first"
 		return
 	}
 	p.retire(a, []*state.Place{first})

@@ -75,9 +75,9 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 	case t.Version != a.Version:
 		return false, "did not start, because the app was changed"
 	case h == nil && overdue:
-		return false, "did not start, because no host has room for one more copy of the app, and a version that knows tasks"
+		return false, "did not start, because no host has room for one more replica of the app, and a version that knows tasks"
 	case !connected && overdue:
-		return false, "did not start, because the app has no front"
+		return false, "did not start, because the app has no entry host"
 	case h == nil || !connected:
 		return false, ""
 	}

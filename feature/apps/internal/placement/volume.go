@@ -90,7 +90,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host])
 	switch {
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
-		p.explain(a, "no copy, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
+		p.explain(a, "no replica, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
 	case stays:
 	case v.MoveFailed && p.Now.Sub(v.Last.At) < failsFor:
 		p.explain(a, "a volume on a host that it must leave, and its last move has failed: "+v.Last.Fault)
@@ -110,7 +110,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 	outdated := p.Outdated(a, place)
 	if outdated {
-		p.explain(a, "no copy, because the host with its volume runs a version of Palisade that does not know volumes")
+		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know volumes")
 	}
 	draining := !place.Drain.IsZero()
 	if !p.Runs(place) || draining == outdated {

@@ -103,7 +103,7 @@ func CheckEndingCopies(c *state.Catalog, limit state.AppQuota, a *state.App) err
 		}
 	}
 	if sum.CPU > limit.CPU+rounding || sum.Memory > limit.Memory {
-		return httpapi.Refuse(wire.CodeConflict, "the account's copies that are still ending exceed its quota; wait, or use --stop-timeout 30s")
+		return httpapi.Refuse(wire.CodeConflict, "the account's replicas that are still ending exceed its quota; wait, or use --stop-timeout 30s")
 	}
 	return nil
 }

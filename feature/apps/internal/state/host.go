@@ -26,6 +26,14 @@ func RoleOf(isFront bool) Role {
 	return Back
 }
 
+// RoleName returns what users call a host with this role.
+func RoleName(isFront bool) string {
+	if isFront {
+		return "entry host"
+	}
+	return "app host"
+}
+
 // The states of a host.
 const (
 	Invited = "invited" // it has a join token, and has not joined yet

@@ -9,9 +9,9 @@ import (
 // AppQuota is an amount of apps: what an account may run with its own token, or what it runs.
 type AppQuota struct {
 	Apps   int     `json:"apps" minimum:"0"`
-	CPU    float64 `json:"cpu" minimum:"0" doc:"Cores of all copies"`
-	Memory int64   `json:"memory" minimum:"0" doc:"Bytes of all copies"`
-	Disk   int64   `json:"disk" minimum:"0" doc:"Bytes of all copies, each with its image"`
+	CPU    float64 `json:"cpu" minimum:"0" doc:"Cores of all replicas"`
+	Memory int64   `json:"memory" minimum:"0" doc:"Bytes of all replicas"`
+	Disk   int64   `json:"disk" minimum:"0" doc:"Bytes of all replicas, each with its image"`
 }
 
 // StoredQuota is written with every change that a customer makes, so that two changes at a time can't both take what is left.

@@ -58,7 +58,7 @@ func (a *App) ReturnTo(r *Release) {
 type FailedVersion struct {
 	Version int       `json:"version"`
 	Reason  string    `json:"reason"`
-	Place   string    `json:"place" doc:"A copy that failed, for the query place of GET /v1/apps/{name}/logs"`
+	Place   string    `json:"place" doc:"A replica that failed, for the query place of GET /v1/apps/{name}/logs"`
 	At      time.Time `json:"at"`
 }
 

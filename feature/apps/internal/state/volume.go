@@ -34,7 +34,7 @@ func (a *App) VolumeFault(largest int64) string {
 	case v.Size < 16<<20 || v.Size > largest:
 		return fmt.Sprintf("must have from 16 to %d MiB, so that nodes can pass it from host to host", largest>>20)
 	case a.Backs != 1:
-		return "is only for an app with one copy"
+		return "is only for an app with one replica"
 	case a.Before != nil:
 		return "can't be used by the command before a new version; let the app migrate its data when it starts"
 	}

@@ -72,10 +72,10 @@ func (e *linkEnd) call(fronts []tunnel.Peer) error {
 		return err
 	}
 	if i := slices.IndexFunc(fronts, silent); i >= 0 {
-		return fmt.Errorf("the VM's node has no tunnel to the front at %s yet", fronts[i].Endpoint.Addr())
+		return fmt.Errorf("the VM's node has no tunnel to the entry host at %s yet", fronts[i].Endpoint.Addr())
 	}
 	if len(fronts) == 0 {
-		return errors.New("the app has no front yet")
+		return errors.New("the app has no entry host yet")
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 			g.indexes[n.Tap] == 0
 	})
 	if len(nics) == 0 {
-		return errors.New("the VM does not run, or has no bridged or routed network card of its own")
+		return errors.New("the VM does not run, or has no bridged or routed NIC of its own")
 	}
 	if i := slices.IndexFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, spec.link.Address) }); i > 0 {
 		nics = slices.Concat(nics[i:i+1], nics[:i], nics[i+1:])
@@ -202,5 +202,5 @@ func Fault(ctx context.Context, f httpapi.Fleet, node, id string) string {
 	if fault, known := (*faults)[id]; known {
 		return hostapi.CleanLine(fault)
 	}
-	return "the VM's node has not opened the link yet"
+	return "the VM's node has not opened the private connection yet"
 }

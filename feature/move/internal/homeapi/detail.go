@@ -26,8 +26,8 @@ type VMLinks struct {
 	Stuck string        `json:"stuck,omitempty" hide:"quotes" doc:"Why the VM would lose its connections if it migrated to another subnet now"`
 	Moved *migrate.Move `json:"moved,omitempty" doc:"Its last move by Palisade"`
 	// Unlinked and Kept are about interfaces without a link.
-	Unlinked []VMUnlinked `json:"unlinked,omitempty" doc:"Interfaces that got no link when the VM came to its node, although that node does not hear their old segment"`
-	Kept     []VMKeptHome `json:"kept,omitempty" doc:"Homes of interfaces that get a link when the VM runs, unless it runs in that segment"`
+	Unlinked []VMUnlinked `json:"unlinked,omitempty" doc:"Interfaces that got no tunnel when the VM came to its node, although that node does not hear their old segment"`
+	Kept     []VMKeptHome `json:"kept,omitempty" doc:"Homes of interfaces that get a tunnel when the VM runs, unless it runs in that segment"`
 }
 
 // VMUnlinked says why interfaces of a VM got no link, and how they can get one.
@@ -35,7 +35,7 @@ type VMUnlinked struct {
 	MACs    []string `json:"macs" nullable:"false"`
 	Why     string   `json:"why" hide:"quotes" doc:"What Palisade saw"`
 	Doubt   bool     `json:"doubt" doc:"The VM may well have lost its network"`
-	Command string   `json:"command,omitempty" doc:"Makes the link. Missing if there can be none"`
+	Command string   `json:"command,omitempty" doc:"Makes the tunnel. Missing if there can be none"`
 }
 
 // VMKeptHome is the home segment of interfaces that have no link now.
@@ -56,7 +56,7 @@ type VMLink struct {
 	Second string    `json:"second,omitempty" doc:"Another address of the VM, in the network of the node where it runs"`
 	// These fields come from the away node.
 	DelayMS *float64       `json:"delay_ms,omitempty" doc:"Delay that the way to the home node and back adds to each answer, in milliseconds. Missing while it is not known"`
-	Carried *wire.Counters `json:"carried,omitempty" doc:"Traffic of the link in both directions. The home node's uplink carries it twice"`
+	Carried *wire.Counters `json:"carried,omitempty" doc:"Traffic of the tunnel in both directions. The home node's uplink carries it twice"`
 	Why     string         `json:"why,omitempty" hide:"quotes" doc:"Why the VM does not reach the segment, or why this is not known"`
 }
 
@@ -106,7 +106,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 	}
 	known, err := httpapi.AskOne(ctx, f, protocol.AskLinks, vm.ID, vm.Node)
 	if err == nil && known == nil {
-		err = errors.New("makes no links: its version is older, or they are switched off there")
+		err = errors.New("makes no tunnels: its version is older, or they are switched off there")
 	}
 	out := &VMLinks{}
 	for _, l := range links {
@@ -125,7 +125,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 				shown.DelayMS = new(float64(s.Delay.Microseconds()) / 1000)
 			}
 		} else {
-			shown.Why = "the VM is not connected to the link"
+			shown.Why = "the VM is not connected to the tunnel"
 		}
 		out.Links = append(out.Links, shown)
 	}
@@ -149,7 +149,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 			q.Routed = append(q.Routed, n.MAC)
 		case "", fsm.NetworkHint, fsm.NetworkUser: // with a user network, QEMU itself connects to the outside
 		default:
-			return fmt.Sprintf("interface %v is on %s, and links need a Linux bridge", n.MAC, n.Network)
+			return fmt.Sprintf("interface %v is on %s, and tunnels need a Linux bridge", n.MAC, n.Network)
 		}
 	}
 	if len(q.NICs)+len(q.Routed) == 0 {
@@ -199,10 +199,10 @@ func Describe(document json.RawMessage, date func(time.Time) string) []feature.F
 		facts = append(facts, feature.Fact{Name: "home", Text: text})
 	}
 	for _, k := range d.Kept {
-		facts = append(facts, feature.Fact{Name: "home", Text: fmt.Sprintf("%s of %s; it gets a link when it runs elsewhere", k.Bridge, k.Home)})
+		facts = append(facts, feature.Fact{Name: "home", Text: fmt.Sprintf("%s of %s; it gets a tunnel when it runs elsewhere", k.Bridge, k.Home)})
 	}
 	for _, u := range d.Unlinked {
-		text := "no link to its old segment: " + u.Why
+		text := "no tunnel to its old segment: " + u.Why
 		if u.Command != "" {
 			text += ". If it has lost its network, run: " + u.Command
 		}

@@ -28,7 +28,7 @@ type homeInput struct {
 // homeRequest is the body of PUT /v1/vms/{id}/home.
 type homeRequest struct {
 	Node   string `json:"node,omitempty" maxLength:"255" doc:"Id of a node in the segment that the VM belongs to. Give this or here" example:"node-1"`
-	Here   bool   `json:"here,omitempty" doc:"The VM belongs to the network of its own node: its links end"`
+	Here   bool   `json:"here,omitempty" doc:"The VM belongs to the network of its own node: its tunnels end"`
 	Bridge string `json:"bridge,omitempty" maxLength:"20" doc:"Bridge of that node, with the VLAN if the bridge filters VLANs. By default the one where the VM was" example:"vmbr0/100"`
 	MAC    string `json:"mac,omitempty" maxLength:"17" doc:"The interface of the VM, if it has several"`
 }
@@ -37,7 +37,7 @@ type homeRequest struct {
 func Route(n feature.Node) httpapi.Route {
 	return httpapi.Handle(httpapi.Operation{
 		Method: http.MethodPut, Path: "/v1/vms/{id}/home", ID: "set-vm-home",
-		Summary: "Connect a VM with the segment of another node by a link, or end its link",
+		Summary: "Connect a VM with the segment of another node by a tunnel, or end its tunnel",
 		Scope:   httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
 	}, func(ctx context.Context, f httpapi.Fleet, in *homeInput) (*feature.Output[VMLinks], error) {
 		vm, err := f.ResolveVM("id", in.ID)
@@ -56,11 +56,11 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 	view, body := f.View(), &in.Body
 	switch {
 	case body.Here == (body.Node != ""):
-		return httpapi.Refuse(wire.CodeInvalid, "give either node, to make a link to its segment, or here, to end the VM's links")
+		return httpapi.Refuse(wire.CodeInvalid, "give either node, to make a tunnel to its segment, or here, to end the VM's tunnels")
 	case vm.State == fsm.VMMigrating:
 		return httpapi.Refuse(wire.CodeConflict, "VM %s is migrating; try again afterwards", vm.ID)
 	case body.Node == vm.Node && vm.Node != "":
-		return httpapi.Refuse(wire.CodeConflict, "VM %s is on %s; to end its links, say here instead of the node", vm.ID, vm.Node)
+		return httpapi.Refuse(wire.CodeConflict, "VM %s is on %s; to end its tunnels, say here instead of the node", vm.ID, vm.Node)
 	}
 	cards, err := chosenCards(view, vm, body)
 	if err != nil {
@@ -98,10 +98,10 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 	case why == "":
 		return nil
 	case body.Here:
-		return httpapi.Refuse(wire.CodeConflict, "the link of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
+		return httpapi.Refuse(wire.CodeConflict, "the tunnel of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
 	}
 	if err := undoHome(context.WithoutCancel(ctx), f, vm.ID, &before, state.Links(view)); err != nil {
-		return httpapi.Refuse(wire.CodeConflict, "%s; %s goes on trying", why, vm.Node)
+		return httpapi.Refuse(wire.CodeConflict, "%s; %s keeps trying", why, vm.Node)
 	}
 	return httpapi.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
 }
@@ -216,7 +216,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 	for i := range answer.Segments {
 		s := &answer.Segments[i]
 		if named := q.NICs[s.MACs[0]]; named != "" && named != s.Bridge { // an older version prefers the bridge that it remembers
-			s.Why = fmt.Sprintf("the version of %s can only make a link to %s", body.Node, s.Bridge)
+			s.Why = fmt.Sprintf("the version of %s can only make a tunnel to %s", body.Node, s.Bridge)
 		}
 		if s.Why != "" {
 			return httpapi.Refuse(wire.CodeConflict, "%s", s.Why)

@@ -107,7 +107,7 @@ func Plan(view *fsm.View, vm *fsm.VM, to string, now time.Time) (move Move, old 
 
 // Command is `palisade vm move`.
 type Command struct {
-	VM     string `arg:"" name:"vm" sets:"id" names:"vm" help:"Its id, or a name that only one VM has."`
+	VM     string `arg:"" name:"vm" sets:"id" names:"vm" help:"Its id, or a unique name."`
 	Node   string `arg:"" name:"node" sets:"to" help:"Id of the new node."`
 	NoWait bool   `help:"Do not wait for the end of the migration."`
 }

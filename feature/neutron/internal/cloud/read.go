@@ -96,7 +96,7 @@ func (c *Client) page(ctx context.Context, resource string, query url.Values, it
 	}
 	key := strings.ReplaceAll(resource, "-", "_")
 	if err := json.Unmarshal(body[key], items); err != nil {
-		return "", fmt.Errorf("the answer has no readable list %q: %w", key, err)
+		return "", fmt.Errorf("the response has no readable list %q: %w", key, err)
 	}
 	var links []gophercloud.Link
 	if data, paged := body[key+"_links"]; paged {

@@ -30,7 +30,7 @@ type AbuseReport struct {
 // Finding is what the fleet knows about the claim of a report.
 type Finding struct {
 	Result     string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
-	Why        string    `json:"why,omitempty" doc:"What the result rests on, for people"`
+	Why        string    `json:"why,omitempty" doc:"What the result is based on, for people"`
 	Address    string    `json:"address,omitempty"`
 	At         time.Time `json:"at,omitzero" doc:"The first time that the report names for the address"`
 	VM         string    `json:"vm,omitempty" doc:"The VM that had the address then"`
