@@ -141,9 +141,9 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	b.shoot("app-links")
 	b.axe(axeSource, "an app with a link, a task and a volume")
 	b.phone(t, "app-links-phone")
-	b.click("Unlink")
-	b.until("it asks", says("dialog", "Unlink db1?"))
-	b.click("Unlink")
+	b.click("Disconnect")
+	b.until("it asks", says("dialog", "Disconnect db1?"))
+	b.click("Disconnect")
 	b.until("the link is gone", `!document.querySelector('[data-links]') && !document.querySelector('dialog[open]')`)
 }
 

@@ -65,7 +65,7 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 	b.login("operator")
 	b.until("it needs a person", says("[data-need=fixed]", "says that guest1 is fixed"))
 	b.visit("/blacklist")
-	b.until("no end is promised", says("tr[data-block]", "as long as its policy answers"))
+	b.until("no end is promised", says("tr[data-block]", "as long as its policy responds"))
 	b.visit("/")
 	b.click("Unblock guest1")
 	b.until("the dialog says what ends", says("dialog[open]", "outgoing mail is closed"))

@@ -32,7 +32,7 @@ func TestAnAdminSetsWhoIsTold(t *testing.T) {
 	b.click("Save")
 	b.until("the rule is listed in words", `document.querySelector('[data-rules="1"]')?.innerText.includes('Attack or abuse')`)
 	b.click("Send a test nightdesk")
-	b.until("the page says why the test was not sent", `document.body.innerText.includes('The test message to nightdesk was not sent')`)
+	b.until("the page says why the test was not sent", `document.body.innerText.includes('The test notification to nightdesk was not sent')`)
 	mails(t, l, "guest2", "guest4")
 	b.until("a message waits, with the reason", `document.querySelector('[data-message=waiting] .warn')?.innerText.length > 10`)
 	b.shoot("messages-waiting")

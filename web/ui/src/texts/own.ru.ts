@@ -68,7 +68,7 @@ export const own: Own = {
         if (p.facts?.voters) return noQuorum(p.facts.voters_alive ?? 0, p.facts.voters);
         return 'Нет кворума: сейчас ничего изменить нельзя. Всё, что заблокировано, остаётся заблокированным.';
       case 'forbidden':
-        return 'Ваши права этого не позволяют.';
+        return 'Ваша роль этого не позволяет.';
       case 'revision_mismatch':
         return 'Это уже изменил кто-то другой.';
       case 'invalid':
