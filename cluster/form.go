@@ -56,7 +56,7 @@ func Form(o FormOptions) (joined Joined, err error) {
 	}
 	for _, name := range []string{storeDir, identity.SealName} {
 		if !isAbsent(o.DataDir, name) {
-			return Joined{}, fmt.Errorf("%s exists, but this node has no identity: if you do not need it any more, move it away first",
+			return Joined{}, fmt.Errorf("%s exists, but this node has no identity: if you do not need it any more, move it aside first",
 				filepath.Join(o.DataDir, name))
 		}
 	}

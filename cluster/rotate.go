@@ -137,9 +137,9 @@ func (c *Cluster) advance(ctx context.Context, view *fsm.View) (waiting string, 
 	}
 	if len(f.CAs) > 1 {
 		if ids := view.AwaitingCA(); len(ids) > 0 {
-			waiting = "for certificates of the new authority on " + strings.Join(ids, ", ")
+			waiting = "for certificates of the new CA on " + strings.Join(ids, ", ")
 		} else if err := c.step(ctx, fsm.FinishCA{ID: f.CAs[0].ID}); err != nil {
-			return "for the end of the old authority", err
+			return "for the end of the old CA", err
 		}
 	}
 	retired, newest := view.LastRetired(), uint64(0)

@@ -151,7 +151,7 @@ func (c *AuditVerifyCmd) Run(ctx context.Context, g *Globals) error {
 }
 
 // errAudit is wrapped by the error of an audit that does not pass the check.
-var errAudit = errors.New("the audit does not verify")
+var errAudit = errors.New("the audit log does not verify")
 
 func (c *AuditVerifyCmd) verifyFile(g *Globals) (auditVerdict, error) {
 	in, err := g.open(c.File)

@@ -132,8 +132,8 @@ type previewInput struct {
 }
 
 type answersInput struct {
-	State string `query:"state" enum:"proposed,acting,over,stopped,refused,outdated" doc:"Only answers in this state"`
-	VM    string `query:"vm" maxLength:"255" doc:"Only answers about this VM: its id, or a name that only one has"`
+	State string `query:"state" enum:"proposed,acting,over,stopped,refused,outdated" doc:"Only responses in this state"`
+	VM    string `query:"vm" maxLength:"255" doc:"Only responses about this VM: its id, or a unique name"`
 }
 
 // Answers is the body of GET /v1/answers.
@@ -199,13 +199,13 @@ func settleRoute(verb, summary string) httpapi.Route {
 	}, func(ctx context.Context, f httpapi.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
 		o, known := kindAnswer.Object(f.View(), in.ID)
 		if !known {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "no policy has an answer to incident %v", httpapi.Echo(in.ID))
+			return nil, httpapi.Refuse(wire.CodeNotFound, "no policy has a response to incident %v", httpapi.Echo(in.ID))
 		}
 		a, ok := kindAnswer.Decode(o)
 		by := f.Caller(ctx)
 		switch {
 		case !ok:
-			return nil, httpapi.Refuse(wire.CodeUpgrade, "the answer was written by a newer version")
+			return nil, httpapi.Refuse(wire.CodeUpgrade, "the response was written by a newer version")
 		case a.By == by && (verb == "accept" && a.State == stateActing || verb == "decline" && a.State == stateStopped): // a retry
 			return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
 		case verb == "accept" && find(policies(f.View()), a.Policy) == nil:

@@ -241,7 +241,7 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 	a.Sticky, a.OwnHosts = *cmp.Or(b.Sticky, &a.Sticky), *cmp.Or(b.OwnHosts, &a.OwnHosts)
 	for _, name := range b.UnsetVariables {
 		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {
-			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is none of the app's variables: %s",
+			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is not one of the app's variables: %s",
 				strings.Join(a.Variables, ", "))
 		}
 	}

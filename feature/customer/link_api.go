@@ -36,7 +36,7 @@ func linkRoutes(now func() time.Time) []httpapi.Route {
 		}, putSite),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: httpapi.ScopeOperator, Billing: true,
-			Summary: "Make a link to the page of an account", Codes: []wire.Code{wire.CodeConflict},
+			Summary: "Make a signed URL of the page of an account", Codes: []wire.Code{wire.CodeConflict},
 		}, func(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
 			link, err := linkFor(ctx, f, in.ID)
 			if err == nil {
@@ -46,7 +46,7 @@ func linkRoutes(now func() time.Time) []httpapi.Route {
 		}),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: httpapi.ScopeOperator,
-			Summary: "Revoke all links that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
+			Summary: "Revoke all signed URLs that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
 		}, func(ctx context.Context, f httpapi.Fleet, in *revokeInput) (*struct{}, error) {
 			revoked := shared.Revocation{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead
 			_, err := f.Propose(ctx, in.WriteInput, shared.Revocations.Put(customers.AccountID(in.ID), revoked, nil), nil)
@@ -102,7 +102,7 @@ func linkFor(ctx context.Context, f httpapi.Fleet, account string) (customers.Li
 	answer, err := httpapi.AskOneFor(ctx, f, signTimeout, askLink, account, f.Leader())
 	switch {
 	case err != nil || answer == nil:
-		return customers.Link{}, httpapi.Refuse(wire.CodeNoQuorum, "the leader, which signs links, did not answer; try again")
+		return customers.Link{}, httpapi.Refuse(wire.CodeNoQuorum, "the leader, which signs URLs, did not answer; try again")
 	case answer.NoSite:
 		return customers.Link{}, httpapi.Refuse(wire.CodeConflict, "%s", customers.ErrNoSite)
 	}
@@ -123,7 +123,7 @@ func (s *signer) Link(ctx context.Context, account string) *signed {
 		link, err = customers.NewLink(s.node.View(), s.node.Secrets, account, s.node.Now())
 	}
 	if err != nil && !errors.Is(err, customers.ErrNoSite) {
-		s.node.Log.Warn("a link for a customer can't be made", "err", err)
+		s.node.Log.Warn("a signed URL for a customer can't be made", "err", err)
 		return nil
 	}
 	return &signed{Link: link, NoSite: err != nil}

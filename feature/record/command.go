@@ -9,7 +9,7 @@ import (
 )
 
 type commands struct {
-	Record showCmd `cmd:"" several:"" list:"" help:"Show whether nodes reach the reporting database, and how much data waits to be written."`
+	Record showCmd `cmd:"" several:"" list:"" help:"Show whether nodes reach the SQL database, and how much data waits to be written."`
 }
 
 type showCmd struct {

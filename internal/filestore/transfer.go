@@ -262,7 +262,7 @@ func (r *Replicator) leave(ctx context.Context) error {
 	others := slices.DeleteFunc(r.opts.Peers(), func(p Peer) bool { return p.ID == r.opts.Node })
 	for _, name := range r.names() {
 		if digests, _ := r.digests(name); len(digests) > 0 && len(candidates(name, others)) == 0 {
-			return fmt.Errorf("%s: no other node runs a version that keeps copies", name)
+			return fmt.Errorf("%s: no other node runs a version that keeps replicas", name)
 		}
 		if err := r.round(ctx, name, func() []Peer { return others }); err != nil {
 			return fmt.Errorf("%s: %w", name, err)

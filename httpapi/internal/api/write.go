@@ -51,7 +51,7 @@ func answeredBefore(res fsm.Result, p *wire.Problem) error {
 	if !res.Replayed {
 		return p
 	}
-	p.Detail += "; this was the answer to the first request with this Idempotency-Key, and nothing was tried again: use a new key (--key)"
+	p.Detail += "; this was the response to the first request with this Idempotency-Key, and nothing was tried again: use a new key (--key)"
 	return huma.ErrorWithHeaders(p, http.Header{"Idempotency-Replayed": {"true"}})
 }
 

@@ -363,7 +363,7 @@ export const en = {
     nobody: 'Nobody is notified if something happens.', notAll: 'Some notifications can’t be sent.', toDo: 'Still to do:', missing: { recipient: 'Add a recipient: who is notified, and where.', email: 'Add a channel that sends e-mail.', sms: 'Add a channel that sends SMS.', rule: 'Add an alert: which events reach whom.' },
   },
   uplinks: { title: 'Uplinks of the nodes', in: 'To the node', out: 'From the node', full: 'Full', lost: 'Lost', curve: 'Curve of the traffic to and from the node' },
-  record: { title: 'Reporting database', database: 'Database', writes: 'writes', away: 'unreachable', written: 'Rows written', waiting: 'Rows that wait', lost: 'Rows lost' },
+  record: { title: 'SQL database', database: 'Database', writes: 'writes', away: 'unreachable', written: 'Rows written', waiting: 'Rows that wait', lost: 'Rows lost' },
   health: {
     title: 'Load and health', busy: 'Cores in use', cores: 'Cores', together: 'All cores', each: 'Busiest cores', one: (n: number) => `Core ${n}`, core: (n: number, busy: string, soft: string) => `Core ${n}: ${busy} in use, ${soft} for packets`, how: (p: string) => `The last minute. The amber part of a bar is the share for packets. The busiest core is ${p} above the average.`,
     memory: 'Memory', swap: 'Swap', pressure: 'Tasks that waited', stalls: { cpu: 'for a core', memory: 'for memory', io: 'for disks' }, free: (free: string, total: string) => `${free} free of ${total}`, conntrack: 'Tracked connections', lost: (p: string) => `${p} lost`, services: 'Services',
