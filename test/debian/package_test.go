@@ -114,6 +114,7 @@ func TestSlowPackage(t *testing.T) {
 	m.form()
 	m.must("systemctl", "start", "palisade.service")
 	m.reachable()
+	m.parsers() // first, so that the next check sees whether the agent has kept its own rights
 	m.sandbox()
 	if got := strings.TrimSpace(m.must("stat", "-c", "%a %U:%G", "/run/palisade-kernel-log/read.sock")); got != "660 root:palisade" {
 		m.t.Errorf("the socket of the kernel's log has %s", got)
@@ -167,6 +168,9 @@ func TestSlowPackage(t *testing.T) {
 		if current := m.property("palisade.service", "MainPID"); current != pid {
 			t.Errorf("policy-rc.d forbids to restart services: the agent was process %s and is %s", pid, current)
 		}
+		m.must("chmod", "700", "/usr/bin/palisade") // the old agent must start its own build, not this one
+		m.parsesReports()
+		m.must("chmod", "755", "/usr/bin/palisade")
 		m.must("rm", "/usr/sbin/policy-rc.d")
 		output += m.must("dpkg", "-i", second)
 		if strings.Contains(output, "conffile") || !strings.Contains(m.must("cat", "/etc/palisade/palisade.toml"), `id = "n1"`) {
