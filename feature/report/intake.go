@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"runtime/debug"
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/httpapi"
@@ -17,9 +18,15 @@ import (
 
 // The functions in this file handle a whole mail. They avoid copies of it, because mail may add only 100 MiB to the agent.
 
+// largeMail is the size from which a mail is worth a garbage collection.
+const largeMail = 4 << 20
+
 func readBody(r *http.Request) ([]byte, error) {
 	if r.ContentLength <= 0 || r.ContentLength > parse.MaxBytes { // the route limits the body
 		return io.ReadAll(r.Body)
+	}
+	if r.ContentLength > largeMail {
+		debug.FreeOSMemory() // the buffers of the previous mail may still count as live
 	}
 	data := make([]byte, r.ContentLength)
 	_, err := io.ReadFull(r.Body, data)
@@ -29,7 +36,6 @@ func readBody(r *http.Request) ([]byte, error) {
 // parseReport parses a mail or file in a child process. Errors are problems of the API.
 func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, error) {
 	memory.LimitGarbage()
-	defer memory.LimitGarbage()
 	read, err := parse.ReadIsolated(ctx, data, d.node.Now())
 	switch {
 	case errors.Is(err, sandbox.ErrUnavailable):
@@ -42,6 +48,7 @@ func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, erro
 
 // encode is json.Marshal, without the copies that it would make of an original.
 func encode(content any) ([]byte, error) {
+	memory.LimitGarbage() // a table yields thousands of reports while its mail is in memory
 	o, isOriginal := content.(*original)
 	if !isOriginal {
 		return json.Marshal(content)
