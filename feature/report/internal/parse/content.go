@@ -14,6 +14,9 @@ import (
 func (c *content) report(subject string, now time.Time) Report {
 	body := c.limited(c.body())
 	all := tables{now: now, stated: zoneStatedIn(body), headings: map[int]*table{}}
+	if shadowserverSender.MatchString(c.header.Get("From")) {
+		all.stated = cmp.Or(all.stated, utc())
+	}
 	prose := all.read(subject, body)
 	for _, f := range c.files {
 		rest, cutBefore := f.text, all.Cut

@@ -112,7 +112,7 @@ func Read(data []byte, now time.Time) (Report, error) {
 
 // finish takes the steps that are the same for all formats.
 func finish(r Report, now time.Time) Report {
-	r.EarliestDate = earlier(r.EarliestDate, earliestDateIn(r.Subject+"\n"+r.Text, now))
+	r.EarliestDate = earlier(r.EarliestDate, earliestDateIn(r.Subject+"\n"+withoutWhoisDates(r.Text), now))
 	r.markChildAbuse()
 	r.Sender, r.Subject, r.Attachments = short(r.Sender), short(r.Subject), r.Attachments[:min(len(r.Attachments), maxParts)]
 	r.findPages()

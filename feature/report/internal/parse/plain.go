@@ -19,6 +19,7 @@ var (
 		`(?:received|accepted) (?:by|at|on)|delivered to|` +
 		`resolver|(?:our|my)(?: \w+)?|(?:attack|d?dos|flood|scan|connection|traffic|packet|request|attempt|login)s? (?:on|to)(?: your)?)` + hostNouns +
 		`|(?:[-=]>|→|\b(?:attacking|scanning|flooding)|, server:) *$`)
+	openResolver   = regexp.MustCompile(`(?i)\bopen (?:(?:dns|recursive) )*resolver`)
 	directionWords = regexp.MustCompile(`(?i)(?:\s>|\b(?:to|on|by|hit|attacks|scans|scanned|floods))` + hostNouns)
 )
 
@@ -37,7 +38,7 @@ var (
 func readPlain(subject, text string, now time.Time) Report {
 	r := Report{Format: Plain, Subject: subject, Text: text}
 	s := scanner{report: &r, now: now, stated: zoneStatedIn(text), dated: map[netip.Addr]bool{}, ports: map[uint16]bool{}}
-	for line := range strings.Lines(subject + "\n" + text) {
+	for line := range strings.Lines(subject + "\n" + withoutWhoisDates(text)) {
 		s.scan(line)
 	}
 	for i := range r.Mentions {
@@ -110,7 +111,7 @@ func (s *scanner) scan(line string) {
 		m := Mention{Address: o.address, InField: offenderField.MatchString(o.before), source: sourceWords.MatchString(o.before)}
 		if !m.InField && !m.source {
 			second := o.address != found[0].address && (timed || o.port != 0 || directionWords.MatchString(o.before))
-			m.Victim = second || i == 0 && (attacked || s.reversed && len(found) > 1) || victimWords.MatchString(o.before)
+			m.Victim = second || i == 0 && (attacked || s.reversed && len(found) > 1) || namesVictim(o.before)
 		}
 		if m.Victim && o.port != 0 {
 			s.ports[o.port] = true
@@ -121,6 +122,12 @@ func (s *scanner) scan(line string) {
 		s.dated[o.address] = s.dated[o.address] || dated
 		s.report.merge(m)
 	}
+}
+
+// namesVictim reports whether the words before an address put it on the reporter's side. A resolver usually is the reporter's own, but an
+// open resolver is the source of a reflection attack.
+func namesVictim(before string) bool {
+	return victimWords.MatchString(openResolver.ReplaceAllString(before, "host"))
 }
 
 // merge adds a mention to those of a report, and returns the one for its address; nil if there are too many.

@@ -20,7 +20,7 @@ const (
 
 // Dates that have only numbers are exact only with the year first, because 03/04 can be in March or in April.
 var (
-	isoStamp    = regexp.MustCompile(`\b(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ,]+(?:at )?` + clockPattern)
+	isoStamp    = regexp.MustCompile(`\b(?P<year>\d{4})[-/.](?P<month>\d\d)[-/.](?P<day>\d\d)[T ,]+(?:at )?` + clockPattern)
 	mailStamp   = regexp.MustCompile(`\b(?P<day>\d\d?)[ /-]` + monthPattern + `[ /-](?P<year>\d{4})[ :,]+(?:at )?` + clockPattern)
 	usStamp     = regexp.MustCompile(`\b` + monthPattern + ` +(?P<day>\d\d?),? (?P<year>\d{4})[ ,]+(?:at )?` + clockPattern)
 	syslogStamp = regexp.MustCompile(`\b` + monthPattern + ` +(?P<day>\d\d?) ` + clockPattern +

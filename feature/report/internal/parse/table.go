@@ -17,7 +17,7 @@ const (
 
 var (
 	notInName   = regexp.MustCompile(`\(.*\)|^format:|utc$|[^a-z]`)
-	dateCell    = regexp.MustCompile(`^(?:20\d\d[-/]|\d\d?[-/. ]\w{1,9}[-/. ]20\d\d)`)
+	dateCell    = regexp.MustCompile(`^(?:20\d\d[-/.]|\d\d?[-/. ]\w{1,9}[-/. ]20\d\d)`)
 	otherParty  = regexp.MustCompile(`^(?:remote|client|peer|foreign|attack(?:er|ing)|offend(?:er|ing)|abuser|from)(?:ip|addr|address|host)*$`)
 	victimTable = regexp.MustCompile(`(?i)victim|ddos[ _-](?:target|amp)`)
 )
@@ -98,7 +98,7 @@ type tables struct {
 func (all *tables) read(title, text string) string {
 	var other strings.Builder
 	var t *table
-	victims := victimTable.MatchString(title)
+	victims, shadowserver := victimTable.MatchString(title), shadowserverTitle.MatchString(title)
 	for text != "" {
 		if all.rows >= maxRows || other.Len() > maxText {
 			all.Cut = true
@@ -118,6 +118,9 @@ func (all *tables) read(title, text string) string {
 		if next := tableWith(line); next != nil {
 			t = next
 			t.victims = victims
+			if shadowserver && strings.HasPrefix(strings.TrimPrefix(t.heading, `"`), "timestamp") {
+				t.zone = cmp.Or(t.zone, all.stated, utc())
+			}
 		}
 		other.WriteString(text[:len(text)-len(rest)])
 		text = rest

@@ -20,6 +20,8 @@ var (
 	zoneName   = regexp.MustCompile(`^ *[(\[]?(Z|(?i:UTC|GMT)|MSK|MES?Z|[A-Z]{1,4}T|(?i:local))\b`)
 	// zoneLabel precedes the zone in "Local timezone is +0100", "all times are in UTC" and "Time (UTC)".
 	zoneLabel = regexp.MustCompile(`(?i)(?:time ?zone|zeitzone|\b(?:time(?:stamp)?|date|log)s?|\bzeit\w*|seen)[ :=_]*(?:(?:is|are|in) )*`)
+	// longZoneLabel precedes it in "Time range (UTC)" and "timestamps (first column) are UTC".
+	longZoneLabel = regexp.MustCompile(`(?i)\b(?:time(?:stamp)?|date)s? (?:range[ :]*|\([^()\n]{1,40}\) (?:is|are) )(?:in )?`)
 )
 
 func number(digits string) int {
@@ -51,7 +53,7 @@ func zoneAt(s string) zone {
 
 // zoneStatedIn returns the zone that a text names for its times. It is unknown if the text names several.
 func zoneStatedIn(text string) (stated zone) {
-	for _, at := range zoneLabel.FindAllStringIndex(text, -1) {
+	for _, at := range append(zoneLabel.FindAllStringIndex(text, -1), longZoneLabel.FindAllStringIndex(text, -1)...) {
 		z := zoneAt(text[at[1]:])
 		if !z.written {
 			continue
