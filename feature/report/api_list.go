@@ -17,7 +17,7 @@ import (
 )
 
 type listInput struct {
-	Result  string `query:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"Only reports with this result"`
+	Result  string `query:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed,exposed" doc:"Only reports with this result"`
 	Case    string `query:"case" maxLength:"255" doc:"Only the reports of this incident"`
 	Account string `query:"account" maxLength:"255" doc:"Only reports about VMs that this account had at that time"`
 	Waiting bool   `query:"waiting" doc:"Only reports that wait for a person, urgent ones first"`

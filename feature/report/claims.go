@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/internal/text"
@@ -16,6 +18,8 @@ const (
 	lookBack = 7 * 24 * time.Hour
 	// Zones reach from UTC+14 to UTC-12.
 	zonesAhead, zonesBehind = 14 * time.Hour, 12 * time.Hour
+	// exposedFormat is the first data format with the result record.Exposed.
+	exposedFormat = 11
 )
 
 // reading is what a report says about one of our addresses, or why it has no claim.
@@ -138,6 +142,9 @@ func (r *registry) readingOf(read *parse.Report, m *parse.Mention) reading {
 	}
 	var why string
 	switch {
+	case m.Exposed && out.kind != parse.ChildAbuse:
+		out.finding = r.exposure(r.claimFor(read, m))
+		return out
 	case m.Victim:
 		why = "our address appears as the destination, so it may be the victim"
 	case m.Ambiguous:
@@ -154,6 +161,18 @@ func (r *registry) readingOf(read *parse.Report, m *parse.Mention) reading {
 	}
 	out.finding = &record.Finding{Result: record.Unclear, Address: m.Address.String(), Why: why}
 	return out
+}
+
+// exposure returns the finding for an exposed service. It waits for nobody, even if the holder of the address is unknown.
+func (r *registry) exposure(c claim) *record.Finding {
+	f, _ := r.holder(c, clockError)
+	if f.Result == "" || f.Result == record.Unclear {
+		f.Result, f.Why = record.Exposed, strings.TrimSuffix("it reports a reachable or vulnerable service, not abuse; "+f.Why, "; ")
+		if r.view.Format() < exposedFormat {
+			f.Result = string(incident.NotMeasurable)
+		}
+	}
+	return &f
 }
 
 // claimFor widens a missing time or zone to every time that could be meant.

@@ -129,7 +129,7 @@ func printReport(t feature.Terminal, r *record.AbuseReport) error {
 
 type lsCmd struct {
 	Waiting bool   `help:"Only reports that wait for a person, urgent ones first."`
-	Result  string `enum:",confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" default:"" placeholder:"RESULT" help:"Only these: confirmed, not_seen, not_measurable, not_ours, former_owner, unclear or dismissed."`
+	Result  string `enum:",confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed,exposed" default:"" placeholder:"RESULT" help:"Only these: confirmed, not_seen, not_measurable, not_ours, former_owner, unclear, dismissed or exposed."`
 	Case    string `placeholder:"INCIDENT" help:"Only the reports of this case."`
 	Account string `help:"Only reports about VMs that this account had at that time."`
 }

@@ -44,6 +44,7 @@ func (c *content) report(subject string, now time.Time) Report {
 		if c.inner != nil && c.isForward(&r, all.rows) {
 			return c.forwarded(&r, now)
 		}
+		r.markExposures(&all)
 		r.addOrigin(c.enclosed)
 	}
 	all.addTo(&r)

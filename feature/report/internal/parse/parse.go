@@ -76,6 +76,7 @@ type Mention struct {
 	Victim    bool // it appears at least once as a destination
 	Doubtful  bool // it appears only where a spammer or the reporter's own server can have put it
 	Ambiguous bool // the report also has another address that may be the offender
+	Exposed   bool // the report only says that it has a reachable or vulnerable service
 	source    bool // the words before it call it the source
 
 	// Only tables set these fields.

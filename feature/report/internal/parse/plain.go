@@ -144,6 +144,7 @@ func (r *Report) merge(m Mention) *Mention {
 		r.places[m.Address], r.Mentions = i, append(r.Mentions, m)
 	}
 	to := &r.Mentions[i]
+	to.Exposed = to.Exposed && m.Exposed
 	to.InField, to.Victim, to.Doubtful = to.InField || m.InField, to.Victim || m.Victim, to.Doubtful && m.Doubtful
 	to.Kind, to.source, to.Ambiguous = cmp.Or(to.Kind, m.Kind), to.source || m.source, to.Ambiguous || m.Ambiguous
 	if !m.First.IsZero() {

@@ -29,6 +29,7 @@ type table struct {
 	source, destination, port, date, time, kind, n int
 	zone                                           zone
 	victims                                        bool // it lists the targets of attacks
+	exposures                                      bool // its title says that it lists exposed services
 	otherParty                                     int  // a column such as remote_ip, which leaves open whom the column "ip" means
 }
 
@@ -99,6 +100,7 @@ func (all *tables) read(title, text string) string {
 	var other strings.Builder
 	var t *table
 	victims, shadowserver := victimTable.MatchString(title), shadowserverTitle.MatchString(title)
+	exposures := isExposureTitle(title)
 	for text != "" {
 		if all.rows >= maxRows || other.Len() > maxText {
 			all.Cut = true
@@ -117,7 +119,7 @@ func (all *tables) read(title, text string) string {
 		}
 		if next := tableWith(line); next != nil {
 			t = next
-			t.victims = victims
+			t.victims, t.exposures = victims, exposures
 			if shadowserver && strings.HasPrefix(strings.TrimPrefix(t.heading, `"`), "timestamp") {
 				t.zone = cmp.Or(t.zone, all.stated, utc())
 			}
@@ -141,6 +143,7 @@ func (all *tables) addRow(t *table, cells []string, row string) bool {
 		return false
 	}
 	m := Mention{Address: source.Unmap().WithZone(""), InField: true, Victim: t.victims, Kind: kindNamed(cell(t.kind))}
+	m.Exposed = t.listsExposure(row, m.Kind)
 	m.Ambiguous = len(addressesIn(cell(t.otherParty))) > 0
 	written := cell(t.date) + " " + cell(t.time)
 	if t.date < 0 && t.time < 0 { // the column may have an unknown name

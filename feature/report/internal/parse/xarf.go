@@ -67,6 +67,7 @@ func readXARF(data []byte) (r Report, ok bool) {
 	r.Pages, r.kindInField, r.EarliestDate = []string{x.URL}, true, earliestDateIn(short(x.Timestamp), time.Time{})
 	if a, err := netip.ParseAddr(strings.TrimSpace(x.Source)); err == nil {
 		m := Mention{Address: a.Unmap().WithZone(""), InField: true}
+		m.Exposed = r.Kind == Other && (x.Category == "vulnerability" || x.Type == "OpenService")
 		for _, written := range []string{x.FirstSeen, x.Timestamp} {
 			if s, found := stampIn(short(written), time.Time{}, zone{}); found {
 				m.add(s)

@@ -9,6 +9,7 @@ const (
 	FormerOwner = "former_owner" // the VM has been sold or deleted since
 	Unclear     = "unclear"      // a person has to decide
 	Dismissed   = "dismissed"    // by a person, or because it is an automatic reply
+	Exposed     = "exposed"      // it only says that a service is reachable or vulnerable
 )
 
 // AbuseReport is a report without its text.
@@ -29,7 +30,7 @@ type AbuseReport struct {
 
 // Finding is what the fleet knows about the claim of a report.
 type Finding struct {
-	Result     string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed" doc:"unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
+	Result     string    `json:"result" enum:"confirmed,not_seen,not_measurable,not_ours,former_owner,unclear,dismissed,exposed" doc:"exposed: only a reachable or vulnerable service, which opens no case. unclear: a person has to decide. former_owner: the VM has been sold or deleted since"`
 	Why        string    `json:"why,omitempty" doc:"What the result is based on, for people"`
 	Address    string    `json:"address,omitempty"`
 	At         time.Time `json:"at,omitzero" doc:"The first time that the report names for the address"`
