@@ -5,6 +5,7 @@ package notify
 func russianProblems() map[string]string {
 	return map[string]string{
 		"report_urgent":         "срочная жалоба ждёт администратора",
+		"reports_refused":       "для жалоб не хватает места",
 		"reports_waiting":       "жалобы ждут решения",
 		"app_certificate":       "приложению не выдан сертификат",
 		"app_crashing":          "приложение падает снова и снова",

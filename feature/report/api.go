@@ -97,12 +97,13 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	if err := f.Record(ctx, ""); err != nil {
 		return err
 	}
-	report, err := d.take(ctx, data, leader)
+	byStaff := f.Needs(ctx, httpapi.ScopeOperator, "") == nil
+	report, err := d.take(ctx, data, leader, byStaff)
 	if err != nil {
 		return err
 	}
 	out := takenReport{ID: report.ID}
-	if f.Needs(ctx, httpapi.ScopeOperator, "") == nil {
+	if byStaff {
 		out.Report = &report
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// maxOpen limits the open cases, and maxUnfounded those of them that nobody has confirmed. Further reports are kept without a case. So
-	// forged reports can't take the room of confirmed ones.
-	maxOpen, maxUnfounded = 2000, 500
 	// maxClosed is the number of closed cases that are kept.
 	maxClosed = 1000
 
@@ -28,12 +25,15 @@ type filing struct {
 	IfReported      *measurement // replaces Measurement if enough domains have reported; nil if that would confirm nothing
 	Reporter        uint64       // see reporterOf
 	Pages           []string
+	Sender          string // see senderOf; "" from a node of an earlier release
+	ByStaff         bool   // a person has assigned the report
 }
 
 // filed is the answer to a filing.
 type filed struct {
 	Case     string // "" if there is no room for another case, or if the VM has just been sold
 	Failed   bool
+	Sold     bool
 	Reported bool // filing.IfReported applies
 }
 
@@ -43,8 +43,9 @@ const askFile fsm.Question[filing, filed] = "report_file"
 // cases writes cases into the replicated state.
 type cases struct {
 	node      feature.Node
-	filing    sync.Mutex // one report is filed at a time
-	reporters reporters  // guarded by filing
+	filing    sync.Mutex        // one report is filed at a time
+	reporters reporters         // guarded by filing
+	openedBy  map[string]string // guarded by filing: the senders of unconfirmed cases, by id; a new leader starts empty
 	mu        sync.Mutex
 	read      map[string]*storedCase // by id; copying all cases for each report would be slow
 }
@@ -118,29 +119,26 @@ func (c *cases) File(ctx context.Context, f filing) *filed {
 func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 	view, now := c.node.View(), c.node.Now().UTC()
 	if !stillHas(view, f.Owner, f.VM, now) {
-		return &filed{}
+		return &filed{Sold: true}
 	}
-	open, unfounded := 0, 0
-	for _, known := range c.all(view) {
+	all := c.cached(view)
+	for _, known := range all {
 		same := known.VM == f.VM && known.Owner == f.Owner && known.Kind == f.Kind
 		switch {
 		case same && known.Ended == nil:
 			return c.join(ctx, known.changed(), &f.Measurement, now)
 		case same && f.Measurement.To.Before(*known.Ended) && !better(f.Measurement.Check, known.Case.Check):
 			return &filed{Case: known.id} // reports keep coming for days after the abuse is over
-		case known.Ended == nil && known.Founded():
-			open++
-		case known.Ended == nil:
-			open, unfounded = open+1, unfounded+1
 		}
 	}
-	if open >= maxOpen || unfounded >= maxUnfounded && f.Measurement.Check != incident.Confirmed {
+	if !c.hasRoom(all, f) {
 		return &filed{}
 	}
 	vm, _ := view.VM(f.VM)
 	made := storedCase{id: incident.CaseID(now, f.VM, f.Kind)}
 	made.Incident = incident.Incident{VM: vm.ID, Node: vm.Node, Kind: f.Kind, Began: now, Case: &incident.Case{LastReport: now}}
 	made.SetVM(vm)
+	c.openedBy[made.id] = f.Sender
 	f.Measurement.enter(&made.Incident)
 	return c.write(ctx, &made)
 }

@@ -102,7 +102,7 @@ func (d *desk) replaceByNotice(ctx context.Context, dir *filestore.Dir, r *recor
 		texts = append(texts, parse.WithoutFiles(one.Text))
 	}
 	if kept, _ := d.originals.get(files, mail); kept == nil || !kept.AdminsOnly { // a damaged one is replaced, too
-		if err := d.originals.put(files, mail, noticeText(r.Subject, strings.Join(texts, "\n")), d.store.neededOriginals); err != nil {
+		if err := d.originals.put(files, mail, noticeText(r.Subject, strings.Join(texts, "\n")), false); err != nil {
 			return err
 		}
 	}
@@ -137,8 +137,11 @@ func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) e
 		return err
 	}
 	assigned := claim{address: q.Address, first: q.At, last: q.At, port: r.Port}
-	if err := d.check(ctx, r, examination{registry: holders, claim: assigned, leader: q.Leader}); err != nil {
+	if err := d.check(ctx, r, examination{registry: holders, claim: assigned, leader: q.Leader, byStaff: true}); err != nil {
 		return err
+	}
+	if r.Why == whyNoCase {
+		return httpapi.Refuse(wire.CodeConflict, `too many cases are open; close some with "palisade report close"`)
 	}
 	if r.Result == record.Unclear {
 		return httpapi.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -36,7 +35,7 @@ type desk struct {
 
 func newDesk(n feature.Node, s *store) *desk {
 	return &desk{
-		node: n, store: s, originals: newOriginals(&n, s.limit), senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1),
+		node: n, store: s, originals: newOriginals(&n, s), senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1),
 	}
 }
 
@@ -45,7 +44,7 @@ func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.
 
 // take reads a mail or file, and stores it. It makes a report of it, or one for each of our addresses in a table, and returns the first.
 // The same mail is taken only once. Errors are problems of the API.
-func (d *desk) take(ctx context.Context, data []byte, leader string) (record.AbuseReport, error) {
+func (d *desk) take(ctx context.Context, data []byte, leader string, byStaff bool) (record.AbuseReport, error) {
 	id := idOf(data)
 	own, err := d.store.files.Own()
 	if err != nil {
@@ -58,8 +57,9 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 	if err != nil {
 		return record.AbuseReport{}, err
 	}
-	domain := strings.ToLower(read.Sender[strings.LastIndex(read.Sender, "@")+1:])
-	if wait := d.senders.Try(map[string]login.Limit{domain: senderLimit()}); wait > 0 {
+	rateKey := fmt.Sprint(senderOf(read.Sender), read.Kind == parse.ChildAbuse, byStaff) // ordinary mail delays neither of these
+	if wait := d.senders.Try(map[string]login.Limit{rateKey: senderLimit()}); wait > 0 {
+		d.store.overflow.recordDeferred(id)
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
@@ -67,30 +67,17 @@ func (d *desk) take(ctx context.Context, data []byte, leader string) (record.Abu
 	if err != nil {
 		return record.AbuseReport{}, err
 	}
-	common, err := d.keepOriginal(id, data, &read)
-	if err != nil {
-		return record.AbuseReport{}, refusal(err)
+	in := intake{admission: admission{desk: d, dir: own, byStaff: byStaff}, holders: holders, leader: leader}
+	in.common, in.original = d.prepare(id, data, &read)
+	first, err := in.storeAll(ctx, holders.readingsOf(&read))
+	switch {
+	case errors.Is(err, errFull): // the mail server keeps the mail, and tries again
+		d.store.overflow.recordDeferred(id)
+		return first, httpapi.Refuse(wire.CodeNotReady, "%s", err)
+	case err == nil:
+		d.store.overflow.recordAccepted(id)
 	}
-	var r record.WholeReport
-	// The first report has the id of the mail. It is stored last, so a mail that was taken only in part is read again.
-	for i, one := range slices.Backward(holders.readingsOf(&read)) {
-		r = reportOf(common, &one)
-		if i > 0 {
-			r.ID = id + "-" + idOf([]byte(r.Address + r.Why))[:8]
-		}
-		if known, _ := d.store.get(own, r.ID); known != nil { // add finds the same error
-			continue
-		}
-		if one.finding == nil {
-			if err := d.check(ctx, &r, examination{registry: holders, claim: one.claim, margin: clockError, leader: leader}); err != nil {
-				return r.AbuseReport, err
-			}
-		}
-		if err := d.store.add(own, &r); err != nil {
-			return r.AbuseReport, refusal(err)
-		}
-	}
-	return r.AbuseReport, nil
+	return first, err
 }
 
 func idOf(data []byte) string {
@@ -98,16 +85,8 @@ func idOf(data []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// refusal makes a mail server keep a mail for which there is no room.
-func refusal(err error) error {
-	if errors.Is(err, errFull) {
-		return httpapi.Refuse(wire.CodeNotReady, "%s", err)
-	}
-	return err
-}
-
-// keepOriginal stores what may be kept of a mail, and returns what all its reports have in common.
-func (d *desk) keepOriginal(id string, data []byte, read *parse.Report) (record.WholeReport, error) {
+// prepare returns what all reports of a mail have in common, and what may be kept of the mail itself; nil if nothing may.
+func (d *desk) prepare(id string, data []byte, read *parse.Report) (record.WholeReport, *original) {
 	r := record.WholeReport{Text: read.Text, Pages: read.Pages, AbuseReport: record.AbuseReport{
 		ID: id, Original: id, Node: d.node.ID, Received: d.node.Now().UTC(), Format: read.Format, Sender: read.Sender, Subject: read.Subject,
 	}}
@@ -125,15 +104,12 @@ func (d *desk) keepOriginal(id string, data []byte, read *parse.Report) (record.
 	case read.NamesChildAbuse && unread:
 		r.Original, r.Notes = "", append(r.Notes, "It mentions child abuse, so the original with its files was not kept.")
 		return r, nil
-	case int64(len(data)) > d.store.limit/2:
+	case storedSize(len(data)) > d.store.limit/2:
+		d.store.overflow.recordLoss()
 		r.Original, r.Notes = "", append(r.Notes, "The original was not kept, because it is too large for report.max_bytes.")
 		return r, nil
 	}
-	dir, err := d.originals.files.Own()
-	if err != nil {
-		return r, err
-	}
-	return r, d.originals.put(dir, id, content, d.store.neededOriginals)
+	return r, content
 }
 
 // conceal turns a report into an urgent notice of child abuse. It takes out the stranger's words, and returns them as the original.

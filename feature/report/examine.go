@@ -28,6 +28,7 @@ type examination struct {
 	leader   string
 	reporter string   // the address of the sender, as the report says
 	pages    []string // the URLs that the report asks to remove
+	byStaff  bool     // a person has assigned the report
 }
 
 // examine finds the VM of a claim, compares the claim with what was counted, and has the leader add it to a case.
@@ -37,6 +38,7 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 		return f, nil
 	}
 	checked := filing{VM: f.VM, Owner: f.Owner, Kind: kindOfCase(kind), Reporter: reporterOf(e.reporter)}
+	checked.Sender, checked.ByStaff = senderOf(e.reporter), e.byStaff
 	if kind != string(parse.ChildAbuse) {
 		checked.Pages = e.pages
 	}
@@ -57,6 +59,14 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 	answer := askFile.Answer(&report)
 	if err != nil || answer == nil || answer.Failed {
 		return f, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not add the report to a case; send it again")
+	}
+	switch {
+	case answer.Sold:
+		f.Result, f.Why = record.FormerOwner, whySold
+		return f, nil
+	case answer.Case == "":
+		f.Result, f.Why = record.Unclear, whyNoCase
+		return f, nil
 	}
 	m := &checked.Measurement
 	if answer.Reported && checked.IfReported != nil {

@@ -17,6 +17,8 @@ import (
 // clockError is how wrong the clock of a reporter may be. If an address changed hands that near to a report's time, a person decides.
 const clockError = time.Minute
 
+const whySold = "the VM has been sold or deleted since"
+
 // claim says that an address has done something between two times.
 type claim struct {
 	address     netip.Addr
@@ -114,7 +116,7 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 		f.Label, f.OwnerLabel = vm.Label, vm.OwnerLabel
 	}
 	if !stillHas(r.view, held.Owner, held.VM, r.now) {
-		f.Result, f.Why = record.FormerOwner, "the VM has been sold or deleted since"
+		f.Result, f.Why = record.FormerOwner, whySold
 	}
 	return f, held
 }

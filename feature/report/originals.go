@@ -28,32 +28,45 @@ func noticeText(subject, text string) *original {
 
 // originals keeps the originals of reports. They have a store of their own, so that large mails push out no report.
 type originals struct {
-	files *filestore.Store
+	files   *filestore.Store
+	reports *store
 
-	mu     sync.Mutex
-	needed func() map[string]bool // during put: returns the ids of the originals that a person still needs
+	mu      sync.Mutex
+	evictor evictor
 }
 
-func newOriginals(n *feature.Node, limit int64) *originals {
-	o := &originals{}
+func newOriginals(n *feature.Node, reports *store) *originals {
+	o, limit := &originals{reports: reports}, reports.limit
 	limits := filestore.Limits{Bytes: limit, Unit: diskBlock, Slack: limit / 20, Expendable: o.expendable}
 	o.files = n.Store(filestore.Spec{Name: "report-originals", Limits: limits})
 	return o
 }
 
-// expendable returns the originals that nobody waits for, the oldest first.
+// expendable implements filestore.Limits.Expendable. It is called while mu is held.
 func (o *originals) expendable(all []filestore.File) []filestore.File {
-	needed := o.needed()
-	all = slices.DeleteFunc(all, func(f filestore.File) bool { return needed[strings.TrimSuffix(f.Name, fileSuffix)] })
-	slices.SortFunc(all, func(a, b filestore.File) int { return a.Time().Compare(b.Time()) })
-	return all
+	return o.evictor.order(all, o.reports.importanceOfOriginals())
+}
+
+// sizes returns the space that each of this node's originals takes, by its id.
+func (o *originals) sizes() (map[string]int64, error) {
+	own, err := o.files.Own()
+	if err != nil {
+		return nil, err
+	}
+	all, err := own.List()
+	sizes := make(map[string]int64, len(all))
+	for _, f := range all {
+		sizes[strings.TrimSuffix(f.Name, fileSuffix)] = onDisk(f.Size)
+	}
+	return sizes, err
 }
 
 // put stores or replaces an original. The error is errFull if all room is taken by originals that are needed.
-func (o *originals) put(dir *filestore.Dir, id string, content *original, needed func() map[string]bool) error {
+func (o *originals) put(dir *filestore.Dir, id string, content *original, noise bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.needed = needed
+	o.evictor.forNoise = noise
+	defer o.evictor.recordLoss(dir, &o.reports.overflow)
 	_, err := write(dir, id, content)
 	return err
 }

@@ -2,7 +2,6 @@ package report
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -13,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -114,22 +112,5 @@ func TestANoticeOfChildAbuseIsUrgentAndForAdmins(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestNeededOriginalsMakeNoRoom(t *testing.T) {
-	o := newOriginals(&feature.Node{ID: "n1", DataDir: t.TempDir()}, 2*diskBlock)
-	own, _ := o.files.Own()
-	put := func(id string) error {
-		return o.put(own, id, &original{Data: []byte(id)}, func() map[string]bool { return map[string]bool{"a": true, "c": true} })
-	}
-	if err := errors.Join(put("a"), put("b"), put("c")); err != nil {
-		t.Fatal(err)
-	}
-	if err := put("d"); !errors.Is(err, errFull) {
-		t.Errorf("beside two that are needed: %v", err)
-	}
-	if first, err := o.get(own, "a"); first == nil {
-		t.Errorf("the oldest is gone although it is needed: %v", err)
 	}
 }

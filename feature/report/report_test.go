@@ -35,17 +35,20 @@ import (
 // She has had vm-9 for two months.
 type bed struct {
 	*apitest.Fleet
-	answers map[string]fsm.Answerer
-	t       *testing.T
-	dir     string
-	api     http.Handler
+	answers  map[string]fsm.Answerer
+	t        *testing.T
+	dir      string
+	api      http.Handler
+	problems []feature.Problem
 
 	mu    sync.Mutex
 	days  []usage.Day                           // of every VM
 	rates map[string]func(at time.Time) float64 // connections a minute, by VM; a VM without a rate is not counted
 }
 
-func inBed(t *testing.T, test func(t *testing.T, b *bed)) {
+func inBed(t *testing.T, test func(t *testing.T, b *bed)) { inBedOfSize(t, 256<<20, test) }
+
+func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		b := &bed{Fleet: apitest.New(t), t: t, dir: dir, rates: map[string]func(time.Time) float64{}}
@@ -68,10 +71,12 @@ func inBed(t *testing.T, test func(t *testing.T, b *bed)) {
 		b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
 		b.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: time.Now().AddDate(0, 0, -7)}, 0))
 
-		parts := New().New(featuretest.Node(b, feature.Node{DataDir: dir}))
+		reports := New()
+		reports.Config.(*config).MaxBytes = maxBytes
+		parts := reports.New(featuretest.Node(b, feature.Node{DataDir: dir}))
 		topic, answer := usage.AskActivity.By(b.activity)
 		parts.Answers[topic] = answer
-		b.answers = parts.Answers
+		b.answers, b.problems = parts.Answers, parts.Problems
 		server, err := httpapi.New(httpapi.Options{Backend: b, Routes: parts.Routes})
 		if err != nil {
 			t.Fatal(err)
@@ -336,7 +341,7 @@ func TestForgedReportsLeaveRoomForConfirmedOnes(t *testing.T) {
 }
 
 func TestAFullStoreKeepsWhatWaits(t *testing.T) {
-	node := &feature.Node{ID: "n1", DataDir: t.TempDir()}
+	node := new(featuretest.Node(apitest.New(t), feature.Node{DataDir: t.TempDir()}))
 	s := newStore(node, 10*diskBlock)
 	own, _ := s.files.Own()
 	add := func(n int, result string) error {
@@ -344,7 +349,7 @@ func TestAFullStoreKeepsWhatWaits(t *testing.T) {
 		return s.add(own, &record.WholeReport{AbuseReport: *r, Text: "text"})
 	}
 	for n := range 30 {
-		if err := add(n, []string{record.Unclear, record.NotOurs, record.NotOurs}[n%3]); (err != nil) != (n%3 == 0 && n > 12) {
+		if err := add(n, []string{record.Unclear, record.NotOurs}[min(n%6, 1)]); err != nil {
 			t.Errorf("report %d: %v", n, err)
 		}
 	}

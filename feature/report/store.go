@@ -20,11 +20,13 @@ const (
 	fileSuffix = ".json"
 )
 
-var errFull = errors.New("this node has no room for more reports: decide those that wait, or raise report.max_bytes")
+var errFull = errors.New("this node has no room for this report: decide those that wait, or raise report.max_bytes")
 
 // store keeps reports, one file each, and all but their texts in memory. Its methods are safe for concurrent use. Those that take a Dir
 // work on this node's reports, or on the copy of another node's.
 type store struct {
+	node            *feature.Node
+	overflow        overflow
 	files           *filestore.Store
 	limit           int64        // bytes on the disk
 	waiting, urgent atomic.Int64 // numbers of reports; see countWaiting
@@ -32,6 +34,7 @@ type store struct {
 	mu      sync.Mutex
 	indexes map[*filestore.Dir]*index
 	writing *index // of the directory to which a report is being written
+	evictor evictor
 }
 
 // index has the reports of one directory, by the names of their files.
@@ -40,7 +43,7 @@ type index struct {
 	received        uint64 // the value of Dir.Received when entries was made
 	outdated        bool
 	unclear, urgent int64 // numbers of reports
-	waitingBytes    int64 // of both together
+	withoutCase     int64 // number of unclear ones with whyNoCase
 }
 
 type entry struct {
@@ -49,7 +52,7 @@ type entry struct {
 }
 
 func newStore(n *feature.Node, limit int64) *store {
-	s := &store{limit: limit, indexes: map[*filestore.Dir]*index{}}
+	s := &store{node: n, overflow: overflow{deferred: map[string]time.Time{}}, limit: limit, indexes: map[*filestore.Dir]*index{}}
 	limits := filestore.Limits{Bytes: limit, Unit: diskBlock, Slack: limit / 20, Expendable: s.expendable}
 	s.files = n.Store(filestore.Spec{Name: "reports", Limits: limits})
 	return s
@@ -65,8 +68,8 @@ func (i *index) add(name string, e *entry) {
 	if e.Urgent {
 		i.urgent++
 	}
-	if waits(&e.AbuseReport) {
-		i.waitingBytes += e.bytes
+	if e.Why == whyNoCase {
+		i.withoutCase++
 	}
 }
 
@@ -98,13 +101,31 @@ func (s *store) index(dir *filestore.Dir) (*index, error) {
 	return i, nil
 }
 
-// expendable returns the reports that need no decision by a person, the oldest first. It is called while mu is held.
+// expendable implements filestore.Limits.Expendable. It is called while mu is held.
 func (s *store) expendable(all []filestore.File) []filestore.File {
-	entries := s.writing.entries
 	s.writing.outdated = true
-	all = slices.DeleteFunc(all, func(f filestore.File) bool { return entries[f.Name] == nil || waits(&entries[f.Name].AbuseReport) })
-	slices.SortFunc(all, func(a, b filestore.File) int { return entries[a.Name].Received.Compare(entries[b.Name].Received) })
-	return all
+	view, byID := s.node.View(), map[string]importance{}
+	for _, e := range s.writing.entries {
+		byID[e.ID] = importanceOf(view, &e.AbuseReport)
+	}
+	unreadable := func(f filestore.File) bool { return s.writing.entries[f.Name] == nil } // it may be waiting for a person
+	return s.evictor.order(slices.DeleteFunc(all, unreadable), byID)
+}
+
+// waitingIn returns the urgent reports of a directory, or the others that wait for a person. They must not be changed.
+func (s *store) waitingIn(dir *filestore.Dir, urgent bool) (all []*entry, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i, err := s.index(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range i.entries {
+		if waits(&e.AbuseReport) && e.Urgent == urgent {
+			all = append(all, e)
+		}
+	}
+	return all, nil
 }
 
 // add stores a new report. It returns once the report is on the disk.
@@ -115,9 +136,8 @@ func (s *store) add(dir *filestore.Dir, r *record.WholeReport) (err error) {
 	if s.writing, err = s.index(dir); err != nil {
 		return err
 	}
-	if waits(&r.AbuseReport) && s.writing.waitingBytes+onDisk(int64(len(r.Text))) > s.limit/2 { // they are never expendable
-		return errFull
-	}
+	s.evictor.forNoise = isNoise(&r.AbuseReport)
+	defer s.evictor.recordLoss(dir, &s.overflow)
 	size, err := write(dir, r.ID, r)
 	if err == nil {
 		s.writing.add(r.ID+fileSuffix, &entry{AbuseReport: r.AbuseReport, bytes: onDisk(size)})
@@ -173,13 +193,14 @@ func (s *store) each(use func(*filestore.Dir, *index) error) error {
 
 // countWaiting counts the reports that wait for a person.
 func (s *store) countWaiting() {
-	var unclear, urgent int64
+	var unclear, urgent, withoutCase int64
 	_ = s.each(func(_ *filestore.Dir, i *index) error { // expire reports a directory that can't be read
-		unclear, urgent = unclear+i.unclear, urgent+i.urgent
+		unclear, urgent, withoutCase = unclear+i.unclear, urgent+i.urgent, withoutCase+i.withoutCase
 		return nil
 	})
 	s.waiting.Store(unclear)
 	s.urgent.Store(urgent)
+	s.overflow.withoutCase.Store(withoutCase)
 }
 
 // neededOriginals returns the ids of the originals whose reports wait for a person.
@@ -192,6 +213,20 @@ func (s *store) neededOriginals() map[string]bool {
 		return nil
 	})
 	return ids
+}
+
+// importanceOfOriginals gives each original, by its id, the highest importance of its reports.
+func (s *store) importanceOfOriginals() map[string]importance {
+	view, byID := s.node.View(), map[string]importance{}
+	_ = s.each(func(_ *filestore.Dir, i *index) error { // expire reports a directory that can't be read
+		for _, e := range i.entries {
+			if next := importanceOf(view, &e.AbuseReport); next.priority > byID[e.Original].priority {
+				byID[e.Original] = next
+			}
+		}
+		return nil
+	})
+	return byID
 }
 
 // endUrgency stores that reports are no longer urgent, because a person has decided about their cases.

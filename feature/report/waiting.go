@@ -49,6 +49,9 @@ func (s *store) problems() []feature.Problem {
 		Code: "report_urgent", Severity: fsm.Critical, Look: count("notices of child abuse that wait for an admin", &s.urgent),
 		Advice: "See palisade report ls --waiting. Read each with palisade report save, and confirm its case or dismiss it.",
 	}, {
+		Code: "reports_refused", Severity: fsm.Critical, Look: s.overflow.describe,
+		Advice: "See palisade report ls --waiting, and the mail server's queue. Assign or dismiss reports, close cases, or raise report.max_bytes.",
+	}, {
 		Code: "reports_waiting", Severity: fsm.Warning, Look: count("abuse reports that wait for a person", &s.waiting),
 		Advice: "See palisade report ls --result unclear. Assign each to an address and a time, or dismiss it.",
 	}}
