@@ -48,6 +48,7 @@ func valueAliases() map[string]map[string]string {
 		"palisade policy set on":           codes,
 		"palisade incident ceilings set":   codes,
 		"palisade report assign kind":      codes,
+		"palisade report confirm kind":     codes,
 		"palisade notify rules set events": codes,
 		"palisade status ignore":           codes,
 		"palisade host invite role":        {"entry": "front", "app": "back"},

@@ -8,13 +8,11 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 const settingsPath = "/v1/report-settings"
@@ -44,9 +42,11 @@ func (d *desk) routes() []httpapi.Route {
 		httpapi.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
 		httpapi.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
 		httpapi.Handle(post("/v1/incidents/{id}/confirm", "confirm-case", "Confirm a case that no measurement has confirmed: its policy follows"),
-			changeCase(func(i *incident.Incident, by string) { i.Case.ConfirmedBy = by })),
+			confirmCase),
 		httpapi.Handle(post("/v1/incidents/{id}/close", "close-case", "Close a case; the blocks of its policy end by themselves"),
-			changeCase(func(i *incident.Incident, by string) { i.Case.ClosedBy, i.Ended = by, new(d.node.Now().UTC()) })),
+			d.closeCase),
+		httpapi.Get("/v1/incidents/{id}/urls", "get-case-urls", "List the URLs that the customer is shown once a case is confirmed",
+			httpapi.ScopeOperator, showURLs, wire.CodeNotFound),
 		httpapi.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", httpapi.ScopeViewer,
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
 				return &feature.Output[reportSettings]{Body: settingsOf(f.View())}, nil
@@ -168,50 +168,8 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 
 // adminsOnly refuses a decision about child abuse by somebody who can't read the notice.
 func adminsOnly(ctx context.Context, f httpapi.Fleet, kind string) *wire.Problem {
-	if kind != kindOfCase(string(parse.ChildAbuse)) {
+	if !isUrgentCase(kind) {
 		return nil
 	}
 	return f.Needs(ctx, httpapi.ScopeAdmin, "to decide about a notice of child abuse")
-}
-
-type caseInput struct {
-	httpapi.WriteInput
-	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
-}
-
-// changedCase is the answer to a change of a case.
-type changedCase struct {
-	ID string `json:"id"`
-	incident.Incident
-}
-
-// changeCase returns the handler of a route by which a person changes an open case.
-func changeCase(change func(i *incident.Incident, by string)) func(context.Context, httpapi.Fleet, *caseInput) (
-	*feature.Output[changedCase], error) {
-	return func(ctx context.Context, f httpapi.Fleet, in *caseInput) (*feature.Output[changedCase], error) {
-		view, err := f.ReadStrong(ctx)
-		if err != nil {
-			return nil, err
-		}
-		o, known := shared.Incidents.Object(view, in.ID)
-		if !known {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", httpapi.Echo(in.ID))
-		}
-		i, _ := shared.Incidents.Decode(o)
-		switch refused := adminsOnly(ctx, f, i.Kind); {
-		case refused != nil:
-			return nil, refused
-		case i.Case == nil:
-			return nil, httpapi.Refuse(wire.CodeConflict, "this incident was measured, not reported; it ends by itself")
-		case f.Answered(ctx, in.Key):
-			return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil
-		case i.Ended != nil:
-			return nil, httpapi.Refuse(wire.CodeConflict, "the case is closed already")
-		}
-		change(&i, f.Caller(ctx))
-		if _, err := f.Propose(ctx, in.WriteInput, shared.Incidents.Put(in.ID, i, o), nil); err != nil {
-			return nil, err
-		}
-		return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
@@ -18,11 +17,12 @@ const maxPageBytes = 500
 // addPages adds URLs to an open case while it has room for them.
 func (c *cases) addPages(ctx context.Context, id string, urls []string) error {
 	view := c.node.View()
-	i, known := shared.Incidents.Get(view, id)
-	if !known || i.Ended != nil || i.Kind == kindOfCase(string(parse.ChildAbuse)) {
+	o, _ := shared.Incidents.Object(view, id)
+	i, known := shared.Incidents.Decode(o)
+	pages, _ := customers.KindPages.Get(view, id)
+	if !known || i.Ended != nil || isUrgentCase(i.Kind) || pages.Chosen {
 		return nil
 	}
-	pages, _ := customers.KindPages.Get(view, id)
 	before := len(pages.URLs)
 	for _, url := range urls {
 		if len(pages.URLs) < customers.MaxPages && len(url) <= maxPageBytes && !slices.Contains(pages.URLs, url) {
@@ -32,7 +32,8 @@ func (c *cases) addPages(ctx context.Context, id string, urls []string) error {
 	if len(pages.URLs) == before {
 		return nil
 	}
-	_, err := c.node.Commit(ctx, "node:"+c.node.ID, customers.KindPages.Put(id, pages, nil))
+	// Writing the case as well makes this fail if staff have just chosen its URLs.
+	_, err := c.node.Commit(ctx, "node:"+c.node.ID, shared.Incidents.Put(id, i, o), customers.KindPages.Put(id, pages, nil))
 	return err
 }
 

@@ -135,12 +135,22 @@ func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 		return &filed{}
 	}
 	vm, _ := view.VM(f.VM)
-	made := storedCase{id: incident.CaseID(now, f.VM, f.Kind)}
+	made := storedCase{id: unusedCaseID(view, now, f)}
 	made.Incident = incident.Incident{VM: vm.ID, Node: vm.Node, Kind: f.Kind, Began: now, Case: &incident.Case{LastReport: now}}
 	made.SetVM(vm)
 	c.openedBy[made.id] = f.Sender
 	f.Measurement.enter(&made.Incident)
 	return c.write(ctx, &made)
+}
+
+// unusedCaseID returns the id for a new case. A case keeps its id when its kind is corrected, so the id for this second may be taken.
+func unusedCaseID(view *fsm.View, at time.Time, f *filing) string {
+	for ; ; at = at.Add(time.Second) {
+		id := incident.CaseID(at, f.VM, f.Kind)
+		if _, taken := shared.Incidents.Object(view, id); !taken {
+			return id
+		}
+	}
 }
 
 func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now time.Time) *filed {

@@ -171,6 +171,9 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		for _, a := range r.Attachments {
 			line("attachment", strings.TrimSuffix(fmt.Sprintf("%s, %d bytes; %s", cmp.Or(a.Name, a.Type), a.Bytes, a.Unread), "; "))
 		}
+		for _, page := range r.Pages {
+			line("URL", page)
+		}
 		for _, note := range r.Notes {
 			line("note", note)
 		}
@@ -226,33 +229,6 @@ type dismissCmd struct {
 
 func (c *dismissCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/dismiss", nil, nil)
-}
-
-type caseCmd struct {
-	Case string `arg:"" help:"Id of the incident, as in: palisade incident ls"`
-}
-
-func (c *caseCmd) change(ctx context.Context, t feature.Terminal, verb, done string) error {
-	var i changedCase
-	if err := t.Send(ctx, http.MethodPost, "/v1/incidents/"+url.PathEscape(c.Case)+"/"+verb, nil, &i); err != nil {
-		return err
-	}
-	if t.JSON() {
-		return t.PrintJSON(i)
-	}
-	return t.PrintText(fmt.Sprintf("the case of %s is %s\n", text.OneLine(i.Whom(), ' '), done))
-}
-
-type confirmCmd struct{ caseCmd }
-
-func (c *confirmCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return c.change(ctx, t, "confirm", "confirmed")
-}
-
-type closeCmd struct{ caseCmd }
-
-func (c *closeCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return c.change(ctx, t, "close", "closed")
 }
 
 type settingsCmd struct {

@@ -116,13 +116,16 @@ func (e *examination) compare(f *filing, known *evidence) {
 }
 
 // update marks a report as confirmed if it arrived before the connections around its time were counted, and those counts have since
-// confirmed its case.
+// confirmed its case. It also gives the report the kind of its case, which staff may have corrected.
 func update(view *fsm.View, r *record.AbuseReport) {
+	i, known := shared.Incidents.Get(view, r.Case)
+	if known && r.Kind != string(parse.ChildAbuse) {
+		r.Kind = strings.TrimPrefix(i.Kind, incident.Reported)
+	}
 	final := strings.HasPrefix(r.Why, whyOtherPort) || strings.HasPrefix(r.Why, whyVague)
 	if final || r.Case == "" || r.Result == string(incident.Confirmed) || r.DecidedBy != "" || r.Received.Sub(r.At) > window {
 		return
 	}
-	i, _ := shared.Incidents.Get(view, r.Case)
 	if i.Case != nil && i.Case.Check == incident.Confirmed && !r.At.Before(i.Case.From) && !r.At.After(i.Case.To) {
 		r.Result, r.Why = string(incident.Confirmed), strings.TrimPrefix(i.CheckText(), "confirmed: ")
 	}

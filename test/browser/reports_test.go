@@ -14,7 +14,7 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.login("operator")
 	b.visit("/reports")
 	b.click("Add a report")
-	b.write("#r-text", "One of your servers has a phishing page: "+markup)
+	b.write("#r-text", "One of your servers has a phishing page: "+markup+" hxxp://wrong.example/ hxxp://right.example/")
 	b.click("Check it")
 	b.until("the report is unclear, and its markup is text",
 		`document.querySelector('h1 [data-result=unclear]') && document.querySelector('[data-text]').childElementCount === 0 && `+
@@ -48,8 +48,17 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.shoot("case")
 	b.click("Confirm")
 	b.until("it asks first", says("dialog[open]", "may block the VM"))
+	b.choose("#c-kind", "report_malware")
+	b.clickOn(`dialog[open] input[value*=wrong]`)
+	b.write("#c-url", "https://typed.example/a")
+	b.shoot("case-confirm")
 	b.click("Confirm")
 	b.until("the case says who has confirmed it", says("[data-case]", "confirmed by operator")+` && !document.querySelector('dialog[open]')`)
+	b.click("Change URLs")
+	b.until("the case has the corrected kind and the chosen URLs", `document.querySelector('#c-kind')?.value === 'report_malware' && `+
+		`[...document.querySelectorAll('dialog[open] input:checked')].map(e => e.value).join() === 'http://right.example/,https://typed.example/a'`)
+	b.click("Save")
+	b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	b.click("Close the case")
 	b.until("it asks first", says("dialog[open]", "No further blocks"))
 	b.click("Close the case")

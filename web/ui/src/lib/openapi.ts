@@ -22,7 +22,7 @@ export interface components {
             port?: number;
             received: string;
             /** @enum {string} */
-            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
+            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed" | "exposed";
             sender?: string;
             subject?: string;
             urgent?: boolean;
@@ -544,6 +544,15 @@ export interface components {
             returned?: string;
             to: string;
             why?: string;
+        };
+        CaseCorrection: {
+            /** @enum {string} */
+            kind?: "guessing" | "mail" | "scan" | "flood" | "phishing" | "malware" | "copyright" | "other";
+            urls?: string[] | null;
+        };
+        CaseURLs: {
+            chosen: boolean;
+            urls: string[];
         };
         Cause: {
             block: string;
@@ -2841,7 +2850,7 @@ export interface components {
             port?: number;
             received: string;
             /** @enum {string} */
-            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed";
+            result: "confirmed" | "not_seen" | "not_measurable" | "not_ours" | "former_owner" | "unclear" | "dismissed" | "exposed";
             sender?: string;
             subject?: string;
             text: string;
@@ -2884,7 +2893,7 @@ type ReadonlyArray<T> = [
 ] ? Readonly<Exclude<T, undefined>> : Readonly<Exclude<T, undefined>[]>;
 export const abuseReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const abuseReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
-export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed"];
+export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed", "exposed"];
 export const appDomainStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppDomain"]["state"]> = ["waiting", "ready"];
 export const appLinkStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppLink"]["state"]> = ["waiting", "ready", "blocked"];
 export const appPlaceRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["role"]> = ["back", "front"];
@@ -2900,6 +2909,7 @@ export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<co
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
 export const caseCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
+export const caseCorrectionKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CaseCorrection"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "other"];
 export const causeEndsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Cause"]["ends"]> = ["time", "incident", "period", "person"];
 export const causeSourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Cause"]["source"]> = ["block", "policy", "quota", "all_vms"];
 export const changedCaseKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ChangedCase"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
@@ -2991,7 +3001,7 @@ export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>[
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
 export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const wholeReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
-export const wholeReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed"];
+export const wholeReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed", "exposed"];
 export type operations = Record<string, never>;
 export type AbuseReport = components["schemas"]["AbuseReport"];
 export type Account = components["schemas"]["Account"];
@@ -3052,6 +3062,8 @@ export type Busy = components["schemas"]["Busy"];
 export type CPU = components["schemas"]["CPU"];
 export type CardCores = components["schemas"]["CardCores"];
 export type Case = components["schemas"]["Case"];
+export type CaseCorrection = components["schemas"]["CaseCorrection"];
+export type CaseURLs = components["schemas"]["CaseURLs"];
 export type Cause = components["schemas"]["Cause"];
 export type Certificate = components["schemas"]["Certificate"];
 export type ChangedCase = components["schemas"]["ChangedCase"];

@@ -13,8 +13,10 @@
   import { Live } from '../../lib/live.svelte';
   import type { Answer } from '../../lib/policies';
   import { fleet } from '../../lib/state.svelte';
-  import type { Case, ReportList } from '../../lib/types';
+  import type { Case, CaseURLs, ReportList } from '../../lib/types';
+  import { ui } from '../../lib/ui.svelte';
   import { who } from '../../lib/who';
+  import ConfirmCase from './ConfirmCase.svelte';
   import { en } from './en';
   import Rows from './Rows.svelte';
   import { reportTexts } from './texts';
@@ -26,15 +28,20 @@
   const answer = $derived(answers.value?.items.find((a) => a.incident === i.id));
   const unfounded = $derived(!i.ended && of.check !== 'confirmed' && !of.confirmed_by);
   const scope = $derived(i.kind === 'report_child_abuse' ? 'admin' : 'operator');
-  let asked = $state<'confirm' | 'close' | null>(null);
-  const change = (what: string) => (key: string) => send('POST', path('incidents', i.id, what), undefined, { key }).then(onchange);
+  let closing = $state(false);
+  let confirming = $state<CaseURLs | null>(null);
+  const openConfirm = () => get<CaseURLs>(path('incidents', i.id, 'urls')).then((found) => (confirming = found), (e) => ui.fail(e));
+  const close = (key: string) => send('POST', path('incidents', i.id, 'close'), undefined, { key }).then(onchange);
 </script>
 
 <section class="panel" data-case={of.check}>
   <header>
     <h2>{texts.case}</h2>
-    {#if unfounded}<Do {scope} onclick={() => (asked = 'confirm')}><Icon name="check" />{texts.confirm}</Do>{/if}
-    {#if !i.ended}<Do {scope} onclick={() => (asked = 'close')}><Icon name="x" />{texts.close}</Do>{/if}
+    {#if unfounded}<Do {scope} onclick={() => void openConfirm()}><Icon name="check" />{texts.confirm}</Do>
+    {:else if !i.ended && of.confirmed_by && scope === 'operator'}
+      <Do {scope} onclick={() => void openConfirm()}><Icon name="edit" />{texts.editUrls}</Do>
+    {/if}
+    {#if !i.ended}<Do {scope} onclick={() => (closing = true)}><Icon name="x" />{texts.close}</Do>{/if}
   </header>
   <dl class="facts body">
     <dt>{texts.result}</dt><dd><strong><bdi>{checkText(i)}</bdi></strong>{#if unfounded}<br /><span class="muted">{texts.unfounded}</span>{/if}</dd>
@@ -54,5 +61,8 @@
     {#if !reports.value.items.length}<p class="muted body">{texts.empty}</p>{/if}
   </section>
 {/if}
-{#if asked === 'confirm'}<Ask title={texts.confirmTitle} word={texts.confirm} {scope} run={change('confirm')} onclose={() => (asked = null)}><p>{texts.confirmAsk}</p></Ask>
-{:else if asked}<Ask title={texts.close} word={texts.close} {scope} run={change('close')} onclose={() => (asked = null)}><p>{texts.closeAsk}</p></Ask>{/if}
+{#if confirming}
+  <ConfirmCase incident={i} urls={confirming.urls} confirmed={!unfounded} {onchange} onclose={() => (confirming = null)} />
+{:else if closing}
+  <Ask title={texts.close} word={texts.close} {scope} run={close} onclose={() => (closing = false)}><p>{texts.closeAsk}</p></Ask>
+{/if}

@@ -3,33 +3,39 @@ import { language, type Lang } from '../../lib/i18n.svelte';
 
 const en = {
   one: 'Report', add: 'Add a report', go: 'Check it', file: 'File: a mail, XARF, or lines of a log', paste: 'Or paste it', missing: 'Choose a file or paste text.', tooLarge: 'A report can have at most 15 MB.',
-  empty: 'No reports', emptyMore: 'Paste a report, or connect the mailbox for abuse with one line in the aliases of the mail server.', none: 'No report has this result', anyResult: 'Any result',
+  empty: 'No reports', emptyMore: 'Paste a report, or connect your abuse mailbox.', none: 'No report has this result', anyResult: 'Any result',
   waiting: (n: string) => `Reports that wait for a person: ${n}`, show: 'Show them', silent: 'These nodes did not answer, so the reports that they keep are missing:',
   received: 'Received', result: 'Result', sender: 'Sender', unchecked: 'as the report says', subject: 'Subject', address: 'Address', at: 'Time of the abuse', case: 'Case', decidedBy: 'Decided by', keptBy: 'Kept by',
   text: 'Text', textMore: 'A stranger has written this. Don’t trust its links.', noText: 'No text is stored.',
   urgent: 'urgent', original: 'Download', page: 'Page to remove', attachment: 'Attachment', note: 'Note', concealed: 'Such a notice is never shown here.', waits: 'waits for a person',
-  results: { unclear: 'unclear', confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'counts can’t decide', not_ours: 'not ours then', former_owner: 'former owner', dismissed: 'dismissed' },
+  results: { unclear: 'unclear', confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'counts can’t decide', not_ours: 'not ours then', former_owner: 'former owner', dismissed: 'dismissed',
+    exposed: 'exposed service' },
   assign: 'Assign', assignMore: 'Palisade finds the VM that had the address at that time, and checks the report against its counts.',
   atHint: 'With its zone: 2026-03-01 14:05 +03:00, or Z for UTC.', noTime: 'The time needs a date, a time of the day and a zone.', dismiss: 'Dismiss', dismissAsk: 'Nothing has to be done about this report. If it has a case, the case stays.',
   keepDays: 'Reports are deleted after (days)', quiet: 'A case is closed when the abuse has stopped for', quietHint: 'From 20s to 7d, for example 1h.',
   why: 'It rests on', checked: 'Time checked', lastReport: 'Last report', returned: 'The abuse returned', closedBy: 'Closed by', unfounded: 'Neither a measurement nor a person has confirmed it. No policy answers it, and the customer is not told.',
   confirm: 'Confirm', confirmTitle: 'Confirm the case?', confirmAsk: 'Its policy follows as if the abuse had been measured, and may block the VM.',
+  shownUrls: 'URLs that the customer is shown:', editUrls: 'Change URLs', addUrl: 'Add a URL for the customer',
+  addUrlHint: 'Leave out anything that identifies the reporter.',
   close: 'Close the case', closeAsk: 'No further blocks follow. Those of its policy end by themselves.',
 };
 
 const ru: typeof en = {
   one: 'Жалоба', add: 'Добавить жалобу', go: 'Проверить', file: 'Файл: письмо, XARF или строки журнала', paste: 'Или вставьте текст', missing: 'Выберите файл или вставьте текст.', tooLarge: 'Жалоба не может быть больше 15 МБ.',
-  empty: 'Жалоб нет', emptyMore: 'Вставьте жалобу или подключите ящик для жалоб одной строкой в aliases почтового сервера.', none: 'Жалоб с таким итогом нет', anyResult: 'Любой итог',
+  empty: 'Жалоб нет', emptyMore: 'Вставьте жалобу или подключите ящик для жалоб.', none: 'Жалоб с таким итогом нет', anyResult: 'Любой итог',
   waiting: (n) => `Жалоб ждут решения: ${n}`, show: 'Показать', silent: 'Эти узлы не ответили, поэтому их жалоб нет в списке:',
   received: 'Получена', result: 'Итог', sender: 'Отправитель', unchecked: 'по словам жалобы', subject: 'Тема', address: 'Адрес', at: 'Время нарушения', case: 'Дело', decidedBy: 'Кто решил', keptBy: 'Хранится на',
   text: 'Текст', textMore: 'Это написал посторонний. Не доверяйте его ссылкам.', noText: 'Текст не хранится.',
   urgent: 'срочно', original: 'Скачать', page: 'Что удалить', attachment: 'Вложение', note: 'Примечание', concealed: 'Такие сообщения здесь не показываются.', waits: 'ждёт решения',
-  results: { unclear: 'неясно', confirmed: 'подтверждено', not_seen: 'не замечено', not_measurable: 'счётчики не дают ответа', not_ours: 'тогда не наш', former_owner: 'прежний владелец', dismissed: 'отклонена' },
+  results: { unclear: 'неясно', confirmed: 'подтверждено', not_seen: 'не замечено', not_measurable: 'счётчики не дают ответа', not_ours: 'тогда не наш', former_owner: 'прежний владелец', dismissed: 'отклонена',
+    exposed: 'открытый сервис' },
   assign: 'Уточнить', assignMore: 'Palisade найдёт машину, у которой тогда был этот адрес, и сверит жалобу со своими счётчиками.',
   atHint: 'С часовым поясом: 2026-03-01 14:05 +03:00 или Z для UTC.', noTime: 'Нужны дата, время и часовой пояс.', dismiss: 'Отклонить', dismissAsk: 'По этой жалобе ничего делать не нужно. Если по ней открыто дело, оно остаётся.',
   keepDays: 'Жалобы удаляются через (дней)', quiet: 'Дело закрывается, если нарушений нет в течение', quietHint: 'От 20s до 7d, например 1h.',
   why: 'Основание', checked: 'Проверенное время', lastReport: 'Последняя жалоба', returned: 'Нарушение повторилось', closedBy: 'Кто закрыл', unfounded: 'Это не подтвердили ни измерения, ни человек. Политики не действуют, клиенту не сообщается.',
   confirm: 'Подтвердить', confirmTitle: 'Подтвердить дело?', confirmAsk: 'Политика сработает так, как если бы нарушение было измерено, и может заблокировать машину.',
+  shownUrls: 'Какие URL увидит клиент:', editUrls: 'Изменить URL', addUrl: 'Добавить URL для клиента',
+  addUrlHint: 'Уберите всё, по чему можно узнать автора жалобы.',
   close: 'Закрыть дело', closeAsk: 'Новых блокировок не будет. Блокировки его политики закончатся сами.',
 };
 
