@@ -34,7 +34,7 @@
 
 # These problems wait for an admin, and say nothing about the new version.
 - name: Wait until the node is well
-  ansible.builtin.command: palisade status --wait --ignore bypassed,report_urgent
+  ansible.builtin.command: palisade status --wait --ignore bypassed,report_urgent,reports_refused
   register: palisade_status
   changed_when: false
   failed_when: palisade_status.rc not in [0, 2]
