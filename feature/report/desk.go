@@ -26,6 +26,7 @@ import (
 // desk takes in the reports that come to this node, and keeps them.
 type desk struct {
 	node      feature.Node
+	read      parser
 	store     *store
 	originals *originals
 	past      tenancy.Reader
@@ -33,9 +34,9 @@ type desk struct {
 	turn      chan struct{} // one report is read at a time, so that a flood of them takes one core and little memory
 }
 
-func newDesk(n feature.Node, s *store) *desk {
+func newDesk(n feature.Node, s *store, read parser) *desk {
 	return &desk{
-		node: n, store: s, originals: newOriginals(&n, s), senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1),
+		node: n, read: read, store: s, originals: newOriginals(&n, s), senders: login.NewLimiter(time.Now), turn: make(chan struct{}, 1),
 	}
 }
 

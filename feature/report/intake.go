@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 	"runtime/debug"
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
@@ -33,12 +34,18 @@ func readBody(r *http.Request) ([]byte, error) {
 	return data, err
 }
 
+// parser is the type of parse.ReadIsolated.
+type parser func(context.Context, []byte, time.Time) (parse.Report, error)
+
 // parseReport parses a mail or file in a child process. Errors are problems of the API.
 func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, error) {
 	memory.LimitGarbage()
-	read, err := parse.ReadIsolated(ctx, data, d.node.Now())
+	read, err := d.read(ctx, data, d.node.Now())
 	switch {
 	case errors.Is(err, sandbox.ErrUnavailable):
+		if ctx.Err() == nil {
+			d.store.overflow.recordDeferred(idOf(data))
+		}
 		return read, httpapi.Refuse(wire.CodeNotReady, "%s", err)
 	case err != nil:
 		return read, httpapi.Refuse(wire.CodeInvalid, "%s", err)

@@ -53,7 +53,7 @@ func (o *overflow) describe(time.Time) string {
 	maps.DeleteFunc(o.deferred, func(_ string, at time.Time) bool { return time.Since(at) > overflowFor })
 	var parts []string
 	if len(o.deferred) > 0 {
-		parts = append(parts, "abuse mail was deferred, because there was no room for it or its sender was too fast")
+		parts = append(parts, "abuse mail was deferred, because there was no room for it, its sender was too fast, or the parser could not start")
 	}
 	if n := o.withoutCase.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("abuse reports without a case, because too many cases are open: %d", n))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
+	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -27,13 +28,15 @@ func (c *config) Validate() error {
 }
 
 // New returns the feature.
-func New() feature.Feature {
+func New() feature.Feature { return newFeature(parse.ReadIsolated) }
+
+func newFeature(read parser) feature.Feature {
 	cfg := &config{MaxBytes: 256 << 20}
 	return feature.Feature{Name: "report", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		reports := newStore(&n, cfg.MaxBytes)
 		reports.registerMetrics(n.Metrics)
 		all := &cases{node: n}
-		d := newDesk(n, reports)
+		d := newDesk(n, reports, read)
 		answers := map[string]fsm.Answerer{}
 		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 		add(askFile.By(all.File))

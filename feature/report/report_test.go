@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
@@ -71,7 +72,7 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
 		b.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: time.Now().AddDate(0, 0, -7)}, 0))
 
-		reports := New()
+		reports := newFeature(parseSmallInProcess)
 		reports.Config.(*config).MaxBytes = maxBytes
 		parts := reports.New(featuretest.Node(b, feature.Node{DataDir: dir}))
 		topic, answer := usage.AskActivity.By(b.activity)
@@ -87,6 +88,14 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		}
 		test(t, b)
 	})
+}
+
+// parseSmallInProcess saves the tests hundreds of child processes.
+func parseSmallInProcess(ctx context.Context, data []byte, now time.Time) (parse.Report, error) {
+	if len(data) < 1<<20 {
+		return parse.Read(data, now)
+	}
+	return parse.ReadIsolated(ctx, data, now)
 }
 
 func (b *bed) activity(_ context.Context, spans []usage.Span) *[]usage.Activity {
