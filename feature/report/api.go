@@ -27,12 +27,12 @@ func (d *desk) routes() []httpapi.Route {
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: httpapi.Operation{
-				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Hand in an abuse report", Scope: httpapi.ScopeReporter,
+				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Submit an abuse report", Scope: httpapi.ScopeReporter,
 				MaxBody: parse.MaxBytes, Codes: []wire.Code{wire.CodeTooManyReports, wire.CodeUpgrade},
 			},
 			Request: httpapi.Body{Description: "A mail, XARF, or lines of a log", Types: map[string]any{"application/octet-stream": nil}},
 			Response: httpapi.Body{
-				Description: "The report is stored. The scope reporter gets only its id", Types: map[string]any{"application/json": takenReport{}},
+				Description: "The report is stored. The role reporter gets only its id", Types: map[string]any{"application/json": takenReport{}},
 			},
 			ReadTimeout: time.Minute,
 		}, d.add),
@@ -61,7 +61,7 @@ func (d *desk) routes() []httpapi.Route {
 // takenReport is the answer to a new report.
 type takenReport struct {
 	ID     string              `json:"id"`
-	Report *record.AbuseReport `json:"report,omitempty" doc:"Of a table, the report about its first address. Missing for the scope reporter, which must not learn who has an address"`
+	Report *record.AbuseReport `json:"report,omitempty" doc:"Of a table, the report about its first address. Missing for the role reporter, which must not learn who has an address"`
 }
 
 // leaderOf returns the leader, if the fleet can take reports now.

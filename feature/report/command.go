@@ -23,7 +23,7 @@ import (
 
 type commands struct {
 	Report struct {
-		Add      addCmd      `cmd:"" help:"Hand in a report: a mail, XARF, or lines of a log. Ends with 75 if it should be tried again later."`
+		Add      addCmd      `cmd:"" help:"Submit a report: a mail, XARF, or lines of a log. Ends with 75 if it should be tried again later."`
 		Ls       lsCmd       `cmd:"" aliases:"list" list:"received" help:"List reports, the newest first."`
 		Show     showCmd     `cmd:"" several:"" help:"Show a report with its text."`
 		Save     saveCmd     `cmd:"" help:"Save a report as it came, with its attachments."`
@@ -32,7 +32,7 @@ type commands struct {
 		Confirm  confirmCmd  `cmd:"" several:"" help:"Confirm a case that no measurement has confirmed. The customer is told, and its policy follows."`
 		Close    closeCmd    `cmd:"" several:"" help:"Close a case. The blocks of its policy end by themselves."`
 		Settings settingsCmd `cmd:"" help:"Show or set how long reports are kept, and when their cases are closed."`
-	} `cmd:"" help:"Hand in abuse reports, and see what the nodes have counted at that time."`
+	} `cmd:"" help:"Submit abuse reports, and see what the nodes have counted at that time."`
 }
 
 type addCmd struct {
@@ -204,7 +204,7 @@ type assignCmd struct {
 	ID      string `arg:"" help:"As in: palisade report ls"`
 	Address string `arg:"" help:"Our address that the report is about."`
 	Time    string `arg:"" help:"When the abuse happened, with its zone: 2026-01-31T14:05:00+03:00."`
-	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: guessing, mail, scan, flood, phishing, malware, copyright, child_abuse or other."`
+	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: brute_force, mail, scan, flood, phishing, malware, copyright, child_abuse or other."`
 }
 
 func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {
