@@ -55,9 +55,9 @@ func (p *pool) add(size int64, bySender bool) {
 
 // admission decides whether the reports of one mail may be stored. Mails are taken one at a time, so the pools are measured only once.
 type admission struct {
+	submission
 	desk          *desk
 	dir           *filestore.Dir
-	byStaff       bool
 	originalBytes int64 // 0 if there is no original, or once it is counted
 
 	measured           bool

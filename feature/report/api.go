@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -94,11 +95,9 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	if err != nil {
 		return err
 	}
-	if err := f.Record(ctx, ""); err != nil {
-		return err
-	}
+	audit := sync.OnceValue(func() error { return f.Record(ctx, "") })
 	byStaff := f.Needs(ctx, httpapi.ScopeOperator, "") == nil
-	report, err := d.take(ctx, data, leader, byStaff)
+	report, err := d.take(ctx, data, submission{leader: leader, byStaff: byStaff, audit: audit})
 	if err != nil {
 		return err
 	}

@@ -43,9 +43,16 @@ func newDesk(n feature.Node, s *store, read parser) *desk {
 // senderLimit is the rate of reports from one domain: 1,800 an hour, after a burst.
 func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.Second} }
 
+// submission describes the request that brings a mail.
+type submission struct {
+	leader  string
+	byStaff bool         // the caller is an operator or admin
+	audit   func() error // records the request, once. It is not called for a mail that is turned away, so retries don't fill the log
+}
+
 // take reads a mail or file, and stores it. It makes a report of it, or one for each of our addresses in a table, and returns the first.
 // The same mail is taken only once. Errors are problems of the API.
-func (d *desk) take(ctx context.Context, data []byte, leader string, byStaff bool) (record.AbuseReport, error) {
+func (d *desk) take(ctx context.Context, data []byte, s submission) (record.AbuseReport, error) {
 	id := idOf(data)
 	own, err := d.store.files.Own()
 	if err != nil {
@@ -58,17 +65,17 @@ func (d *desk) take(ctx context.Context, data []byte, leader string, byStaff boo
 	if err != nil {
 		return record.AbuseReport{}, err
 	}
-	rateKey := fmt.Sprint(senderOf(read.Sender), read.Kind == parse.ChildAbuse, byStaff) // ordinary mail delays neither of these
+	rateKey := fmt.Sprint(senderOf(read.Sender), read.Kind == parse.ChildAbuse, s.byStaff) // ordinary mail delays neither of these
 	if wait := d.senders.Try(map[string]login.Limit{rateKey: senderLimit()}); wait > 0 {
 		d.store.overflow.recordDeferred(id)
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
-	holders, err := d.registry(ctx, leader, read.Mentions)
+	holders, err := d.registry(ctx, s.leader, read.Mentions)
 	if err != nil {
 		return record.AbuseReport{}, err
 	}
-	in := intake{admission: admission{desk: d, dir: own, byStaff: byStaff}, holders: holders, leader: leader}
+	in := intake{admission: admission{desk: d, dir: own, submission: s}, holders: holders}
 	in.common, in.original = d.prepare(id, data, &read)
 	first, err := in.storeAll(ctx, holders.readingsOf(&read))
 	switch {

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 	"runtime/debug"
+	"time"
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/httpapi"

@@ -314,7 +314,8 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 		}
 		b.add("From: other@victim.example\nSubject: CSAM\n\nSECRET " + logLine("192.0.2.1", 10*time.Minute))
 		written := fmt.Sprint(b.Proposals()[before:])
-		if n := len(b.Proposals()) - before; taken != 200 || n != 2 || strings.Contains(written, "CANARY") || strings.Contains(written,
+		const want = 2 + 201 // the cases, and an audit record for each accepted mail
+		if n := len(b.Proposals()) - before; taken != 200 || n != want || strings.Contains(written, "CANARY") || strings.Contains(written,
 			"stranger") {
 			t.Errorf("%d reports of one sender were taken, with %d entries in the log: %s", taken, n, written)
 		}

@@ -13,7 +13,6 @@ import (
 type intake struct {
 	admission
 	holders  *registry
-	leader   string
 	common   record.WholeReport
 	original *original // nil if it is not kept, or once it is stored
 }
@@ -55,6 +54,9 @@ func (in *intake) storeAll(ctx context.Context, readings []reading) (record.Abus
 // storeOne stores a report, and with the first one the original. So a refused mail takes no space and evicts nothing.
 func (in *intake) storeOne(r *record.WholeReport) error {
 	if err := in.admit(r); err != nil {
+		return err
+	}
+	if err := in.audit(); err != nil {
 		return err
 	}
 	if in.original != nil {
