@@ -48,6 +48,9 @@ func act(action string, input io.Reader) (string, error) {
 
 func TestAChildThatExceedsALimitIsAborted(t *testing.T) {
 	for action, want := range map[string]string{"allocate": "more than 128 MiB", "flood": "larger than 1 MiB", "panic": "a bug"} {
+		if action == "allocate" && raceFactor > 1 {
+			want = "" // with the race detector, the runtime has another message
+		}
 		if _, err := testJob.Run(t.Context(), action, nil); !errors.Is(err, ErrAborted) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", action, err, want)
 		}
