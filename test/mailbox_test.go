@@ -100,17 +100,19 @@ func TestSlowTheMailboxOfTheManualKeepsACopy(t *testing.T) {
 
 // largeMails returns mails near the size limit, with the reason that their reports must give.
 func largeMails() map[string]string {
-	const head = "From: a@example.net\nSubject: x\nContent-Type: multipart/mixed; boundary=b\n\n--b\n"
+	head := func(sender int) string { // one sender's share of the store would not hold them all
+		return fmt.Sprintf("From: a@sender%d.example\nSubject: x\nContent-Type: multipart/mixed; boundary=b\n\n--b\n", sender)
+	}
 	var table strings.Builder
 	for i := range 15_000 {
 		fmt.Fprintf(&table, "2026-01-01T10:00:00Z,2001:db8::%x,%s\n", 1+i%4900, strings.Repeat("x", 900))
 	}
 	mails := map[string]string{
-		head + strings.Repeat("a:\n", 4_900_000) + "\nx\n--b--\n":                           "exceeds a limit",
-		head + "Content-Type: text/csv\n\ntimestamp,ip,note\n" + table.String() + "--b--\n": "no VM has had",
+		head(3) + strings.Repeat("a:\n", 4_900_000) + "\nx\n--b--\n":                           "exceeds a limit",
+		head(4) + "Content-Type: text/csv\n\ntimestamp,ip,note\n" + table.String() + "--b--\n": "no VM has had",
 	}
 	for i := range 3 {
-		mails[head+"Content-Type: image/png\n\n"+strings.Repeat(strconv.Itoa(i), 14_900_000)+"\n--b--\n"] = "names no address"
+		mails[head(i)+"Content-Type: image/png\n\n"+strings.Repeat(strconv.Itoa(i), 14_900_000)+"\n--b--\n"] = "names no address"
 	}
 	return mails
 }
