@@ -1,0 +1,52 @@
+package httpapi_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"testing"
+
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+func TestTheRouterRecordsWhatAHandlerDoesNot(t *testing.T) {
+	const record = `.*"actor":"token:root".*"object":"request/act".*/v1/act.*`
+	for name, c := range map[string]struct {
+		records, fails bool
+		want           string
+	}{
+		"forgets its record":     {want: record + `status\\":200.*\n`},
+		"is refused":             {fails: true},
+		"records":                {records: true, want: record + `a note.*\n`},
+		"fails after its record": {records: true, fails: true, want: record + `a note.*\n` + record + `status\\":409.*\n`},
+	} {
+		handler := func(ctx context.Context, f httpapi.Fleet, _ *struct{}, _ http.ResponseWriter, _ *http.Request) (err error) {
+			if c.records {
+				err = f.Record(ctx, "a note")
+			}
+			if c.fails {
+				return httpapi.Refuse(wire.CodeConflict, "no")
+			}
+			return err
+		}
+		f, op := apitest.New(t), httpapi.Operation{Method: http.MethodPost, Path: "/v1/act", ID: "act", Scope: httpapi.ScopeAdmin}
+		s, err := httpapi.New(httpapi.Options{Backend: f, Routes: []httpapi.Route{httpapi.Stream(httpapi.Streaming{Operation: op}, handler)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, r := f.View().AuditHead().Seq, httptest.NewRequest(op.Method, op.Path, nil)
+		r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
+		s.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		var got []byte
+		lines, _ := f.View().AuditSince(before)
+		for line := range lines {
+			got = append(append(got, line...), '\n')
+		}
+		if !regexp.MustCompile("^" + c.want + "$").Match(got) {
+			t.Errorf("a handler that %s leaves the records:\n%s", name, got)
+		}
+	}
+}
