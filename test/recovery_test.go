@@ -264,7 +264,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 		t.Error("a node whose certificate has ended no longer enforces its blocks")
 	}
 	d.kill(t, "node-3")
-	d.run("Drill: a node comes back after its certificate has ended")
+	d.run("Drill: a node comes back after its certificate has expired")
 	const join = "palisade join $MEMBER --token-file /root/node-3.join"
 	d.saw("palisade join-token ls", `open +node-3 \(again\)`)
 	d.saw(join, "a new certificate for the key that this node has")
