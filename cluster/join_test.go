@@ -317,7 +317,7 @@ func TestFormLeavesNothingHalf(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, identity.DirName)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Form(o); err == nil || !strings.Contains(err.Error(), "move it away") {
+	if _, err := Form(o); err == nil || !strings.Contains(err.Error(), "move it aside") {
 		t.Errorf("over a store: %v", err)
 	}
 }

@@ -27,13 +27,16 @@ func TestRequestsMayUseStandardFieldNames(t *testing.T) {
 func TestAnAliasOfAPathHasTheSameObjectsAndRights(t *testing.T) {
 	s := newServer(t, newFleet(t))
 	operator := decode[wire.NewToken](t, s.do(t, request{method: "POST", path: "/v1/tokens", body: `{"name":"x","role":"operator"}`}), 201)
-	put := request{method: "PUT", path: "/v1/protected/203.0.113.0/28", body: `{}`}
-	decode[wire.Guard](t, s.do(t, put), 200)
+	add := request{method: "POST", path: "/v1/protected", body: `{"prefix":"203.0.113.0/28"}`}
+	decode[wire.Guard](t, s.do(t, add), 201)
 	for _, path := range []string{"/v1/protected", "/v1/guards"} {
 		if page := decode[wire.Page[wire.Guard]](t, s.do(t, request{method: "GET", path: path}), 200); len(page.Items) != 1 {
 			t.Errorf("%s lists %v", path, page.Items)
 		}
 	}
-	put.token = operator.Secret
-	refused(t, s, put, 403, wire.CodeForbidden)
+	const path = "/v1/protected/203.0.113.0/28"
+	refused(t, s, request{method: "DELETE", path: path, token: operator.Secret}, 403, wire.CodeForbidden)
+	if res := s.do(t, request{method: "DELETE", path: path}); res.StatusCode >= 300 {
+		t.Errorf("an admin's DELETE %s has the status %d", path, res.StatusCode)
+	}
 }

@@ -57,8 +57,8 @@ disk /var/lib/palisade | 60 GiB free of 100 GiB (60 % left), a request takes 0.4
 disk /var/lib/libvirt/images | 360 GiB free of 3.9 TiB (9 % left), a request takes 90.0 ms
 disk /none | space unknown, a request takes unknown
 packets | 900000/s taken by the cores, 3/s dropped, 0 waiting
-card eth0 | 1000000 packets/s, 40/s dropped, 0/s with errors
-card eth1 | 2 packets/s, 1/s dropped, 0/s with errors
+NIC eth0 | 1000000 packets/s, 40/s dropped, 0/s with errors
+NIC eth1 | 2 packets/s, 1/s dropped, 0/s with errors
 conntrack | 180000 entries of 262144 (69 %)
 service libvirtd | listening
 service ovs-vswitchd | failed
