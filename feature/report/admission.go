@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/internal/filestore"
 )
 
-// shareDivisor sets a sender's share of a pool: at most a quarter of the space that is still free, which is a fifth of the pool for a sender
-// that is alone. Shares shrink as the pool fills, so large mails stop fitting long before small ones, however many senders they claim.
+// shareDivisor sets a sender's share of a pool: at most a quarter of the free space, which is a fifth of the pool for a single sender.
+// Shares shrink as the pool fills, so large mails stop fitting long before small ones, however many senders they claim.
 const shareDivisor = 4
 
 // senderOf returns the registered domain of a mail address, because subdomains cost nothing. Reports without one count as one sender.
