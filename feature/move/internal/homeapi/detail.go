@@ -199,7 +199,9 @@ func Describe(document json.RawMessage, date func(time.Time) string) []feature.F
 		facts = append(facts, feature.Fact{Name: "home", Text: text})
 	}
 	for _, k := range d.Kept {
-		facts = append(facts, feature.Fact{Name: "home", Text: fmt.Sprintf("%s of %s; it gets a tunnel when it runs elsewhere", k.Bridge, k.Home)})
+		facts = append(facts, feature.Fact{
+			Name: "home", Text: fmt.Sprintf("%s of %s; it gets a tunnel when it runs elsewhere", k.Bridge, k.Home),
+		})
 	}
 	for _, u := range d.Unlinked {
 		text := "no tunnel to its old segment: " + u.Why
