@@ -60,6 +60,9 @@ func encode(content any) ([]byte, error) {
 	if !isOriginal {
 		return json.Marshal(content)
 	}
+	if len(o.Data) > largeMail {
+		debug.FreeOSMemory() // the buffers for the parser's result may still count as live
+	}
 	begin, end := `{"data":"`, `"}`
 	if o.AdminsOnly {
 		end = `","admins_only":true}`
