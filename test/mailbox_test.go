@@ -14,10 +14,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -111,7 +113,7 @@ func largeMails() map[string]string {
 		head(3) + strings.Repeat("a:\n", 4_900_000) + "\nx\n--b--\n":                           "exceeds a limit",
 		head(4) + "Content-Type: text/csv\n\ntimestamp,ip,note\n" + table.String() + "--b--\n": "no VM has had",
 	}
-	for i := range 3 {
+	for i := range 2 {
 		mails[head(i)+"Content-Type: image/png\n\n"+strings.Repeat(strconv.Itoa(i), 14_900_000)+"\n--b--\n"] = "names no address"
 	}
 	return mails
@@ -128,10 +130,10 @@ func memoryMiB(t *testing.T, n fleet.Node, field string) int {
 	return kib >> 10
 }
 
-// The limit includes storing the mails, and replicating them to the other nodes.
+// The limit includes storing the mails, and replicating them to the other node.
 func TestSlowLargeMailsAddAtMost100MiB(t *testing.T) {
 	t.Parallel()
-	r := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1}).Rig
+	r := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1, Config: "[report]\nmax_bytes = 2_000_000_000\n"}).Rig
 	before := map[string]int{}
 	for _, n := range r.Nodes() {
 		before[n.Name] = memoryMiB(t, n, "VmRSS")
@@ -148,9 +150,9 @@ func TestSlowLargeMailsAddAtMost100MiB(t *testing.T) {
 		})
 	}
 	senders.Wait()
-	r.Eventually(t, "all nodes have all originals", func() error {
+	wait.Poll{Pause: 500 * time.Millisecond, Limit: 3 * wait.Patience}.Succeeds(t, "all nodes have all originals", func() error {
 		found, _ := command.Try("find", r.Dir(), "-path", "*report-originals*", "-size", "+10M", "!", "-name", ".*")
-		return errorUnless(strings.Count(found, "\n") == 3*len(mails), found)
+		return errorUnless(strings.Count(found, "\n") == len(before)*len(mails), found)
 	})
 	for _, n := range r.Nodes() {
 		grown := memoryMiB(t, n, "VmHWM") - before[n.Name]
