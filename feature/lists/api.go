@@ -38,7 +38,7 @@ func routes(maxBytes int64) []httpapi.Route {
 		httpapi.Stream(httpapi.Streaming{
 			Operation: httpapi.Operation{
 				Method: http.MethodPut, Path: "/v1/lists/{name}", ID: "put-list", Summary: "Replace a list, or create it", Scope: httpapi.ScopeOperator,
-				Codes: []wire.Code{wire.CodeConflict, wire.CodeRevision}, MaxBody: maxBytes, Description: putDescription,
+				Codes: []wire.Code{wire.CodeConflict, wire.CodeRevision}, MaxBody: maxBytes, Description: putDescription, NoSideEffects: true,
 			},
 			Request:     httpapi.Body{Types: map[string]any{"text/plain": nil, "application/json": wire.ListPrefixesRequest{}}},
 			Response:    httpapi.Body{Description: http.StatusText(http.StatusOK), Types: map[string]any{"application/json": wire.ListResult{}}},
