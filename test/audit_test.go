@@ -78,6 +78,9 @@ func TestSlowTheAuditIsTheSameOnEveryNode(t *testing.T) {
 		if r.Actor == "" || r.From == "" {
 			t.Errorf("record %d lacks who made the change, or where the request came from: %+v", r.Seq, r)
 		}
+		if i := len(got); i < len(ids) && r.Node != l.Nodes()[i].Name {
+			t.Errorf("record %d names the node %q, want %s", r.Seq, r.Node, l.Nodes()[i].Name)
+		}
 		got = append(got, strings.Join([]string{r.Action, r.Object, r.Outcome}, " "))
 	}
 	want := []string{}

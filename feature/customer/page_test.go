@@ -195,11 +195,12 @@ func TestIHaveFixedIt(t *testing.T) {
 	b := newBed(t)
 	abuse := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse"}).Block.ID
 	unpaid := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "unpaid"}).Block.ID
+	alice, bob := b.link("alice"), b.link("bob")
 	before := len(b.Proposals())
-	b.visit(b.link("bob"), "fixed="+abuse)
-	b.visit(b.link("alice"), "fixed="+unpaid)
+	b.visit(bob, "fixed="+abuse)
+	b.visit(alice, "fixed="+unpaid)
 	for range 3 {
-		if status, page := b.visit(b.link("alice"), "fixed="+abuse); status != http.StatusOK || !strings.Contains(page, "You told us") {
+		if status, page := b.visit(alice, "fixed="+abuse); status != http.StatusOK || !strings.Contains(page, "You told us") {
 			t.Errorf("%d %s", status, page)
 		}
 	}
