@@ -50,6 +50,7 @@ func TestTextsUseStandardTerms(t *testing.T) {
 	}
 	for files, texts := range map[string]*regexp.Regexp{
 		"README.md":                      wholeFile,
+		"SECURITY.md":                    wholeFile,
 		"docs/*.md":                      wholeFile,
 		"docs/openapi.json":              apiDescription,
 		"deploy/debian/palisade.toml":    configComment,
