@@ -44,12 +44,13 @@ func findHost(v *fsm.View, hash [sha256.Size]byte) string {
 func (s *service) hostRoutes() []httpapi.Route {
 	jsonOf := func(v any) httpapi.Body { return httpapi.Body{Types: map[string]any{"application/json": v}} }
 	op := func(method, path, id, summary string) httpapi.Operation {
-		return httpapi.Operation{Method: method, Path: "/v1/host/" + path, ID: id, Summary: summary, MaxBody: hostapi.MaxReportBytes}
+		// Each change by a host is a command. Hosts have no rate limit, so their repeated requests must not reach the raft log.
+		return httpapi.Operation{
+			Method: method, Path: "/v1/host/" + path, ID: id, Summary: summary, MaxBody: hostapi.MaxReportBytes, NoSideEffects: true,
+		}
 	}
 	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
 	volume.MaxBody = s.cfg.MaxImageBytes
-	report := op(http.MethodPost, "report", "host-report", "Report what runs on this host")
-	report.NoSideEffects = true // measurements and log lines are not changes
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
@@ -69,7 +70,7 @@ func (s *service) hostRoutes() []httpapi.Route {
 			Response:  httpapi.Body{Types: map[string]any{"application/octet-stream": nil}}, WriteTimeout: time.Hour,
 		}, s.sendImage),
 		httpapi.Stream(httpapi.Streaming{
-			Operation: report,
+			Operation: op(http.MethodPost, "report", "host-report", "Report what runs on this host"),
 			Request:   jsonOf(hostapi.Report{}), ReadTimeout: 30 * time.Second,
 		}, s.report),
 		httpapi.Stream(httpapi.Streaming{Operation: op(http.MethodPost, "leave", "host-leave", "Leave the fleet once others have taken over")},
