@@ -35,7 +35,7 @@ func (d *desk) routes() []httpapi.Route {
 			Response: httpapi.Body{
 				Description: "The report is stored. The role reporter gets only its id", Types: map[string]any{"application/json": takenReport{}},
 			},
-			ReadTimeout: time.Minute,
+			ReadTimeout: addTimeout, WriteTimeout: addTimeout, // both include the wait for other mails
 		}, d.add),
 		httpapi.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", httpapi.ScopeOperator, list),
 		httpapi.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", httpapi.ScopeOperator, show, wire.CodeNotFound),
@@ -85,7 +85,7 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	data, err := readBody(r)
+	data, err := readBody(w, r)
 	if problem := httpapi.BodyFault(err); problem != nil {
 		return problem
 	} else if err != nil {

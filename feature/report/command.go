@@ -40,7 +40,7 @@ type addCmd struct {
 }
 
 // addTimeout ends the command long before a mail server would kill it, and return the mail to its sender.
-const addTimeout = time.Minute
+const addTimeout = 5 * time.Minute
 
 // laterError is the error of a report that the fleet may take later. Its exit code makes a mail server keep the mail and retry; other
 // failures bounce the mail.

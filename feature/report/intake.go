@@ -22,8 +22,10 @@ import (
 // largeMail is the size from which a mail is worth a garbage collection.
 const largeMail = 4 << 20
 
-func readBody(r *http.Request) ([]byte, error) {
-	if r.ContentLength <= 0 || r.ContentLength > parse.MaxBytes { // the route limits the body
+// readBody gives the sender one minute, because other mails wait meanwhile.
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Minute)) // fails only with a test's recorder
+	if r.ContentLength <= 0 || r.ContentLength > parse.MaxBytes {                  // the route limits the body
 		return io.ReadAll(r.Body)
 	}
 	if r.ContentLength > largeMail {

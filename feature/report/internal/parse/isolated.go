@@ -25,7 +25,7 @@ type request struct {
 func job() sandbox.Job[request, Report] {
 	return sandbox.Job[request, Report]{
 		Name: "palisade-parse-report", MemoryBytes: 256 << 20, ResultBytes: 10 << 20, Do: readInChild,
-		Timeout: 40 * time.Second, // "report add" waits for a minute
+		Timeout: 40 * time.Second, // the largest valid reports take about a second of CPU time
 	}
 }
 
@@ -40,9 +40,7 @@ func ReadIsolated(ctx context.Context, data []byte, now time.Time) (Report, erro
 	}
 	// The beginning usually shows who has sent it, and whether it is urgent.
 	head := data[:min(len(data), previewBytes)]
-	preview := job()
-	preview.Timeout = 10 * time.Second
-	r, err := preview.Run(ctx, request{now, len(head)}, head)
+	r, err := job().Run(ctx, request{now, len(head)}, head)
 	if errors.Is(err, sandbox.ErrUnavailable) {
 		return Report{}, err
 	}
