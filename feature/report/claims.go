@@ -60,7 +60,7 @@ func (r *registry) readingsOf(read *parse.Report) []reading {
 		return []reading{withoutClaim(read, record.Unclear, "it names several of our addresses: "+text.FirstFew(names, 5, ", "))}
 	}
 	one := r.readingOf(read, &ours[0])
-	if why := whyIncomplete(read); why != "" {
+	if why := cmp.Or(whyIncomplete(read), whyNotRoutine(read, ours)); why != "" {
 		one.finding = &record.Finding{Result: record.Unclear, Address: ours[0].Address.String(), Why: why}
 	}
 	return []reading{one}
@@ -76,7 +76,7 @@ func (r *registry) readingsOfTable(read *parse.Report, ours []parse.Mention) (al
 	for i := range ours {
 		all = append(all, r.readingOf(read, &ours[i]))
 	}
-	if why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read)); why != "" {
+	if why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read), whyNotRoutine(read, ours)); why != "" {
 		all = append(all, withoutClaim(read, record.Unclear, why))
 	}
 	return all
@@ -103,6 +103,14 @@ func whyIncomplete(read *parse.Report) string {
 		return "a part of it could not be read and may name our addresses"
 	}
 	return ""
+}
+
+// whyNotRoutine makes a mail about exposed services wait for a person: once, however many rows it has.
+func whyNotRoutine(read *parse.Report, ours []parse.Mention) string {
+	if read.Routine || read.Kind == parse.ChildAbuse || !slices.ContainsFunc(ours, func(m parse.Mention) bool { return m.Exposed }) {
+		return ""
+	}
+	return "it seems to be about exposed services, but its text may also be a complaint"
 }
 
 func (r *registry) whyOurCells(read *parse.Report) string {

@@ -62,7 +62,7 @@ func TestATableGivesEachOfOurAddressesAReport(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		at := time.Now().Add(-10 * time.Minute).UTC().Format(time.RFC3339)
 		table := fmt.Sprintf("timestamp,ip\n%[1]s,192.0.2.1\n%[1]s,198.51.100.9\n%[1]s,192.0.2.2\n", at)
-		mail := mailWith("open resolvers", "See the table.", "text/csv", "hosts.csv", table)
+		mail := mailWith("your hosts", "See the table.", "text/csv", "hosts.csv", table)
 		b.add(mail)
 		b.add(mail)
 		var all reportList

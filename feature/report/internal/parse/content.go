@@ -33,6 +33,7 @@ func (c *content) report(subject string, now time.Time) Report {
 	switch {
 	case c.xarf != nil:
 		r = *c.xarf
+		r.Routine = r.Routine && all.rows == 0 && !allegesAbuse(subject+"\n"+prose)
 		body = cmp.Or(r.Text, body)
 	case c.feedback != nil:
 		r = readARF(c.feedback, c.enclosed, readPlain("", prose, now).Mentions)
@@ -45,6 +46,7 @@ func (c *content) report(subject string, now time.Time) Report {
 			return c.forwarded(&r, now)
 		}
 		r.markExposures(&all)
+		r.Routine = c.isRoutineScan(subject, prose, &all)
 		r.addOrigin(c.enclosed)
 	}
 	all.addTo(&r)
@@ -91,6 +93,7 @@ func (c *content) isForward(outer *Report, rows int) bool {
 // forwarded reads the enclosed mail as the report. It may still be spam, so an address without a time or a field is doubtful.
 func (c *content) forwarded(outer *Report, now time.Time) Report {
 	r := c.inner.report("", now)
+	r.Routine = false // the person who forwards it may have added a complaint
 	subject := subjectOf(&c.inner.header.Header)
 	notice := r.Kind == ChildAbuse || children.MatchString(r.ownSubject(subject)) || aboutChildren(r.Text)
 	if origin, found := originOf(c.enclosed); found {

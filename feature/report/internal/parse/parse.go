@@ -59,6 +59,8 @@ type Report struct {
 	Incomplete  bool // a part that may name addresses could not be read
 	// NamesChildAbuse means that the report is of another kind, but the mail that it complains about speaks of child abuse.
 	NamesChildAbuse bool
+	// Routine means that the report has no free text that could hide a complaint about its exposed addresses.
+	Routine bool
 
 	kindInField bool
 	spamSubject string             // of the mail that an ARF report encloses

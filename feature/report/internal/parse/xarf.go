@@ -68,6 +68,7 @@ func readXARF(data []byte) (r Report, ok bool) {
 	if a, err := netip.ParseAddr(strings.TrimSpace(x.Source)); err == nil {
 		m := Mention{Address: a.Unmap().WithZone(""), InField: true}
 		m.Exposed = r.Kind == Other && (x.Category == "vulnerability" || x.Type == "OpenService")
+		r.Routine = m.Exposed && !allegesAbuse(r.Text)
 		for _, written := range []string{x.FirstSeen, x.Timestamp} {
 			if s, found := stampIn(short(written), time.Time{}, zone{}); found {
 				m.add(s)
