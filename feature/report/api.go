@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -78,7 +79,15 @@ func leaderOf(ctx context.Context, f httpapi.Fleet) (string, error) {
 	return f.Leader(), nil
 }
 
-func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
+func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) (err error) {
+	id, empty := unknownMail, false
+	defer func() {
+		if err == nil {
+			d.store.overflow.recordAccepted(id)
+		} else if !empty {
+			d.store.overflow.recordDeferred(id)
+		}
+	}()
 	select {
 	case d.turn <- struct{}{}:
 		defer func() { <-d.turn }()
@@ -91,13 +100,14 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 	} else if err != nil {
 		return err
 	}
+	id, empty = idOf(parse.WithoutEnvelope(data)), len(bytes.TrimSpace(data)) == 0
 	leader, err := leaderOf(ctx, f)
 	if err != nil {
 		return err
 	}
 	audit := sync.OnceValue(func() error { return f.Record(ctx, "") })
 	byStaff := f.Needs(ctx, httpapi.ScopeOperator, "") == nil
-	report, err := d.take(ctx, data, submission{leader: leader, byStaff: byStaff, audit: audit})
+	report, err := d.take(ctx, data, submission{id: id, leader: leader, byStaff: byStaff, audit: audit})
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ func senderLimit() login.Limit { return login.Limit{Burst: 200, Every: 2 * time.
 
 // submission describes the request that brings a mail.
 type submission struct {
+	id      string // the same for each delivery attempt
 	leader  string
 	byStaff bool         // the caller is an operator or admin
 	audit   func() error // records the request, once. It is not called for a mail that is turned away, so retries don't fill the log
@@ -53,7 +54,7 @@ type submission struct {
 // take reads a mail or file, and stores it. It makes a report of it, or one for each of our addresses in a table, and returns the first.
 // The same mail is taken only once. Errors are problems of the API.
 func (d *desk) take(ctx context.Context, data []byte, s submission) (record.AbuseReport, error) {
-	id := idOf(data)
+	id := s.id
 	own, err := d.store.files.Own()
 	if err != nil {
 		return record.AbuseReport{}, err
@@ -67,7 +68,6 @@ func (d *desk) take(ctx context.Context, data []byte, s submission) (record.Abus
 	}
 	rateKey := fmt.Sprint(senderOf(read.Sender), read.Kind == parse.ChildAbuse, s.byStaff) // ordinary mail delays neither of these
 	if wait := d.senders.Try(map[string]login.Limit{rateKey: senderLimit()}); wait > 0 {
-		d.store.overflow.recordDeferred(id)
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
@@ -78,12 +78,8 @@ func (d *desk) take(ctx context.Context, data []byte, s submission) (record.Abus
 	in := intake{admission: admission{desk: d, dir: own, submission: s}, holders: holders}
 	in.common, in.original = d.prepare(id, data, &read)
 	first, err := in.storeAll(ctx, holders.readingsOf(&read))
-	switch {
-	case errors.Is(err, errFull): // the mail server keeps the mail, and tries again
-		d.store.overflow.recordDeferred(id)
+	if errors.Is(err, errFull) { // the mail server keeps the mail, and tries again
 		return first, httpapi.Refuse(wire.CodeNotReady, "%s", err)
-	case err == nil:
-		d.store.overflow.recordAccepted(id)
 	}
 	return first, err
 }

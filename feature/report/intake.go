@@ -45,9 +45,6 @@ func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, erro
 	read, err := d.read(ctx, data, d.node.Now())
 	switch {
 	case errors.Is(err, sandbox.ErrUnavailable):
-		if ctx.Err() == nil {
-			d.store.overflow.recordDeferred(idOf(data))
-		}
 		return read, httpapi.Refuse(wire.CodeNotReady, "%s", err)
 	case err != nil:
 		return read, httpapi.Refuse(wire.CodeInvalid, "%s", err)

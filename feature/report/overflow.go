@@ -14,6 +14,8 @@ const (
 	overflowFor = 2 * time.Hour
 	// maxDeferred limits the deferred mails that are remembered one by one.
 	maxDeferred = 1000
+	// unknownMail is the id of all mails beyond maxDeferred, and of those that were not received completely.
+	unknownMail = ""
 )
 
 // overflow remembers what this node has turned away. It is safe for concurrent use.
@@ -21,7 +23,7 @@ type overflow struct {
 	withoutCase atomic.Int64 // reports that wait because no case could be opened
 
 	mu       sync.Mutex
-	deferred map[string]time.Time // the last refusal, by the id of the mail; "" stands for all beyond maxDeferred
+	deferred map[string]time.Time // the last refusal, by the id of the mail
 	lastLoss time.Time
 }
 
@@ -29,7 +31,7 @@ func (o *overflow) recordDeferred(id string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if _, known := o.deferred[id]; !known && len(o.deferred) >= maxDeferred {
-		id = ""
+		id = unknownMail
 	}
 	o.deferred[id] = time.Now()
 }
@@ -53,7 +55,7 @@ func (o *overflow) describe(time.Time) string {
 	maps.DeleteFunc(o.deferred, func(_ string, at time.Time) bool { return time.Since(at) > overflowFor })
 	var parts []string
 	if len(o.deferred) > 0 {
-		parts = append(parts, "abuse mail was deferred, because there was no room for it, its sender was too fast, or the parser could not start")
+		parts = append(parts, "abuse mail was deferred or refused; the mail server's log has the reason")
 	}
 	if n := o.withoutCase.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("abuse reports without a case, because too many cases are open: %d", n))

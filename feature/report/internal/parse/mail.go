@@ -31,6 +31,15 @@ func isMail(data []byte) bool {
 	return firstHeader.Match(head) && mailHeader.Match(head)
 }
 
+// WithoutEnvelope removes the line "From SENDER TIME" that mail servers put before a mail for a program. Postfix writes the time of each
+// delivery attempt there. It reads a bounded prefix and copies nothing, so it needs no sandbox.
+func WithoutEnvelope(data []byte) []byte {
+	if bytes.HasPrefix(data, []byte("From ")) && isMail(data) {
+		_, data, _ = bytes.Cut(data, []byte("\n"))
+	}
+	return data
+}
+
 // content is what the parts of a mail have.
 type content struct {
 	*budget
@@ -63,9 +72,7 @@ func readBare(data []byte, now time.Time) Report {
 
 // readMail reads a mail. If its structure can't be read, it is read as a text.
 func readMail(data []byte, now time.Time) Report {
-	if bytes.HasPrefix(data, []byte("From ")) { // mail servers put this line before a mail for a program
-		_, data, _ = bytes.Cut(data, []byte("\n"))
-	}
+	data = WithoutEnvelope(data)
 	e, _ := message.Read(bytes.NewReader(data)) // with an unknown character set, it returns both the mail and an error
 	if e == nil {
 		return readBare(data, now)
