@@ -16,6 +16,10 @@ import (
 // Shares shrink as the pool fills, so large mails stop fitting long before small ones, however many senders they claim.
 const shareDivisor = 4
 
+// smallOriginal is the stored size up to which only a sender's other small originals count against its share. All users of a mail provider
+// are one sender, and the attachments of some must not defer the short complaints of others.
+const smallOriginal = 64 << 10
+
 // senderOf returns the registered domain of a mail address, because subdomains cost nothing. Reports without one count as one sender.
 func senderOf(address string) string {
 	host := strings.ToLower(strings.TrimRight(address[strings.LastIndex(address, "@")+1:], "."))
@@ -102,10 +106,12 @@ func (a *admission) measure(r *record.AbuseReport) error {
 	}
 	sender, empty := senderOf(r.Sender), pool{capacity: poolCapacity(a.desk.store.limit, r.Urgent, a.byStaff)}
 	a.reports, a.originals, a.measured = empty, empty, true
+	large := a.originalBytes > smallOriginal
 	for _, e := range waiting {
 		bySender := senderOf(e.Sender) == sender
 		a.reports.add(e.bytes, bySender)
-		a.originals.add(originalSizes[e.Original], bySender)
+		size := originalSizes[e.Original]
+		a.originals.add(size, bySender && (large || size <= smallOriginal))
 		delete(originalSizes, e.Original) // the rows of a table share one
 		if e.Original == r.Original {     // an earlier attempt has stored a part of this mail
 			a.originalBytes = 0

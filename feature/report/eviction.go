@@ -33,6 +33,9 @@ func importanceOf(view *fsm.View, r *record.AbuseReport) importance {
 		return importance{priority: awaitingPerson}
 	}
 	if r.Case == "" || r.Result == record.Dismissed {
+		if r.DecidedBy != "" { // it may be a court order that staff have handled
+			return importance{priority: inClosedCase}
+		}
 		return importance{priority: withoutCase}
 	}
 	switch i, known := shared.Incidents.Get(view, r.Case); {

@@ -187,3 +187,30 @@ func TestASenderOpensOnlyItsShareOfCases(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeMailsLeaveTheirDomainRoomForSmallOnes(t *testing.T) {
+	inBedOfSize(t, 2<<20, func(t *testing.T, b *bed) {
+		b.flood(withPDF("#.provider.example", 64<<10))
+		b.flood(withPDF("ads#.example", 64<<10))
+		if !b.deliver("From: a@provider.example\n\nPhishing at hxxp://login.example/") {
+			t.Error("a short complaint was deferred")
+		}
+		b.flood(withPDF("#.provider.example", 20<<10))
+		if !b.deliver(withPDF("court.example", 20<<10)) {
+			t.Error("one sender's small mails have filled the pool")
+		}
+	})
+}
+
+func TestNoiseIsEvictedBeforeADismissedReport(t *testing.T) {
+	inBedOfSize(t, 16*diskBlock, func(t *testing.T, b *bed) {
+		order := b.add("a court order")
+		b.call(http.MethodPost, "/v1/reports/"+order.ID+"/dismiss", "", nil)
+		for n := range 17 {
+			b.add(fmt.Sprint("Source IP: 198.51.100.", n+1))
+		}
+		if !b.hasOriginal(order) {
+			t.Error("it was evicted")
+		}
+	})
+}
