@@ -78,11 +78,31 @@ func (c *Fleet) use(chain [][]byte) error {
 
 // put makes the chain the present certificate and stores it on disk.
 func (c *Fleet) put(chain [][]byte, asked []string) error {
+	chain = c.withPreviousCA(chain)
 	if err := c.use(chain); err != nil {
 		return err
 	}
 	c.asked = asked
 	return files.ReplaceBytes(filepath.Join(c.dir, apiCertFile), pki.EncodeChain(chain))
+}
+
+// withPreviousCA appends the CA that has cross-signed a chain, if the present chain has it. App hosts know CAs only by their hashes,
+// so a host that was off during a rotation can't verify the cross certificate without it.
+func (c *Fleet) withPreviousCA(chain [][]byte) [][]byte {
+	present := c.cur.Load()
+	if present == nil || len(chain) < 3 { // leaf, cross certificate, CA
+		return chain
+	}
+	cross, err := x509.ParseCertificate(chain[1])
+	if err != nil {
+		return chain
+	}
+	for _, der := range slices.Backward(present.Certificate) {
+		if ca, err := x509.ParseCertificate(der); err == nil && cross.CheckSignatureFrom(ca) == nil {
+			return append(slices.Clone(chain), der)
+		}
+	}
+	return chain
 }
 
 // Get returns the certificate for a TLS handshake.

@@ -233,7 +233,7 @@ func TestANewAuthorityRenewsAtOnce(t *testing.T) {
 		if renewed, served := f.counts(); renewed != 1 || served != 2 {
 			t.Fatalf("%d renewals of the node's certificate, %d certificates issued for the API", renewed, served)
 		}
-		if cert := api.cur.Load(); !pki.SignedBy(cert.Leaf, f.authority.ID()) || len(cert.Certificate) != 3 {
+		if cert := api.cur.Load(); !pki.SignedBy(cert.Leaf, f.authority.ID()) || len(cert.Certificate) != 4 {
 			t.Errorf("the API presents %d certificates", len(cert.Certificate))
 		}
 		text, err := os.ReadFile(filepath.Join(api.dir, "ca.pem"))
