@@ -50,6 +50,8 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "fleet.start_ca", op.CA.ID, nil
 	case AddGossipKey:
 		return "fleet.rotate_gossip_key", op.Key.ID, nil
+	case ReplaceSealKey:
+		return "fleet.rotate_seal_key", "", &op
 	case CreateJoinToken:
 		return "join_token.create", op.ID, &op
 	case DeleteJoinToken:

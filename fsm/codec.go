@@ -26,6 +26,7 @@ func ops() map[schema.Number]any {
 		48: PutCodes{}, 49: TouchToken{},
 		52: ReportIncident{}, 54: PutObject{}, 55: DeleteObject{},
 		56: Unblock{}, 57: UndoUnblock{}, 58: ResumeBlock{}, 59: AssignAddresses{}, 60: OverruleAddresses{},
+		70: ReplaceSealKey{},
 	}
 }
 

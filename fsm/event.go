@@ -104,6 +104,7 @@ const (
 	EventCAStarted        EventType = "fleet.ca_started"
 	EventCAFinished       EventType = "fleet.ca_finished"
 	EventGossipKeyChanged EventType = "fleet.gossip_key_changed"
+	EventSealKeyReplaced  EventType = "fleet.seal_key_replaced"
 	EventNodeAdmitted     EventType = "node.admitted"
 	EventNodeRenewed      EventType = "node.renewed" // a certificate was issued, or confirmed
 
@@ -188,6 +189,7 @@ var eventActions = []struct { //nolint:gochecknoglobals // a table that never ch
 	{EventIncident, "incident.report"},
 	{EventObjectChanged, "object.put"},
 	{EventObjectRemoved, "object.delete"},
+	{EventSealKeyReplaced, "fleet.rotate_seal_key"},
 }
 
 func eventTypes() (types []EventType) {

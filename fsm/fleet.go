@@ -19,7 +19,8 @@ type Fleet struct {
 	GossipKeys []GossipKey `pb:"4" audit:"gossip_keys"`
 	FormedAt   time.Time   `pb:"5"`
 	Format     uint32      `pb:"20,since=5" audit:"format"` // of the last FinishUpgrade; 0 if there was none
-	Revision   uint64      `pb:"6" audit:"revision"`        // log index of the last change
+	SealKey    SealKey     `pb:"21,omitzero,since=11" audit:"seal_key"`
+	Revision   uint64      `pb:"6" audit:"revision"` // log index of the last change
 }
 
 // CA is a certificate authority of the fleet. The state machine does not parse certificates.
@@ -262,6 +263,7 @@ func (v *View) CheckAdmission(op AdmitNode, now time.Time) *Error {
 func (f *Fleet) public() *Fleet {
 	p := *f
 	p.CAs, p.GossipKeys = slices.Clone(f.CAs), slices.Clone(f.GossipKeys)
+	p.SealKey.Earlier = nil
 	for i := range p.CAs {
 		p.CAs[i].SealedKey = nil
 	}

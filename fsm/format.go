@@ -33,6 +33,8 @@ func newOp(op Op) uint32 {
 		return 9
 	case AssignAddresses, OverruleAddresses:
 		return 10
+	case ReplaceSealKey:
+		return 11
 	case AddBlock:
 		if op.PublicOnly && (op.Kind == Ports || op.Target.AllVMs) {
 			return max(publicPortsFormat, codec().Since(op))
