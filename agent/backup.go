@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/sealed"
 )
 
 // backups writes backups of this node's copy of the state, and of the fleet's durable files.
@@ -18,7 +19,7 @@ type backups struct {
 	node, version string
 	store         *fsm.Store
 	members       func() []fsm.Member
-	sealKey       func() []byte
+	sealKeys      func() [][]byte
 	files         *filestore.Replicator
 }
 
@@ -30,8 +31,8 @@ func (b *backups) Backup(recipients []string) (func(io.Writer) error, error) {
 	if err != nil {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "recipient", Detail: err.Error()}
 	}
-	key := b.sealKey()
-	if key == nil {
+	keys := b.sealKeys()
+	if len(keys) == 0 {
 		// The backup must contain the key: without it, nobody could open the sealed secrets in the restored state.
 		var voters []string
 		for _, m := range b.members() {
@@ -46,6 +47,10 @@ func (b *backups) Backup(recipients []string) (func(io.Writer) error, error) {
 	f, ok := view.Fleet()
 	if !ok {
 		return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "this node does not know the fleet's state yet"}
+	}
+	key := sealed.Unlock(f, keys...).Current()
+	if key == nil {
+		return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "this node has not received the current seal key yet; try again, or use the leader"}
 	}
 	h := backup.Header{Fleet: f.ID, Epoch: f.Epoch, At: time.Now().UTC(), Node: b.node, Build: b.version}
 	from := backup.Source{Header: h, SealKey: key, View: view}

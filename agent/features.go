@@ -18,7 +18,6 @@ import (
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/inventory"
-	"github.com/palisade/palisade/pki"
 )
 
 // section returns a pointer to a struct that the whole config file can be decoded into: the fields of Config and one field for each feature
@@ -248,36 +247,4 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		}
 	}
 	return out
-}
-
-// secrets implements feature.Secrets with the seal key of the fleet.
-type secrets struct {
-	store *fsm.Store
-	key   func() []byte // returns nil if this node is not a voter
-}
-
-// Seal implements feature.Secrets.
-func (s *secrets) Seal(kind, id string, secret []byte) ([]byte, error) {
-	key, purpose, err := s.purpose(kind, id)
-	if err != nil {
-		return nil, err
-	}
-	return pki.SealSame(key, purpose, secret)
-}
-
-// Open implements feature.Secrets.
-func (s *secrets) Open(kind, id string, sealed []byte) ([]byte, error) {
-	key, purpose, err := s.purpose(kind, id)
-	if err != nil {
-		return nil, err
-	}
-	return pki.Open(key, purpose, sealed)
-}
-
-func (s *secrets) purpose(kind, id string) (key []byte, purpose string, err error) {
-	f, formed := s.store.View().Fleet()
-	if key = s.key(); !formed || key == nil {
-		return nil, "", fmt.Errorf("%w: this node has no seal key: it does not vote", fsm.ErrUnavailable)
-	}
-	return key, pki.Purpose(kind, f.ID, id), nil
 }

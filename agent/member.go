@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -18,7 +19,7 @@ type member struct {
 	store     *fsm.Store
 	cluster   *cluster.Cluster
 	clock     *schedule.Clock
-	secrets   *secrets
+	secrets   *sealed.Secrets
 	sightings *sightings    // the nodes on which VMs run, as reported by gossip
 	caughtUp  chan struct{} // closed once the state was as new as the leader's
 }
@@ -33,7 +34,7 @@ type callbacks struct {
 
 func (w *wiring) newMember(id *cluster.Identity, hooks *callbacks, fatal func(error)) (_ *member, err error) {
 	m := &member{store: fsm.NewStore(), sightings: newSightings(), caughtUp: make(chan struct{})}
-	m.secrets = &secrets{m.store, id.SealKey}
+	m.secrets = &sealed.Secrets{View: m.store.View, Keys: id.SealKeys}
 	m.clock = schedule.NewClock(func() []fsm.Member { return m.cluster.Members() },
 		func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error) {
 			return m.cluster.Ask(ctx, node, q)

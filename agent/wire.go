@@ -101,7 +101,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	api, err := httpapi.New(httpapi.Options{
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
 		Backups: &backups{
-			node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKey: id.SealKey, files: features.files,
+			node: a.cfg.Node.ID, version: a.version, store: m.store, members: m.cluster.Members, sealKeys: id.SealKeys, files: features.files,
 		},
 		HandOver: features.files.HandOver,
 		Routes:   features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,

@@ -60,7 +60,7 @@ func (c *Cluster) onAdmit(ctx context.Context, from string, req *peerpb.AdmitReq
 	}
 	r, _ := members.FromView(view)
 	f, _ := view.Fleet()
-	keys, err := gossip.OpenKeys(f, c.identity.SealKey())
+	keys, err := gossip.OpenKeys(f, c.sealKeys().Current())
 	if err != nil {
 		return nil, err
 	}
@@ -141,6 +141,10 @@ func (c *Cluster) answerJoin(conn net.Conn) {
 		return
 	}
 	req.From = members.RemoteHost(conn)
+	if d := req.GetDeparture(); d != nil {
+		_ = peer.WriteMessage(conn, c.onDeparture(ctx, req.GetNode(), d)) // after an error, the node asks another member
+		return
+	}
 	if resp := c.callBack(ctx, req); resp != nil {
 		_ = peer.WriteMessage(conn, resp) // after an error, the joining machine reports that it got no answer
 		return

@@ -74,6 +74,7 @@ type Cluster struct {
 	callCtx    context.Context                 //nolint:containedctx // ends the calls that this node has under way
 	endCalls   context.CancelFunc
 
+	sealing   sync.Mutex // held from the choice of a seal key until it is on the disk
 	admitting sync.Mutex // held by the leader while it admits a node
 }
 

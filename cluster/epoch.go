@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -136,7 +137,7 @@ func openAuthority(f *fsm.Fleet, seal []byte) (*pki.Authority, error) {
 	if !ok {
 		return nil, errors.New("the fleet has no current authority")
 	}
-	key, err := pki.Open(seal, pki.AuthorityPurpose(f.ID, ca.ID), ca.SealedKey)
+	key, err := sealed.Unlock(f, seal).Open(pki.AuthorityPurpose(f.ID, ca.ID), ca.SealedKey)
 	if err != nil {
 		return nil, fmt.Errorf("the authority's key: %w", err)
 	}

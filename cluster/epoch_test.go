@@ -187,7 +187,7 @@ func TestCertificatesOfTheLostTimeAreRenewed(t *testing.T) {
 
 // TestRecoveryWithoutTheSealKeyNamesTheBackup: a non-voter has no seal key, but every backup has it.
 func TestRecoveryWithoutTheSealKeyNamesTheBackup(t *testing.T) {
-	r := refounding{o: RefoundOptions{DataDir: t.TempDir()}}
+	r := refounding{fleet: &fsm.Fleet{}, o: RefoundOptions{DataDir: t.TempDir()}}
 	if err := r.sign(); !errors.Is(err, errNoSeal) || !strings.Contains(err.Error(), "--backup FILE") {
 		t.Errorf("%v", err)
 	}

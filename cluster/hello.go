@@ -24,6 +24,9 @@ func (c *Cluster) onHello(ctx context.Context, from string, req *peerpb.HelloReq
 		Node:          c.id, Version: c.opts.Version, Sealed: c.identity != nil && c.identity.SealKey() != nil,
 		Leader: c.leader(), Membership: c.tellMembers(), CaughtUp: c.Status().CaughtUp, Room: c.streams.Room(),
 	}
+	if ring := c.sealKeys(); ring != nil {
+		resp.SealGeneration = uint64(len(ring) - 1)
+	}
 	if c.keyring != nil {
 		_, _, resp.KeysRevision = c.keyring.Standing()
 	}

@@ -212,6 +212,12 @@ func renewIdentity(id *Identity, cred *identity.Credentials, r members.Roster, k
 // askToJoin makes the one call that a node without a valid certificate can make. If fleet is not empty, only a node of that fleet may
 // answer.
 func askToJoin(ctx context.Context, remote string, pin [32]byte, fleet string, req *peerpb.AdmitRequest) (*peerpb.AdmitResponse, error) {
+	return callJoinPort(ctx, remote, func(chain []*x509.Certificate) error { return verifyPinned(chain, pin, fleet) }, req)
+}
+
+// callJoinPort sends a request to a node whose certificates pass verify.
+func callJoinPort(ctx context.Context, remote string, verify func([]*x509.Certificate) error,
+	req *peerpb.AdmitRequest) (*peerpb.AdmitResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*joinTime)
 	defer cancel()
 	var d net.Dialer
@@ -223,14 +229,13 @@ func askToJoin(ctx context.Context, remote string, pin [32]byte, fleet string, r
 	conn := tls.Client(tcp, &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: []string{identity.ProtoJoin},
-		// The name of the answering node is not known, so VerifyConnection checks the certificate instead: it must be of the fleet whose
-		// authority the token names.
+		// The name of the answering node is not known, so VerifyConnection checks the certificate instead.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			if cs.NegotiatedProtocol != identity.ProtoJoin {
 				return errors.New("this address does not admit nodes")
 			}
-			return verifyPinned(cs.PeerCertificates, pin, fleet)
+			return verify(cs.PeerCertificates)
 		},
 	})
 	if err := conn.HandshakeContext(ctx); err != nil {

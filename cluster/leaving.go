@@ -112,10 +112,18 @@ const lonelyAsked = 3
 // errRemoved ends raft on this node, because it is no longer a member.
 var errRemoved = errors.New("this node is no longer a member of raft")
 
+// provenKeys is the number of recent seal keys with which a list of members is proven, for voters that have missed rotations.
+const provenKeys = 4
+
 // tellMembers returns the list of raft's members that this node has applied, and a proof if this node has the seal key.
 func (c *Cluster) tellMembers() *peerpb.Membership {
 	m := c.members.Encode()
 	m.Proof = c.membersProof(m)
+	if ring := c.sealKeys(); len(ring) > 1 {
+		for _, key := range ring[1:min(len(ring), provenKeys)] {
+			m.Proof = append(m.Proof, c.membersMAC(key, m)...)
+		}
+	}
 	return m
 }
 
@@ -123,10 +131,13 @@ func (c *Cluster) tellMembers() *peerpb.Membership {
 // must not be able to forge one. The list counts if the peer has proven that it has the seal key, or is a voter in this node's own log.
 // Other lists only say which nodes to ask.
 func (c *Cluster) hearMembers(from string, m *peerpb.Membership) {
-	proof := c.membersProof(m)
+	proof, proven := c.membersProof(m), false
+	for mac := range slices.Chunk(m.GetProof(), sha256.Size) {
+		proven = proven || hmac.Equal(proof, mac)
+	}
 	switch {
 	case m == nil:
-	case c.identity == nil, proof != nil && hmac.Equal(proof, m.GetProof()), c.voters()[from]:
+	case c.identity == nil, proven, c.voters()[from]:
 		c.members.Hear(m)
 	default:
 		c.members.Hint(m)
@@ -139,7 +150,11 @@ func (c *Cluster) membersProof(m *peerpb.Membership) []byte {
 	if c.identity == nil || c.identity.SealKey() == nil {
 		return nil
 	}
-	mac := hmac.New(sha256.New, c.identity.SealKey())
+	return c.membersMAC(c.identity.SealKey(), m)
+}
+
+func (c *Cluster) membersMAC(key []byte, m *peerpb.Membership) []byte {
+	mac := hmac.New(sha256.New, key)
 	b := []byte("palisade-membership\x00" + c.identity.Fleet())
 	b = binary.BigEndian.AppendUint64(b, c.identity.Epoch())
 	b = binary.BigEndian.AppendUint64(b, m.GetIndex())

@@ -6,7 +6,6 @@ import (
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -77,10 +77,13 @@ func Refound(ctx context.Context, o RefoundOptions) (Refounded, error) {
 	if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 		return Refounded{}, fmt.Errorf("make the data directory: %w", err)
 	}
-	if o.SealKey != nil {
-		if err := files.ReplaceBytes(filepath.Join(o.DataDir, identity.SealName), r.seal); err != nil {
-			return Refounded{}, fmt.Errorf("keep the seal key: %w", err)
-		}
+	if r.identity != nil { // only staged, because the old store may need another key until it is replaced
+		err = r.identity.StageSealKey(f.SealKey.Generation, r.seal)
+	} else {
+		err = files.ReplaceBytes(filepath.Join(o.DataDir, identity.SealName), r.seal)
+	}
+	if err != nil {
+		return Refounded{}, fmt.Errorf("keep the seal key: %w", err)
 	}
 	kept, err := logstore.Epoch{Node: o.Node, Term: o.Term + 1, View: state.View(), Proof: r.proof, Why: o.Why}.Replace(ctx, store, o.Logger)
 	if err != nil {
@@ -126,16 +129,15 @@ func (r *refounding) who() error {
 }
 
 func (r *refounding) sign() error {
-	r.seal = r.o.SealKey
-	if r.seal == nil {
-		key, err := os.ReadFile(filepath.Join(r.o.DataDir, identity.SealName))
-		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%w; every backup of this fleet has the key: give one with --backup FILE", errNoSeal)
+	candidates := [][]byte{r.o.SealKey}
+	if r.o.SealKey == nil {
+		if r.identity == nil || len(r.identity.SealKeys()) == 0 {
+			return fmt.Errorf("%w; %s", errNoSeal, backupAdvice(r.fleet))
 		}
-		if err != nil {
-			return fmt.Errorf("read the seal key: %w", err)
-		}
-		r.seal = key
+		candidates = r.identity.SealKeys()
+	}
+	if r.seal = sealed.Unlock(r.fleet, candidates...).Current(); r.seal == nil {
+		return fmt.Errorf("the seal key does not open this fleet's secrets; %s: %w", backupAdvice(r.fleet), pki.ErrSealed)
 	}
 	epoch := r.fleet.Epoch
 	if r.identity != nil {
@@ -147,6 +149,15 @@ func (r *refounding) sign() error {
 	}
 	_, err = gossip.OpenKeys(r.fleet, r.seal)
 	return err
+}
+
+// backupAdvice says which backups have the seal key of a state.
+func backupAdvice(f *fsm.Fleet) string {
+	since := ""
+	if f.SealKey.Generation > 0 {
+		since = " since " + f.SealKey.Since.Format(time.RFC3339)
+	}
+	return "every backup of this fleet" + since + " has the key, unless the keys were rotated in between: give one with --backup FILE"
 }
 
 // begin returns the state with the first entries of the new epoch applied.
@@ -179,7 +190,7 @@ func (r *refounding) identify(view *fsm.View) error {
 	dir := filepath.Join(r.o.DataDir, identity.DirName)
 	if r.identity != nil {
 		roster, _ := members.FromView(view)
-		return errors.Join(r.identity.FollowEpoch(r.proof), members.Save(dir, roster))
+		return errors.Join(r.identity.PutSealKey(r.seal), r.identity.FollowEpoch(r.proof), members.Save(dir, roster))
 	}
 	n, _ := view.Node(r.o.Node)
 	leaf, err := r.ca.IssueNode(r.request, pki.NodeTerms{Fleet: r.fleet.ID, Node: n.ID, Serial: n.Serial, Lifetime: r.o.Lifetime}, r.now)

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/pki"
 )
 
 const (
@@ -76,13 +77,13 @@ func (c *Cluster) onRotate(ctx context.Context, from string, req *peerpb.RotateR
 		if err != nil {
 			return nil, err
 		}
-		ca, err := sealCA(f.ID, c.identity.SealKey(), next)
+		ca, err := sealCA(f.ID, c.sealKeys().Current(), next)
 		if err != nil {
 			return nil, err
 		}
 		op = fsm.StartCA{CA: ca}
 	case rotateGossip:
-		key, err := gossip.NewKey(f.ID, c.identity.SealKey())
+		key, err := gossip.NewKey(f.ID, c.sealKeys().Current())
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +130,8 @@ func (c *Cluster) manageRotations(ctx context.Context, r *running) {
 }
 
 // advance takes the next step of a rotation, and returns a text that says what the rotation waits for, "" if there is nothing. After a node
-// was retired, it begins a rotation of the gossip key, because that node has the old key.
+// was retired, it begins a rotation of the gossip key, because that node has the old key. It also replaces a CA
+// or gossip key that an earlier seal key has sealed.
 func (c *Cluster) advance(ctx context.Context, view *fsm.View) (waiting string, err error) {
 	f, ok := view.Fleet()
 	if !ok {
@@ -141,6 +143,11 @@ func (c *Cluster) advance(ctx context.Context, view *fsm.View) (waiting string, 
 		} else if err := c.step(ctx, fsm.FinishCA{ID: f.CAs[0].ID}); err != nil {
 			return "for the end of the old CA", err
 		}
+	}
+	ring := c.sealKeys()
+	if ca := f.CAs[0]; len(f.CAs) == 1 && ring.Outdated(pki.AuthorityPurpose(f.ID, ca.ID), ca.SealedKey) {
+		_, err := c.onRotate(ctx, c.id, &peerpb.RotateRequest{What: rotateCA, Actor: "node:" + c.id})
+		return "for a CA under the new seal key", err
 	}
 	retired, newest := view.LastRetired(), uint64(0)
 	for _, g := range f.GossipKeys {
@@ -162,9 +169,9 @@ func (c *Cluster) advance(ctx context.Context, view *fsm.View) (waiting string, 
 		}
 		return "for the gossip key", c.step(ctx, op)
 	}
-	if newest < retired {
+	if g := f.GossipKeys[0]; newest < retired || ring.Outdated(pki.GossipPurpose(f.ID, g.ID), g.SealedKey) {
 		_, err := c.onRotate(ctx, c.id, &peerpb.RotateRequest{What: rotateGossip, Actor: "node:" + c.id})
-		return "for a gossip key that the retired node does not have", err
+		return "for a new gossip key", err
 	}
 	return waiting, nil
 }

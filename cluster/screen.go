@@ -38,6 +38,9 @@ func (c *Cluster) screen(ctx context.Context, r *running, cmds []fsm.Command) (s
 				if why := c.mayRetire(ctx, r, op.ID, gone); why != nil && refused[i] == nil {
 					refused[i] = why
 				}
+			case fsm.ReplaceSealKey:
+				staged, why := c.stageSealKey(ctx, r, op.Generation)
+				screened, refused[i] = withOp(screened, i, j, staged), cmp.Or(refused[i], why)
 			default:
 				if c.opts.Screen == nil {
 					continue

@@ -21,7 +21,7 @@ const secretsAgain = time.Second
 
 var errNoSeal = errors.New("this node has no seal key: it does not vote")
 
-// followKeys keeps the gossip keys the same as in the state until ctx ends. A node without the seal key asks a node that has it.
+// followKeys keeps this node's keys in step with the state until ctx ends. A node without the seal key asks a voter for the gossip keys.
 func (c *Cluster) followKeys(ctx context.Context) {
 	view := c.store.View()
 	for w := c.store.Watch(view.Index()); ctx.Err() == nil; {
@@ -30,6 +30,10 @@ func (c *Cluster) followKeys(ctx context.Context) {
 			var err error
 			if done, err = c.takeKeys(ctx, f); err != nil {
 				c.log.Warn("gossip keys of the fleet can't be taken", "err", err)
+			}
+			if err := c.adoptSealKey(); err != nil {
+				c.log.Error("the new seal key stays staged, and the old one on the disk", "err", err)
+				done = false
 			}
 		}
 		next, cancel := ctx, context.CancelFunc(func() {})
@@ -51,7 +55,7 @@ func (c *Cluster) takeKeys(ctx context.Context, f *fsm.Fleet) (done bool, err er
 	if done, err := c.keyring.Follow(f); done || err != nil {
 		return done, err
 	}
-	if seal := c.identity.SealKey(); seal != nil {
+	if seal := c.sealKeys().Current(); seal != nil {
 		keys, err := gossip.OpenKeys(f, seal)
 		if err != nil {
 			return false, err
@@ -84,66 +88,30 @@ func (c *Cluster) onSecrets(_ context.Context, from string, req *peerpb.SecretsR
 	if err := c.knows(from); err != nil {
 		return nil, err
 	}
-	if c.identity == nil || c.identity.SealKey() == nil {
+	if c.sealKeys() == nil {
 		return nil, fmt.Errorf("%w: %w", fsm.ErrUnavailable, errNoSeal)
 	}
 	f, ok := c.store.View().Fleet()
 	if !ok || f.Revision < req.GetRevision() {
 		return nil, fmt.Errorf("%w: this node's state is older than what is asked for", fsm.ErrUnavailable)
 	}
-	keys, err := gossip.OpenKeys(f, c.identity.SealKey())
+	keys, err := gossip.OpenKeys(f, c.sealKeys().Current())
 	if err != nil {
 		return nil, err
 	}
 	return &peerpb.SecretsResponse{Keys: keys.Encode()}, nil
 }
 
-// entrust sends the seal key to a node that votes or is about to. The caller has checked that.
-func (c *Cluster) entrust(ctx context.Context, id string) error {
-	if c.identity == nil {
-		return nil // in tests without secrets
-	}
-	seal := c.identity.SealKey()
-	if seal == nil {
-		return errNoSeal
-	}
-	ctx, cancel := context.WithTimeout(ctx, helloTime)
-	defer cancel()
-	_, err := peer.Entrust.Call(ctx, c.rpc, id, &peerpb.EntrustRequest{SealKey: seal})
-	return err
-}
-
-// onEntrust stores the seal key. Whichever node sends it, the key is right if it decrypts the secrets in the state.
-func (c *Cluster) onEntrust(_ context.Context, from string, req *peerpb.EntrustRequest) (*peerpb.EntrustResponse, error) {
-	if c.identity == nil {
-		return &peerpb.EntrustResponse{}, nil
-	}
-	f, ok := c.store.View().Fleet()
-	if !ok {
-		return nil, fmt.Errorf("%w: this node does not know the fleet yet", fsm.ErrUnavailable)
-	}
-	if _, err := gossip.OpenKeys(f, req.GetSealKey()); err != nil {
-		return nil, errors.New("this is not the seal key of this fleet")
-	}
-	if string(c.identity.SealKey()) != string(req.GetSealKey()) {
-		if err := c.identity.PutSealKey(req.GetSealKey()); err != nil {
-			return nil, err
-		}
-		c.log.Info("this node was given the seal key, it may vote", "by", from)
-	}
-	return &peerpb.EntrustResponse{}, nil
-}
-
 // authority decrypts the fleet's present authority, for which it needs the seal key.
 func (c *Cluster) authority(view *fsm.View) (*pki.Authority, *fsm.Fleet, error) {
-	if c.identity == nil || c.identity.SealKey() == nil {
+	if c.sealKeys() == nil {
 		return nil, nil, errNoSeal
 	}
 	f, ok := view.Fleet()
 	if !ok {
 		return nil, nil, errors.New("there is no fleet yet")
 	}
-	a, err := openAuthority(f, c.identity.SealKey())
+	a, err := openAuthority(f, c.sealKeys().Current())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -186,7 +154,7 @@ func (c *Cluster) mayForget(ctx context.Context, f *stream.NonVoter) bool {
 	voters := c.voterIDs()
 	sealed := reached(voters, func(id string) bool {
 		resp, err := c.helloTo(ctx, id)
-		return err == nil && resp.GetSealed()
+		return err == nil && c.hasSealKey(resp)
 	})
 	return len(sealed) > len(voters)/2 && follows() && ctx.Err() == nil
 }

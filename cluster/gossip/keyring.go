@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -172,18 +173,19 @@ func (k Keys) GoString() string { return k.String() }
 // NewKey makes a gossip key as the replicated state keeps it: sealed with the fleet's seal key.
 func NewKey(fleet string, seal []byte) (fsm.GossipKey, error) {
 	id := pki.NewID()
-	sealed, err := pki.Seal(seal, pki.GossipPurpose(fleet, id), pki.NewSecret())
+	data, err := pki.Seal(seal, pki.GossipPurpose(fleet, id), pki.NewSecret())
 	if err != nil {
 		return fsm.GossipKey{}, err
 	}
-	return fsm.GossipKey{ID: id, SealedKey: sealed}, nil
+	return fsm.GossipKey{ID: id, SealedKey: data}, nil
 }
 
 // OpenKeys decrypts the gossip keys of a fleet with its seal key.
 func OpenKeys(f *fsm.Fleet, seal []byte) (Keys, error) {
 	keys := Keys{Epoch: f.Epoch, Revision: f.Revision}
+	ring := sealed.Unlock(f, seal)
 	for _, g := range f.GossipKeys {
-		key, err := pki.Open(seal, pki.GossipPurpose(f.ID, g.ID), g.SealedKey)
+		key, err := ring.Open(pki.GossipPurpose(f.ID, g.ID), g.SealedKey)
 		if err != nil {
 			return Keys{}, fmt.Errorf("gossip key %s: %w", g.ID, err)
 		}

@@ -15,7 +15,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,9 +44,9 @@ type Identity struct {
 	dir  string // directory of all files but the seal key
 	seal string // path of the seal key
 
-	cur     atomic.Pointer[Credentials]
-	sealKey atomic.Pointer[[]byte]
-	wasOff  atomic.Pointer[func(time.Time) bool] // nil until SetWasOff is called
+	cur      atomic.Pointer[Credentials]
+	sealKeys atomic.Pointer[sealKeys]
+	wasOff   atomic.Pointer[func(time.Time) bool] // nil until SetWasOff is called
 
 	mu    sync.Mutex // held while the files change; guards the field about, except its Fleet and Node, which never change
 	about About
@@ -96,16 +95,11 @@ func Load(dataDir string) (*Identity, error) {
 			filepath.Join(dir, chainFile), c.Member.Node, c.Member.Fleet, i.about.Node, i.about.Fleet)
 	}
 	i.cur.Store(c)
-	key, err := os.ReadFile(i.seal)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		return nil, fmt.Errorf("read the seal key: %w", err)
-	case len(key) != pki.KeyBytes:
-		return nil, fmt.Errorf("the seal key %s has %d bytes, not %d", i.seal, len(key), pki.KeyBytes)
-	default:
-		i.sealKey.Store(&key)
+	keys, err := loadSealKeys(i.seal)
+	if err != nil {
+		return nil, err
 	}
+	i.sealKeys.Store(keys)
 	return i, nil
 }
 
@@ -142,44 +136,6 @@ func (i *Identity) Certificate() pki.Member { return i.cur.Load().Member }
 
 // Expired reports whether the present certificate has ended.
 func (i *Identity) Expired() bool { return !time.Now().Before(i.Certificate().NotAfter) }
-
-// SealKey is the key that decrypts the fleet's secrets. It is nil on nodes that do not vote.
-func (i *Identity) SealKey() []byte {
-	if p := i.sealKey.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
-
-// PutSealKey saves the seal key. The key is on the disk when PutSealKey returns.
-func (i *Identity) PutSealKey(key []byte) error {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if err := files.ReplaceBytes(i.seal, key); err != nil {
-		return fmt.Errorf("keep the seal key: %w", err)
-	}
-	i.sealKey.Store(&key)
-	return nil
-}
-
-// DropSealKey deletes the seal key, and temporary files that an interrupted PutSealKey left. All are gone from the disk when DropSealKey
-// returns.
-func (i *Identity) DropSealKey() error {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	dir := filepath.Dir(i.seal)
-	entries, err := os.ReadDir(dir)
-	for _, f := range entries {
-		if f.Name() == SealName || strings.HasPrefix(f.Name(), "."+SealName+".") {
-			err = errors.Join(err, os.Remove(filepath.Join(dir, f.Name())))
-		}
-	}
-	if err = errors.Join(err, files.SyncDir(dir)); err != nil {
-		return fmt.Errorf("delete the seal key: %w", err)
-	}
-	i.sealKey.Store(nil)
-	return nil
-}
 
 // Replace saves a renewed certificate, and uses it for new connections. Open connections stay open.
 func (i *Identity) Replace(chain [][]byte) error {

@@ -19,7 +19,7 @@ const proofBytes = sha256.Size
 
 // SendProof proves to the receiver that this node has the seal key. A node without it sends zeros.
 func (i *Identity) SendProof(ctx context.Context, conn *tls.Conn) error {
-	p, err := i.proof(conn)
+	p, err := proof(conn, i.SealKey())
 	if err != nil {
 		return err
 	}
@@ -35,18 +35,19 @@ func (i *Identity) ReadProof(ctx context.Context, conn *tls.Conn) (bool, error) 
 	if _, err := io.ReadFull(conn, got); err != nil {
 		return false, err
 	}
-	if i.SealKey() == nil {
-		return false, nil
+	for _, key := range i.SealKeys() { // the leader may have a key that is only staged here
+		want, err := proof(conn, key)
+		if err != nil {
+			return false, err
+		}
+		if hmac.Equal(got, want) {
+			return true, nil
+		}
 	}
-	want, err := i.proof(conn)
-	if err != nil {
-		return false, err
-	}
-	return hmac.Equal(got, want), nil
+	return false, nil
 }
 
-func (i *Identity) proof(conn *tls.Conn) ([]byte, error) {
-	key := i.SealKey()
+func proof(conn *tls.Conn, key []byte) ([]byte, error) {
 	if key == nil {
 		return make([]byte, proofBytes), nil
 	}

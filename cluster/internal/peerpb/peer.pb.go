@@ -311,10 +311,11 @@ type HelloResponse struct {
 	Follows      bool                   `protobuf:"varint,13,opt,name=follows,proto3" json:"follows,omitempty"`                               // it takes the log as a stream and runs no raft
 	CaughtUp     bool                   `protobuf:"varint,14,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`             // as far as it knows, and its state applies what it is given
 	// room is how many levels below it the nearest place for another follower is; 0: it has one itself.
-	Room          uint32          `protobuf:"varint,15,opt,name=room,proto3" json:"room,omitempty"`
-	Announcements []*Announcement `protobuf:"bytes,16,rep,name=announcements,proto3" json:"announcements,omitempty"` // that the peer knows of
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Room           uint32          `protobuf:"varint,15,opt,name=room,proto3" json:"room,omitempty"`
+	Announcements  []*Announcement `protobuf:"bytes,16,rep,name=announcements,proto3" json:"announcements,omitempty"`                          // that the peer knows of
+	SealGeneration uint64          `protobuf:"varint,30,opt,name=seal_generation,json=sealGeneration,proto3" json:"seal_generation,omitempty"` // of the seal key that this peer has
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *HelloResponse) Reset() {
@@ -443,6 +444,13 @@ func (x *HelloResponse) GetAnnouncements() []*Announcement {
 		return x.Announcements
 	}
 	return nil
+}
+
+func (x *HelloResponse) GetSealGeneration() uint64 {
+	if x != nil {
+		return x.SealGeneration
+	}
+	return 0
 }
 
 type WhoRequest struct {
@@ -790,9 +798,10 @@ type AdmitRequest struct {
 	Address       string                 `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
 	Gossip        string                 `protobuf:"bytes,7,opt,name=gossip,proto3" json:"gossip,omitempty"`
 	Api           string                 `protobuf:"bytes,8,opt,name=api,proto3" json:"api,omitempty"`
-	Request       []byte                 `protobuf:"bytes,9,opt,name=request,proto3" json:"request,omitempty"` // PKCS #10
-	From          string                 `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`      // where it came from; set by the member it came to
-	Format        uint32                 `protobuf:"varint,11,opt,name=format,proto3" json:"format,omitempty"` // highest command format that the node's build reads
+	Request       []byte                 `protobuf:"bytes,9,opt,name=request,proto3" json:"request,omitempty"`      // PKCS #10
+	From          string                 `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`           // where it came from; set by the member it came to
+	Format        uint32                 `protobuf:"varint,11,opt,name=format,proto3" json:"format,omitempty"`      // highest command format that the node's build reads
+	Departure     *Departure             `protobuf:"bytes,12,opt,name=departure,proto3" json:"departure,omitempty"` // if it is set, only node counts beside it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -904,6 +913,74 @@ func (x *AdmitRequest) GetFormat() uint32 {
 	return 0
 }
 
+func (x *AdmitRequest) GetDeparture() *Departure {
+	if x != nil {
+		return x.Departure
+	}
+	return nil
+}
+
+// Departure comes from a node that the fleet refuses, and asks whether it was retired.
+type Departure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`      // the node's public key, PKIX
+	Wiped         bool                   `protobuf:"varint,2,opt,name=wiped,proto3" json:"wiped,omitempty"` // the node has deleted its keys and data
+	Signature     []byte                 `protobuf:"bytes,3,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Departure) Reset() {
+	*x = Departure{}
+	mi := &file_peer_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Departure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Departure) ProtoMessage() {}
+
+func (x *Departure) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Departure.ProtoReflect.Descriptor instead.
+func (*Departure) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Departure) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Departure) GetWiped() bool {
+	if x != nil {
+		return x.Wiped
+	}
+	return false
+}
+
+func (x *Departure) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 // AdmitResponse has either a refusal, a problem, or the rest.
 // EpochProof is the word of the fleet's authority that the fleet goes on from a node under an epoch.
 type EpochProof struct {
@@ -917,7 +994,7 @@ type EpochProof struct {
 
 func (x *EpochProof) Reset() {
 	*x = EpochProof{}
-	mi := &file_peer_proto_msgTypes[12]
+	mi := &file_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1006,7 @@ func (x *EpochProof) String() string {
 func (*EpochProof) ProtoMessage() {}
 
 func (x *EpochProof) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[12]
+	mi := &file_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1019,7 @@ func (x *EpochProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochProof.ProtoReflect.Descriptor instead.
 func (*EpochProof) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{12}
+	return file_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EpochProof) GetEpoch() uint64 {
@@ -983,7 +1060,7 @@ type AdmitResponse struct {
 
 func (x *AdmitResponse) Reset() {
 	*x = AdmitResponse{}
-	mi := &file_peer_proto_msgTypes[13]
+	mi := &file_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -995,7 +1072,7 @@ func (x *AdmitResponse) String() string {
 func (*AdmitResponse) ProtoMessage() {}
 
 func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[13]
+	mi := &file_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1008,7 +1085,7 @@ func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitResponse.ProtoReflect.Descriptor instead.
 func (*AdmitResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{13}
+	return file_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AdmitResponse) GetRefusal() *Refusal {
@@ -1078,7 +1155,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_peer_proto_msgTypes[14]
+	mi := &file_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1167,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[14]
+	mi := &file_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1180,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{14}
+	return file_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Refusal) GetCode() string {
@@ -1139,7 +1216,7 @@ type Roster struct {
 
 func (x *Roster) Reset() {
 	*x = Roster{}
-	mi := &file_peer_proto_msgTypes[15]
+	mi := &file_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +1228,7 @@ func (x *Roster) String() string {
 func (*Roster) ProtoMessage() {}
 
 func (x *Roster) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[15]
+	mi := &file_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +1241,7 @@ func (x *Roster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Roster.ProtoReflect.Descriptor instead.
 func (*Roster) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{15}
+	return file_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Roster) GetEpoch() uint64 {
@@ -1210,7 +1287,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peer_proto_msgTypes[16]
+	mi := &file_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1299,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[16]
+	mi := &file_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1312,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Peer) GetId() string {
@@ -1300,7 +1377,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_peer_proto_msgTypes[17]
+	mi := &file_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1312,7 +1389,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[17]
+	mi := &file_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1325,7 +1402,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Keys) GetEpoch() uint64 {
@@ -1366,7 +1443,7 @@ type GossipKey struct {
 
 func (x *GossipKey) Reset() {
 	*x = GossipKey{}
-	mi := &file_peer_proto_msgTypes[18]
+	mi := &file_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1455,7 @@ func (x *GossipKey) String() string {
 func (*GossipKey) ProtoMessage() {}
 
 func (x *GossipKey) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[18]
+	mi := &file_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1468,7 @@ func (x *GossipKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKey.ProtoReflect.Descriptor instead.
 func (*GossipKey) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GossipKey) GetId() string {
@@ -1418,7 +1495,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_proto_msgTypes[19]
+	mi := &file_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1507,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[19]
+	mi := &file_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1520,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RenewRequest) GetRequest() []byte {
@@ -1470,7 +1547,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_peer_proto_msgTypes[20]
+	mi := &file_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1482,7 +1559,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[20]
+	mi := &file_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1495,7 +1572,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RenewResponse) GetRefusal() *Refusal {
@@ -1523,7 +1600,7 @@ type ServingRequest struct {
 
 func (x *ServingRequest) Reset() {
 	*x = ServingRequest{}
-	mi := &file_peer_proto_msgTypes[21]
+	mi := &file_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1535,7 +1612,7 @@ func (x *ServingRequest) String() string {
 func (*ServingRequest) ProtoMessage() {}
 
 func (x *ServingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[21]
+	mi := &file_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1548,7 +1625,7 @@ func (x *ServingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServingRequest.ProtoReflect.Descriptor instead.
 func (*ServingRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ServingRequest) GetRequest() []byte {
@@ -1581,7 +1658,7 @@ type ServingResponse struct {
 
 func (x *ServingResponse) Reset() {
 	*x = ServingResponse{}
-	mi := &file_peer_proto_msgTypes[22]
+	mi := &file_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1670,7 @@ func (x *ServingResponse) String() string {
 func (*ServingResponse) ProtoMessage() {}
 
 func (x *ServingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[22]
+	mi := &file_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1683,7 @@ func (x *ServingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServingResponse.ProtoReflect.Descriptor instead.
 func (*ServingResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ServingResponse) GetChain() [][]byte {
@@ -1625,7 +1702,7 @@ type SecretsRequest struct {
 
 func (x *SecretsRequest) Reset() {
 	*x = SecretsRequest{}
-	mi := &file_peer_proto_msgTypes[23]
+	mi := &file_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1714,7 @@ func (x *SecretsRequest) String() string {
 func (*SecretsRequest) ProtoMessage() {}
 
 func (x *SecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[23]
+	mi := &file_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1727,7 @@ func (x *SecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretsRequest.ProtoReflect.Descriptor instead.
 func (*SecretsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SecretsRequest) GetRevision() uint64 {
@@ -1669,7 +1746,7 @@ type SecretsResponse struct {
 
 func (x *SecretsResponse) Reset() {
 	*x = SecretsResponse{}
-	mi := &file_peer_proto_msgTypes[24]
+	mi := &file_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1681,7 +1758,7 @@ func (x *SecretsResponse) String() string {
 func (*SecretsResponse) ProtoMessage() {}
 
 func (x *SecretsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[24]
+	mi := &file_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1694,7 +1771,7 @@ func (x *SecretsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretsResponse.ProtoReflect.Descriptor instead.
 func (*SecretsResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SecretsResponse) GetKeys() *Keys {
@@ -1707,13 +1784,14 @@ func (x *SecretsResponse) GetKeys() *Keys {
 type EntrustRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SealKey       []byte                 `protobuf:"bytes,1,opt,name=seal_key,json=sealKey,proto3" json:"seal_key,omitempty"`
+	EarlierKeys   [][]byte               `protobuf:"bytes,2,rep,name=earlier_keys,json=earlierKeys,proto3" json:"earlier_keys,omitempty"` // all earlier seal keys, for a receiver whose state does not have the rotation yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EntrustRequest) Reset() {
 	*x = EntrustRequest{}
-	mi := &file_peer_proto_msgTypes[25]
+	mi := &file_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1803,7 @@ func (x *EntrustRequest) String() string {
 func (*EntrustRequest) ProtoMessage() {}
 
 func (x *EntrustRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[25]
+	mi := &file_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,12 +1816,19 @@ func (x *EntrustRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntrustRequest.ProtoReflect.Descriptor instead.
 func (*EntrustRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EntrustRequest) GetSealKey() []byte {
 	if x != nil {
 		return x.SealKey
+	}
+	return nil
+}
+
+func (x *EntrustRequest) GetEarlierKeys() [][]byte {
+	if x != nil {
+		return x.EarlierKeys
 	}
 	return nil
 }
@@ -1756,7 +1841,7 @@ type EntrustResponse struct {
 
 func (x *EntrustResponse) Reset() {
 	*x = EntrustResponse{}
-	mi := &file_peer_proto_msgTypes[26]
+	mi := &file_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1853,7 @@ func (x *EntrustResponse) String() string {
 func (*EntrustResponse) ProtoMessage() {}
 
 func (x *EntrustResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[26]
+	mi := &file_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1866,7 @@ func (x *EntrustResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntrustResponse.ProtoReflect.Descriptor instead.
 func (*EntrustResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_proto_rawDescGZIP(), []int{27}
 }
 
 type RotateRequest struct {
@@ -1795,7 +1880,7 @@ type RotateRequest struct {
 
 func (x *RotateRequest) Reset() {
 	*x = RotateRequest{}
-	mi := &file_peer_proto_msgTypes[27]
+	mi := &file_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1892,7 @@ func (x *RotateRequest) String() string {
 func (*RotateRequest) ProtoMessage() {}
 
 func (x *RotateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[27]
+	mi := &file_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1905,7 @@ func (x *RotateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateRequest.ProtoReflect.Descriptor instead.
 func (*RotateRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RotateRequest) GetWhat() string {
@@ -1854,7 +1939,7 @@ type RotateResponse struct {
 
 func (x *RotateResponse) Reset() {
 	*x = RotateResponse{}
-	mi := &file_peer_proto_msgTypes[28]
+	mi := &file_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +1951,7 @@ func (x *RotateResponse) String() string {
 func (*RotateResponse) ProtoMessage() {}
 
 func (x *RotateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[28]
+	mi := &file_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +1964,7 @@ func (x *RotateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateResponse.ProtoReflect.Descriptor instead.
 func (*RotateResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RotateResponse) GetRefusal() *Refusal {
@@ -1908,7 +1993,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_peer_proto_msgTypes[29]
+	mi := &file_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1920,7 +2005,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[29]
+	mi := &file_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1933,7 +2018,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AskRequest) GetWaitIndex() uint64 {
@@ -1986,7 +2071,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_peer_proto_msgTypes[30]
+	mi := &file_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2083,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[30]
+	mi := &file_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2096,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AskResponse) GetNode() string {
@@ -2124,7 +2209,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_peer_proto_msgTypes[31]
+	mi := &file_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2221,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[31]
+	mi := &file_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2234,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Problem) GetCode() string {
@@ -2194,7 +2279,7 @@ type BlockReport struct {
 
 func (x *BlockReport) Reset() {
 	*x = BlockReport{}
-	mi := &file_peer_proto_msgTypes[32]
+	mi := &file_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2291,7 @@ func (x *BlockReport) String() string {
 func (*BlockReport) ProtoMessage() {}
 
 func (x *BlockReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[32]
+	mi := &file_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2304,7 @@ func (x *BlockReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockReport.ProtoReflect.Descriptor instead.
 func (*BlockReport) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *BlockReport) GetEnforced() bool {
@@ -2278,7 +2363,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_peer_proto_msgTypes[33]
+	mi := &file_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2290,7 +2375,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[33]
+	mi := &file_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2303,7 +2388,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FollowUp) GetNode() string {
@@ -2351,7 +2436,7 @@ type FollowDown struct {
 
 func (x *FollowDown) Reset() {
 	*x = FollowDown{}
-	mi := &file_peer_proto_msgTypes[34]
+	mi := &file_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2448,7 @@ func (x *FollowDown) String() string {
 func (*FollowDown) ProtoMessage() {}
 
 func (x *FollowDown) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[34]
+	mi := &file_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2461,7 @@ func (x *FollowDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowDown.ProtoReflect.Descriptor instead.
 func (*FollowDown) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FollowDown) GetWhat() isFollowDown_What {
@@ -2475,7 +2560,7 @@ type FollowRefused struct {
 
 func (x *FollowRefused) Reset() {
 	*x = FollowRefused{}
-	mi := &file_peer_proto_msgTypes[35]
+	mi := &file_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2572,7 @@ func (x *FollowRefused) String() string {
 func (*FollowRefused) ProtoMessage() {}
 
 func (x *FollowRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[35]
+	mi := &file_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2585,7 @@ func (x *FollowRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRefused.ProtoReflect.Descriptor instead.
 func (*FollowRefused) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FollowRefused) GetWhy() string {
@@ -2536,7 +2621,7 @@ type FollowBeat struct {
 
 func (x *FollowBeat) Reset() {
 	*x = FollowBeat{}
-	mi := &file_peer_proto_msgTypes[36]
+	mi := &file_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2633,7 @@ func (x *FollowBeat) String() string {
 func (*FollowBeat) ProtoMessage() {}
 
 func (x *FollowBeat) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[36]
+	mi := &file_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2646,7 @@ func (x *FollowBeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowBeat.ProtoReflect.Descriptor instead.
 func (*FollowBeat) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowBeat) GetLeader() string {
@@ -2622,7 +2707,7 @@ type FollowEntries struct {
 
 func (x *FollowEntries) Reset() {
 	*x = FollowEntries{}
-	mi := &file_peer_proto_msgTypes[37]
+	mi := &file_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2719,7 @@ func (x *FollowEntries) String() string {
 func (*FollowEntries) ProtoMessage() {}
 
 func (x *FollowEntries) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[37]
+	mi := &file_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2647,7 +2732,7 @@ func (x *FollowEntries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowEntries.ProtoReflect.Descriptor instead.
 func (*FollowEntries) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FollowEntries) GetEntries() []*FollowEntry {
@@ -2671,7 +2756,7 @@ type FollowEntry struct {
 
 func (x *FollowEntry) Reset() {
 	*x = FollowEntry{}
-	mi := &file_peer_proto_msgTypes[38]
+	mi := &file_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2683,7 +2768,7 @@ func (x *FollowEntry) String() string {
 func (*FollowEntry) ProtoMessage() {}
 
 func (x *FollowEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[38]
+	mi := &file_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2696,7 +2781,7 @@ func (x *FollowEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowEntry.ProtoReflect.Descriptor instead.
 func (*FollowEntry) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{38}
+	return file_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FollowEntry) GetIndex() uint64 {
@@ -2754,7 +2839,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_peer_proto_msgTypes[39]
+	mi := &file_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2766,7 +2851,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[39]
+	mi := &file_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2779,7 +2864,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{39}
+	return file_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -2832,7 +2917,7 @@ type Sighting struct {
 
 func (x *Sighting) Reset() {
 	*x = Sighting{}
-	mi := &file_peer_proto_msgTypes[40]
+	mi := &file_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +2929,7 @@ func (x *Sighting) String() string {
 func (*Sighting) ProtoMessage() {}
 
 func (x *Sighting) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[40]
+	mi := &file_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +2942,7 @@ func (x *Sighting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sighting.ProtoReflect.Descriptor instead.
 func (*Sighting) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{40}
+	return file_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Sighting) GetVm() string {
@@ -2913,7 +2998,7 @@ type NodeMeta struct {
 
 func (x *NodeMeta) Reset() {
 	*x = NodeMeta{}
-	mi := &file_peer_proto_msgTypes[41]
+	mi := &file_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3010,7 @@ func (x *NodeMeta) String() string {
 func (*NodeMeta) ProtoMessage() {}
 
 func (x *NodeMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[41]
+	mi := &file_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3023,7 @@ func (x *NodeMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeMeta.ProtoReflect.Descriptor instead.
 func (*NodeMeta) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{41}
+	return file_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NodeMeta) GetId() string {
@@ -2981,7 +3066,7 @@ const file_peer_proto_rawDesc = "" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\x12\x14\n" +
-	"\x05proof\x18\x03 \x01(\fR\x05proof\"\xca\x03\n" +
+	"\x05proof\x18\x03 \x01(\fR\x05proof\"\xf3\x03\n" +
 	"\rHelloResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1d\n" +
 	"\n" +
@@ -3000,7 +3085,8 @@ const file_peer_proto_rawDesc = "" +
 	"\afollows\x18\r \x01(\bR\afollows\x12\x1b\n" +
 	"\tcaught_up\x18\x0e \x01(\bR\bcaughtUp\x12\x12\n" +
 	"\x04room\x18\x0f \x01(\rR\x04room\x12D\n" +
-	"\rannouncements\x18\x10 \x03(\v2\x1e.palisade.peer.v1.AnnouncementR\rannouncementsJ\x04\b\x02\x10\x03\"\f\n" +
+	"\rannouncements\x18\x10 \x03(\v2\x1e.palisade.peer.v1.AnnouncementR\rannouncements\x12'\n" +
+	"\x0fseal_generation\x18\x1e \x01(\x04R\x0esealGenerationJ\x04\b\x02\x10\x03\"\f\n" +
 	"\n" +
 	"WhoRequest\"I\n" +
 	"\vWhoResponse\x12\x1e\n" +
@@ -3026,7 +3112,7 @@ const file_peer_proto_rawDesc = "" +
 	"\x04hops\x18\x01 \x01(\rR\x04hops\"A\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"\x82\x02\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xbd\x02\n" +
 	"\fAdmitRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x12\n" +
@@ -3039,7 +3125,12 @@ const file_peer_proto_rawDesc = "" +
 	"\arequest\x18\t \x01(\fR\arequest\x12\x12\n" +
 	"\x04from\x18\n" +
 	" \x01(\tR\x04from\x12\x16\n" +
-	"\x06format\x18\v \x01(\rR\x06format\"T\n" +
+	"\x06format\x18\v \x01(\rR\x06format\x129\n" +
+	"\tdeparture\x18\f \x01(\v2\x1b.palisade.peer.v1.DepartureR\tdeparture\"Q\n" +
+	"\tDeparture\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05wiped\x18\x02 \x01(\bR\x05wiped\x12\x1c\n" +
+	"\tsignature\x18\x03 \x01(\fR\tsignature\"T\n" +
 	"\n" +
 	"EpochProof\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x12\n" +
@@ -3097,9 +3188,10 @@ const file_peer_proto_rawDesc = "" +
 	"\x0eSecretsRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"=\n" +
 	"\x0fSecretsResponse\x12*\n" +
-	"\x04keys\x18\x01 \x01(\v2\x16.palisade.peer.v1.KeysR\x04keys\"+\n" +
+	"\x04keys\x18\x01 \x01(\v2\x16.palisade.peer.v1.KeysR\x04keys\"N\n" +
 	"\x0eEntrustRequest\x12\x19\n" +
-	"\bseal_key\x18\x01 \x01(\fR\asealKey\"\x11\n" +
+	"\bseal_key\x18\x01 \x01(\fR\asealKey\x12!\n" +
+	"\fearlier_keys\x18\x02 \x03(\fR\vearlierKeys\"\x11\n" +
 	"\x0fEntrustResponse\"M\n" +
 	"\rRotateRequest\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x14\n" +
@@ -3221,7 +3313,7 @@ func file_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_peer_proto_goTypes = []any{
 	(Outcome_Kind)(0),         // 0: palisade.peer.v1.Outcome.Kind
 	(*HelloRequest)(nil),      // 1: palisade.peer.v1.HelloRequest
@@ -3236,39 +3328,40 @@ var file_peer_proto_goTypes = []any{
 	(*ReadIndexRequest)(nil),  // 10: palisade.peer.v1.ReadIndexRequest
 	(*ReadIndexResponse)(nil), // 11: palisade.peer.v1.ReadIndexResponse
 	(*AdmitRequest)(nil),      // 12: palisade.peer.v1.AdmitRequest
-	(*EpochProof)(nil),        // 13: palisade.peer.v1.EpochProof
-	(*AdmitResponse)(nil),     // 14: palisade.peer.v1.AdmitResponse
-	(*Refusal)(nil),           // 15: palisade.peer.v1.Refusal
-	(*Roster)(nil),            // 16: palisade.peer.v1.Roster
-	(*Peer)(nil),              // 17: palisade.peer.v1.Peer
-	(*Keys)(nil),              // 18: palisade.peer.v1.Keys
-	(*GossipKey)(nil),         // 19: palisade.peer.v1.GossipKey
-	(*RenewRequest)(nil),      // 20: palisade.peer.v1.RenewRequest
-	(*RenewResponse)(nil),     // 21: palisade.peer.v1.RenewResponse
-	(*ServingRequest)(nil),    // 22: palisade.peer.v1.ServingRequest
-	(*ServingResponse)(nil),   // 23: palisade.peer.v1.ServingResponse
-	(*SecretsRequest)(nil),    // 24: palisade.peer.v1.SecretsRequest
-	(*SecretsResponse)(nil),   // 25: palisade.peer.v1.SecretsResponse
-	(*EntrustRequest)(nil),    // 26: palisade.peer.v1.EntrustRequest
-	(*EntrustResponse)(nil),   // 27: palisade.peer.v1.EntrustResponse
-	(*RotateRequest)(nil),     // 28: palisade.peer.v1.RotateRequest
-	(*RotateResponse)(nil),    // 29: palisade.peer.v1.RotateResponse
-	(*AskRequest)(nil),        // 30: palisade.peer.v1.AskRequest
-	(*AskResponse)(nil),       // 31: palisade.peer.v1.AskResponse
-	(*Problem)(nil),           // 32: palisade.peer.v1.Problem
-	(*BlockReport)(nil),       // 33: palisade.peer.v1.BlockReport
-	(*FollowUp)(nil),          // 34: palisade.peer.v1.FollowUp
-	(*FollowDown)(nil),        // 35: palisade.peer.v1.FollowDown
-	(*FollowRefused)(nil),     // 36: palisade.peer.v1.FollowRefused
-	(*FollowBeat)(nil),        // 37: palisade.peer.v1.FollowBeat
-	(*FollowEntries)(nil),     // 38: palisade.peer.v1.FollowEntries
-	(*FollowEntry)(nil),       // 39: palisade.peer.v1.FollowEntry
-	(*FollowSnapshot)(nil),    // 40: palisade.peer.v1.FollowSnapshot
-	(*Sighting)(nil),          // 41: palisade.peer.v1.Sighting
-	(*NodeMeta)(nil),          // 42: palisade.peer.v1.NodeMeta
-	nil,                       // 43: palisade.peer.v1.AskRequest.QuestionsEntry
-	nil,                       // 44: palisade.peer.v1.AskResponse.BlocksEntry
-	nil,                       // 45: palisade.peer.v1.AskResponse.AnswersEntry
+	(*Departure)(nil),         // 13: palisade.peer.v1.Departure
+	(*EpochProof)(nil),        // 14: palisade.peer.v1.EpochProof
+	(*AdmitResponse)(nil),     // 15: palisade.peer.v1.AdmitResponse
+	(*Refusal)(nil),           // 16: palisade.peer.v1.Refusal
+	(*Roster)(nil),            // 17: palisade.peer.v1.Roster
+	(*Peer)(nil),              // 18: palisade.peer.v1.Peer
+	(*Keys)(nil),              // 19: palisade.peer.v1.Keys
+	(*GossipKey)(nil),         // 20: palisade.peer.v1.GossipKey
+	(*RenewRequest)(nil),      // 21: palisade.peer.v1.RenewRequest
+	(*RenewResponse)(nil),     // 22: palisade.peer.v1.RenewResponse
+	(*ServingRequest)(nil),    // 23: palisade.peer.v1.ServingRequest
+	(*ServingResponse)(nil),   // 24: palisade.peer.v1.ServingResponse
+	(*SecretsRequest)(nil),    // 25: palisade.peer.v1.SecretsRequest
+	(*SecretsResponse)(nil),   // 26: palisade.peer.v1.SecretsResponse
+	(*EntrustRequest)(nil),    // 27: palisade.peer.v1.EntrustRequest
+	(*EntrustResponse)(nil),   // 28: palisade.peer.v1.EntrustResponse
+	(*RotateRequest)(nil),     // 29: palisade.peer.v1.RotateRequest
+	(*RotateResponse)(nil),    // 30: palisade.peer.v1.RotateResponse
+	(*AskRequest)(nil),        // 31: palisade.peer.v1.AskRequest
+	(*AskResponse)(nil),       // 32: palisade.peer.v1.AskResponse
+	(*Problem)(nil),           // 33: palisade.peer.v1.Problem
+	(*BlockReport)(nil),       // 34: palisade.peer.v1.BlockReport
+	(*FollowUp)(nil),          // 35: palisade.peer.v1.FollowUp
+	(*FollowDown)(nil),        // 36: palisade.peer.v1.FollowDown
+	(*FollowRefused)(nil),     // 37: palisade.peer.v1.FollowRefused
+	(*FollowBeat)(nil),        // 38: palisade.peer.v1.FollowBeat
+	(*FollowEntries)(nil),     // 39: palisade.peer.v1.FollowEntries
+	(*FollowEntry)(nil),       // 40: palisade.peer.v1.FollowEntry
+	(*FollowSnapshot)(nil),    // 41: palisade.peer.v1.FollowSnapshot
+	(*Sighting)(nil),          // 42: palisade.peer.v1.Sighting
+	(*NodeMeta)(nil),          // 43: palisade.peer.v1.NodeMeta
+	nil,                       // 44: palisade.peer.v1.AskRequest.QuestionsEntry
+	nil,                       // 45: palisade.peer.v1.AskResponse.BlocksEntry
+	nil,                       // 46: palisade.peer.v1.AskResponse.AnswersEntry
 }
 var file_peer_proto_depIdxs = []int32{
 	3,  // 0: palisade.peer.v1.HelloRequest.membership:type_name -> palisade.peer.v1.Membership
@@ -3277,30 +3370,31 @@ var file_peer_proto_depIdxs = []int32{
 	2,  // 3: palisade.peer.v1.HelloResponse.announcements:type_name -> palisade.peer.v1.Announcement
 	9,  // 4: palisade.peer.v1.ProposeResponse.outcomes:type_name -> palisade.peer.v1.Outcome
 	0,  // 5: palisade.peer.v1.Outcome.kind:type_name -> palisade.peer.v1.Outcome.Kind
-	15, // 6: palisade.peer.v1.AdmitResponse.refusal:type_name -> palisade.peer.v1.Refusal
-	16, // 7: palisade.peer.v1.AdmitResponse.roster:type_name -> palisade.peer.v1.Roster
-	18, // 8: palisade.peer.v1.AdmitResponse.keys:type_name -> palisade.peer.v1.Keys
-	13, // 9: palisade.peer.v1.AdmitResponse.epoch_proof:type_name -> palisade.peer.v1.EpochProof
-	17, // 10: palisade.peer.v1.Roster.peers:type_name -> palisade.peer.v1.Peer
-	19, // 11: palisade.peer.v1.Keys.keys:type_name -> palisade.peer.v1.GossipKey
-	15, // 12: palisade.peer.v1.RenewResponse.refusal:type_name -> palisade.peer.v1.Refusal
-	18, // 13: palisade.peer.v1.SecretsResponse.keys:type_name -> palisade.peer.v1.Keys
-	15, // 14: palisade.peer.v1.RotateResponse.refusal:type_name -> palisade.peer.v1.Refusal
-	43, // 15: palisade.peer.v1.AskRequest.questions:type_name -> palisade.peer.v1.AskRequest.QuestionsEntry
-	44, // 16: palisade.peer.v1.AskResponse.blocks:type_name -> palisade.peer.v1.AskResponse.BlocksEntry
-	32, // 17: palisade.peer.v1.AskResponse.problems:type_name -> palisade.peer.v1.Problem
-	45, // 18: palisade.peer.v1.AskResponse.answers:type_name -> palisade.peer.v1.AskResponse.AnswersEntry
-	36, // 19: palisade.peer.v1.FollowDown.refused:type_name -> palisade.peer.v1.FollowRefused
-	37, // 20: palisade.peer.v1.FollowDown.beat:type_name -> palisade.peer.v1.FollowBeat
-	38, // 21: palisade.peer.v1.FollowDown.entries:type_name -> palisade.peer.v1.FollowEntries
-	40, // 22: palisade.peer.v1.FollowDown.snapshot:type_name -> palisade.peer.v1.FollowSnapshot
-	39, // 23: palisade.peer.v1.FollowEntries.entries:type_name -> palisade.peer.v1.FollowEntry
-	33, // 24: palisade.peer.v1.AskResponse.BlocksEntry.value:type_name -> palisade.peer.v1.BlockReport
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	13, // 6: palisade.peer.v1.AdmitRequest.departure:type_name -> palisade.peer.v1.Departure
+	16, // 7: palisade.peer.v1.AdmitResponse.refusal:type_name -> palisade.peer.v1.Refusal
+	17, // 8: palisade.peer.v1.AdmitResponse.roster:type_name -> palisade.peer.v1.Roster
+	19, // 9: palisade.peer.v1.AdmitResponse.keys:type_name -> palisade.peer.v1.Keys
+	14, // 10: palisade.peer.v1.AdmitResponse.epoch_proof:type_name -> palisade.peer.v1.EpochProof
+	18, // 11: palisade.peer.v1.Roster.peers:type_name -> palisade.peer.v1.Peer
+	20, // 12: palisade.peer.v1.Keys.keys:type_name -> palisade.peer.v1.GossipKey
+	16, // 13: palisade.peer.v1.RenewResponse.refusal:type_name -> palisade.peer.v1.Refusal
+	19, // 14: palisade.peer.v1.SecretsResponse.keys:type_name -> palisade.peer.v1.Keys
+	16, // 15: palisade.peer.v1.RotateResponse.refusal:type_name -> palisade.peer.v1.Refusal
+	44, // 16: palisade.peer.v1.AskRequest.questions:type_name -> palisade.peer.v1.AskRequest.QuestionsEntry
+	45, // 17: palisade.peer.v1.AskResponse.blocks:type_name -> palisade.peer.v1.AskResponse.BlocksEntry
+	33, // 18: palisade.peer.v1.AskResponse.problems:type_name -> palisade.peer.v1.Problem
+	46, // 19: palisade.peer.v1.AskResponse.answers:type_name -> palisade.peer.v1.AskResponse.AnswersEntry
+	37, // 20: palisade.peer.v1.FollowDown.refused:type_name -> palisade.peer.v1.FollowRefused
+	38, // 21: palisade.peer.v1.FollowDown.beat:type_name -> palisade.peer.v1.FollowBeat
+	39, // 22: palisade.peer.v1.FollowDown.entries:type_name -> palisade.peer.v1.FollowEntries
+	41, // 23: palisade.peer.v1.FollowDown.snapshot:type_name -> palisade.peer.v1.FollowSnapshot
+	40, // 24: palisade.peer.v1.FollowEntries.entries:type_name -> palisade.peer.v1.FollowEntry
+	34, // 25: palisade.peer.v1.AskResponse.BlocksEntry.value:type_name -> palisade.peer.v1.BlockReport
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_peer_proto_init() }
@@ -3308,8 +3402,8 @@ func file_peer_proto_init() {
 	if File_peer_proto != nil {
 		return
 	}
-	file_peer_proto_msgTypes[30].OneofWrappers = []any{}
-	file_peer_proto_msgTypes[34].OneofWrappers = []any{
+	file_peer_proto_msgTypes[31].OneofWrappers = []any{}
+	file_peer_proto_msgTypes[35].OneofWrappers = []any{
 		(*FollowDown_Refused)(nil),
 		(*FollowDown_Beat)(nil),
 		(*FollowDown_Entries)(nil),
@@ -3322,7 +3416,7 @@ func file_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_proto_rawDesc), len(file_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
