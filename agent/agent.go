@@ -86,7 +86,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		case superseded:
 			a.log.Warn("starting again with an empty store", "why", err)
 		case out:
-			if err := a.waitOutside(ctx, manager, began, refused.Why); err != nil {
+			if err := a.waitOutside(ctx, manager, refusal{id: id, serial: began, why: refused.Why}); err != nil {
 				return err
 			}
 		default:

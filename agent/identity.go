@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/palisade/palisade/cluster"
@@ -42,7 +44,11 @@ func (a *Agent) awaitIdentity(ctx context.Context, manager *service) (*cluster.I
 	if !coming(err) {
 		return id, err
 	}
-	const advice = `this node belongs to no fleet yet: "palisade init" forms a new one, "palisade join TOKEN" joins one`
+	advice := `this node belongs to no fleet yet: "palisade init" forms a new one, "palisade join TOKEN" joins one`
+	if _, err := os.Stat(filepath.Join(a.cfg.DataDir, datadir.RetiredMark)); err == nil {
+		advice = "this node was retired, and has deleted its keys and customer data. Its kernel continues to enforce its last blocks. " +
+			"To use this machine again, move the data directory away and join under a new id"
+	}
 	stop, err := a.answerOnly(ctx, manager, advice)
 	if err != nil {
 		return nil, err
@@ -83,18 +89,28 @@ func (a *Agent) answerOnly(ctx context.Context, manager *service, text string) (
 // second copy of this node was stopped.
 const outsideStep = 30 * time.Second
 
-// waitOutside waits until it is time to contact the fleet again, or until "palisade join" has replaced the refused certificate. refused is
-// the serial number of that certificate. Meanwhile every request is answered with why, and the kernel keeps enforcing.
-func (a *Agent) waitOutside(ctx context.Context, manager *service, refused uint64, why string) error {
-	a.log.Error("the fleet refuses this node; its kernel goes on enforcing", "why", why, "again_in", outsideStep)
-	stop, err := a.answerOnly(ctx, manager, why)
+// refusal describes an identity that the fleet has refused.
+type refusal struct {
+	id     *cluster.Identity
+	serial uint64 // of the refused certificate
+	why    string
+}
+
+// waitOutside waits until it is time to contact the fleet again, or until "palisade join" has replaced the refused certificate. Meanwhile
+// every request is answered with the reason, and the kernel keeps enforcing. A node that was retired deletes its keys and data.
+func (a *Agent) waitOutside(ctx context.Context, manager *service, refused refusal) error {
+	a.log.Error("the fleet refuses this node; its kernel goes on enforcing", "why", refused.why, "again_in", outsideStep)
+	stop, err := a.answerOnly(ctx, manager, refused.why)
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}
 	defer stop()
+	if err := cluster.WipeIfRetired(ctx, refused.id, func() error { return datadir.Wipe(a.cfg.DataDir) }); err != nil {
+		a.log.Error("this node's keys and customer data could not be deleted", "err", err)
+	}
 	for began := time.Now(); time.Since(began) < outsideStep && loop.Sleep(ctx, awaitIdentityStep); {
 		now, err := a.loadIdentity() // the next call of live reports an identity that can't be read
-		if err != nil || now.Certificate().Serial != refused {
+		if err != nil || now.Certificate().Serial != refused.serial {
 			break
 		}
 	}

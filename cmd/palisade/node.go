@@ -72,6 +72,9 @@ func printNode(t feature.Terminal, n *client.Node) error {
 		printf(t, "  member     %s, zone %s, joined %s\n", cell(n.State), cell(cmp.Or(n.Zone, "none")), local(n.JoinedAt))
 		printf(t, "  certified  %d until %s\n", n.Certificate.Serial, local(n.Certificate.NotAfter))
 	}
+	if n.State == "retired" {
+		printf(t, "  data       %s\n", wipeText(n))
+	}
 	if len(n.NeededBy) > 0 {
 		printf(t, "  needed by  %s\n", neededText(n.NeededBy))
 	}

@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // NodeDrainCmd makes other nodes vote in place of a node.
@@ -54,21 +57,46 @@ func (c *NodeUndrainCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 
 // NodeRetireCmd ends a node's membership.
 type NodeRetireCmd struct {
-	ID    string `arg:"" help:"Id of the node. It can never be used again."`
-	Force bool   `help:"Also if it was not drained, or VMs on other nodes need it: for a node that is permanently gone."`
-	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
+	ID    string        `arg:"" help:"Id of the node. It can never be used again."`
+	Force bool          `help:"Also if it was not drained, or VMs on other nodes need it: for a node that is permanently gone. If it runs again, it also deletes files that have no replica."`
+	Key   string        `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
+	Wait  time.Duration `default:"20s" help:"How long to wait for a running node to confirm that it has deleted its keys and customer data."`
 }
 
 func (c *NodeRetireCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	status, _ := api.Status(ctx) // RetireNode reports a failure
 	n, err := api.RetireNode(ctx, c.ID, c.Force, client.Write{Key: c.Key})
+	if err == nil && status.Node != n.ID && !slices.Contains(silentNodes(&status), n.ID) {
+		n.WipedAt = c.awaitWipe(ctx, api)
+	}
 	return show(t, n, err, func(n *client.Node) error {
 		printf(t, "%s is retired: the other nodes refuse it now; if it still runs, its kernel continues to enforce the blocks that it has\n", cell(n.ID))
+		printf(t, "%s\n", wipeText(n))
 		if n.VMs == 0 {
 			return nil
 		}
 		printf(t, "%s lost with it; blocks on them stay, and each VM is found again when a node reports it:\n", count(n.VMs, "VM"))
 		return printVMsOn(ctx, t, api, n.ID)
 	})
+}
+
+// awaitWipe returns when the node reported the deletion of its data, zero if it has not done so in time.
+func (c *NodeRetireCmd) awaitWipe(ctx context.Context, api *client.Client) time.Time {
+	ctx, cancel := context.WithTimeout(ctx, c.Wait)
+	defer cancel()
+	for {
+		if n, _ := api.Node(ctx, c.ID); !n.WipedAt.IsZero() || !loop.Sleep(ctx, 200*time.Millisecond) {
+			return n.WipedAt
+		}
+	}
+}
+
+// wipeText says whether a retired node has deleted its data.
+func wipeText(n *client.Node) string {
+	if n.WipedAt.IsZero() {
+		return "NOT WIPED, as far as is known: its disk may still have keys and customer data. Erase the disk, or run: palisade keys rotate"
+	}
+	return "wiped: it has deleted its keys and customer data"
 }
 
 // SettleCmd allows nodes to remove blocks that only their kernels still have.

@@ -77,6 +77,7 @@ type Membership struct {
 	Zone        string       `json:"zone,omitempty"`
 	State       string       `json:"state,omitempty" enum:"active,drained,retired"`
 	JoinedAt    time.Time    `json:"joined_at,omitzero"`
+	WipedAt     time.Time    `json:"wiped_at,omitzero" doc:"When the retired node reported that it had deleted its keys and customer data"`
 	Certificate *Certificate `json:"certificate,omitempty"`
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -45,6 +46,9 @@ func (s *Resource) joinNode(v *fsm.View, id string, r *receipts.Reply, needed ma
 		out.VMs++
 	}
 	out.NeededBy = needed[id]
+	if wipe, ok := shared.Wipes.Object(v, id); ok {
+		out.WipedAt = wipe.ChangedAt
+	}
 	return out
 }
 

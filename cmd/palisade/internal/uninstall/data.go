@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/palisade/palisade/internal/datadir"
 )
 
 // packageDataDir is the directory that the package creates, and deletes when it is purged.
@@ -21,9 +23,9 @@ func deleteData(dir string) Step {
 			return err
 		}}
 	}
-	text := "delete the node's identity, state and saved blocks in " + dir + "; other files there stay, such as the audit log"
+	text := "delete the node's identity, state and saved blocks in " + dir + "; other files there stay, unless retiring the node deletes them"
 	return Step{Text: text, Do: func() error {
-		if !exists(filepath.Join(dir, "identity", "fleet.json")) {
+		if !exists(filepath.Join(dir, "identity", "fleet.json")) && !exists(filepath.Join(dir, datadir.RetiredMark)) {
 			return nil
 		}
 		return inDirectory(dir, deleteNodeFiles)
@@ -50,7 +52,8 @@ func deleteNodeFiles(root *os.Root) error {
 		}
 	}
 	return deleteMatches(root, "boot/times-blocks.json", "boot/times-lists.json", "raft", "raft.aside-*", "raft.fresh", ".forming-*",
-		"bypass", "bypass.ended", "watch-only", "formed", "restore.json", "seal.key", "identity") // last, so that the step can be repeated
+		"bypass", "bypass.ended", "watch-only", "formed", "restore.json", "seal.key", "seal.key.staged",
+		"identity", datadir.RetiredMark) // last, so that the step can be repeated
 }
 
 func isSavedRuleset(root *os.Root, name string) bool {
