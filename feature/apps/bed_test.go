@@ -34,19 +34,9 @@ type bed struct {
 	api       http.Handler
 	customers string // URL of their listener, at which the name of an account is its token
 
-	lock  sync.Mutex
-	ahead time.Duration // how far the fleet's clock is ahead of this machine's
-}
-
-// secrets is feature.Secrets with a key of the test.
-type secrets struct{ key []byte }
-
-func (s secrets) Seal(kind, id string, secret []byte) ([]byte, error) {
-	return pki.SealSame(s.key, pki.Purpose(kind, "fleet", id), secret)
-}
-
-func (s secrets) Open(kind, id string, sealed []byte) ([]byte, error) {
-	return pki.Open(s.key, pki.Purpose(kind, "fleet", id), sealed)
+	lock     sync.Mutex
+	ahead    time.Duration // how far the fleet's clock is ahead of this machine's
+	rotation fsm.Op        // replaces the seal key
 }
 
 func newBed(t testing.TB, configure ...func(*Config)) *bed {
@@ -64,10 +54,12 @@ func newBed(t testing.TB, configure ...func(*Config)) *bed {
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
+	secrets, rotation := newSecrets(t, b.Fleet)
+	b.rotation = rotation
 	b.service = newService(featuretest.Node(b, feature.Node{
 		DataDir: t.TempDir(),
 		Now:     b.now,
-		Secrets: secrets{make([]byte, pki.KeyBytes)},
+		Secrets: secrets,
 	}), cfg)
 	answers := map[string]fsm.Answerer{}
 	b.answerTo(answers)

@@ -66,7 +66,7 @@ type Certificate struct {
 // Obtain gets a certificate for a host name. With dns, it is a wildcard certificate for all names below it ("*.NAME"), proven by a DNS
 // record. Otherwise the authority asks the web server of the name, which must know the account's thumbprint.
 func (a *Authority) Obtain(ctx context.Context, name string, dns Records) (*Certificate, error) {
-	c := &acme.Client{Key: a.Key, DirectoryURL: a.Directory, HTTPClient: a.HTTP, UserAgent: "palisade", RetryBackoff: retryPause}
+	c := a.client()
 	if _, err := c.Register(ctx, &acme.Account{}, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
 		return nil, explain(ctx, err)
 	}

@@ -124,6 +124,16 @@ func (a *Authority) Alias(t testing.TB, name, to string) {
 	}
 }
 
+// Revoked reports whether the authority has revoked a certificate.
+func (a *Authority) Revoked(t testing.TB, c *x509.Certificate) bool {
+	t.Helper()
+	text, err := a.call(t, "--cacert", a.Roots, strings.TrimSuffix(a.issuer, "roots/0")+"cert-status-by-serial/"+c.SerialNumber.Text(16))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Contains(string(text), `"Revoked"`)
+}
+
 // Issued returns, in PEM, the root of the certificates that the authority issues.
 func (a *Authority) Issued(t testing.TB) []byte {
 	t.Helper()

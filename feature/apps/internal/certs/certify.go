@@ -51,7 +51,7 @@ func (i *Issuer) certify(ctx context.Context, c *state.Catalog, wanted map[strin
 		if certificate != nil {
 			key, _ = i.node.Secrets.Open(sealCertificate, name, certificate.Sealed) // nil if a restored fleet can't decrypt it
 		}
-		if key == nil || !now.Before(certificate.Renew) || certificate.ACME != c.Web.ACME {
+		if key == nil || !now.Before(certificate.Renew) || certificate.ACME != c.Web.ACME || i.mustReplace(c, certificate) {
 			if name == c.Web.Domain || answered()[name] { // else the authority would find no web server with this name
 				i.issue(ctx, c, name, wanted[name])
 			}
@@ -74,6 +74,12 @@ func (i *Issuer) certify(ctx context.Context, c *state.Catalog, wanted map[strin
 		if wanted[name] == nil && now.After(certificate.Until) {
 			_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Delete(name, certificate.Stored.Revision))
 			failed = errors.Join(failed, err)
+		} else if wanted[name] == nil && i.mustReplace(c, certificate) {
+			i.try(ctx, forRevocation+name, job{name: name}, func(ctx context.Context) error {
+				i.revoke(ctx, c, certificate)
+				_, err := i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Delete(name, certificate.Stored.Revision))
+				return err
+			})
 		}
 	}
 	return failed
@@ -128,6 +134,9 @@ func (i *Issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 			return err
 		}
 		_, err = i.node.Commit(ctx, "node:"+i.node.ID, state.Certificates.Put(name, certificate, nil))
+		if old := c.Certificates[name]; err == nil && old != nil && i.outdated(sealCertificate, name, old.Sealed) {
+			i.revoke(ctx, c, old)
+		}
 		return err
 	})
 }

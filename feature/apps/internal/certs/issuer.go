@@ -4,7 +4,6 @@ package certs
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,12 +36,6 @@ const (
 	// up the few certificates that authorities issue in a week.
 	renewalPause    = time.Hour
 	askRenewalEvery = 6 * time.Hour
-)
-
-// The kinds that Secrets.Seal gets for keys. If they changed, existing keys could not be decrypted.
-const (
-	sealAccount     = "app authority account"
-	sealCertificate = "app certificate"
 )
 
 // AskWaits asks the leader why names can't be found in DNS or have no new certificate. The answer has the reasons by the ids of the jobs:
@@ -121,6 +114,9 @@ func (i *Issuer) Answer(_ context.Context, q Query) *map[string]string {
 func (i *Issuer) Problem() string {
 	i.lock.Lock()
 	defer i.lock.Unlock()
+	if j := i.jobs[accountJob]; j != nil && j.reason != "" {
+		return j.reason
+	}
 	for _, id := range slices.Sorted(maps.Keys(i.jobs)) {
 		if j := i.jobs[id]; j.reason != "" && id == forCertificate+j.name {
 			return fmt.Sprintf("the certificate for %s can't be issued or renewed: %s", j.name, j.reason)
@@ -155,6 +151,11 @@ func (i *Issuer) round(ctx context.Context) (time.Duration, error) {
 	if changed, err := i.agree(ctx, &web); changed || err != nil {
 		return issueEvery, err // the write starts the next round
 	}
+	if i.outdated(sealAccount, state.WebID, web.Sealed) {
+		i.try(ctx, accountJob, job{}, i.replaceAccount)
+	} else {
+		i.forgetAccountJob()
+	}
 	c := state.ReadAll(v)
 	wanted, next := i.wanted(c), issueEvery
 	for name := range wanted {
@@ -172,18 +173,7 @@ func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, er
 	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.Records != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
 	_, lost := i.node.Secrets.Open(sealAccount, state.WebID, stored.Sealed) // a fleet that was restored may have another seal key
 	if want.Thumbprint == "" || lost != nil {
-		key, err := domain.NewKey()
-		if err != nil {
-			return false, err
-		}
-		if want.Thumbprint, err = domain.Thumbprint(key); err != nil {
-			return false, err
-		}
-		text, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
-			return false, err
-		}
-		if want.Sealed, err = i.node.Secrets.Seal(sealAccount, state.WebID, text); err != nil {
+		if err := i.newAccount(&want); err != nil {
 			return false, err
 		}
 	}
@@ -199,6 +189,7 @@ func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, er
 const (
 	forDNS         = "dns:"
 	forCertificate = "certificate:"
+	forRevocation  = "revocation:"
 	forRenewal     = "renewal:"
 )
 
@@ -256,7 +247,7 @@ func (i *Issuer) forget(c *state.Catalog, wanted map[string][]string) {
 	maps.DeleteFunc(i.jobs, func(id string, j *job) bool {
 		d := c.Domains[j.name]
 		switch {
-		case j.busy:
+		case j.busy, id == accountJob:
 			return false
 		case id == forDNS+j.name:
 			return j.name != c.Web.Domain && (d == nil || !d.Proven.IsZero())

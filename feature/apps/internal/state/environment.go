@@ -11,10 +11,13 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/sealed"
 )
 
-// sealEnvironment is the kind that Secrets.Seal gets for environments. If it changed, existing environments could not be decrypted.
-const sealEnvironment = "app environment"
+var sealEnvironment = sealed.Declare(sealed.Kind{
+	Name: "app environment", Title: "environment variables of apps", Advice: "Ask the owners to change all secrets in them",
+	Find: sealed.In(Apps, func(a *App) []byte { return a.Sealed }),
+})
 
 // VariableName matches the names of variables. Java programs have names with dots.
 var VariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,127}$`)
