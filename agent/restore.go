@@ -36,6 +36,8 @@ type RestorePlan struct {
 	Retired []string
 	// Replaced has members of the backup that had the address of this machine, which joins as a new member. They are retired.
 	Replaced []string
+	// OldKeys reports that all keys were rotated since the backup, according to the state on this disk.
+	OldKeys bool
 	// DiskIndex is the log index of the state on this node's disk, 0 if there is none. Kernel is the number of elements in this node's
 	// kernel.
 	DiskIndex uint64
@@ -78,6 +80,8 @@ func PlanRestore(ctx context.Context, cfg Config, content *backup.Content, log *
 	}
 	if from != nil {
 		p.Losses, p.Returns, p.Retired = recovery.Losses(from, to), recovery.Returns(from, to), recovery.Retired(from, to)
+		latest, _ := from.Fleet()
+		p.OldKeys = latest.SealKey.Index > f.SealKey.Index
 	}
 	if p.New {
 		peer, gossip := cfg.Cluster.advertised()

@@ -127,6 +127,7 @@ func (c *comparison) lists() {
 		if len(blocks) > 0 {
 			l.What = fmt.Sprintf("list %s, blocked by %s: in the restored state it ", list.Name, ids(blocks))
 		}
+		list = c.withReadableFeed(list, restored)
 		missing := uncovered(oldPrefixes, restoredPrefixes)
 		if lacks := listLacks(list, restored, len(missing)); len(lacks) > 0 {
 			lost := l
@@ -139,6 +140,26 @@ func (c *comparison) lists() {
 			c.out = append(c.out, l)
 		}
 	}
+}
+
+// withReadableFeed returns the list to carry over. A feed whose secrets may need a seal key that the backup lacks is a loss instead.
+func (c *comparison) withReadableFeed(list, restored *fsm.List) *fsm.List {
+	kept := *list
+	kept.Source = fsm.ListSource{}
+	if restored != nil {
+		kept.Source = restored.Source
+	}
+	latest, _ := c.from.Fleet()
+	backup, _ := c.to.Fleet()
+	rotated := latest != nil && backup != nil && latest.SealKey.Index != backup.SealKey.Index
+	if !rotated || list.Source.Sealed+list.Source.SealedHeader == "" || list.Source == kept.Source {
+		return list
+	}
+	c.out = append(c.out, Loss{
+		What: fmt.Sprintf("list %s: the credentials for %s", list.Name, list.Source.URL), Agreed: true,
+		Unkept: "the backup has another seal key; set the feed again",
+	})
+	return &kept
 }
 
 // uncovered returns the prefixes of the old list that no prefix of the restored one covers.

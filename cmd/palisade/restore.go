@@ -241,5 +241,8 @@ func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestor
 	for _, id := range p.Replaced {
 		printf(g, "retired   %s: this machine has its address now\n", cell(id))
 	}
+	if p.OldKeys {
+		printf(g, "OLD KEYS  the backup has the keys from before a rotation; afterwards, run: palisade keys rotate\n")
+	}
 	printf(g, "Tokens, users and settings become those of the backup: what was revoked since must be revoked again.\n\n")
 }
