@@ -67,7 +67,12 @@ func drillCommands(t *testing.T, text string) [][3]string {
 // newDrill starts a separate fleet, because other tests can't use it after a drill.
 func newDrill(t *testing.T) *drill {
 	t.Helper()
-	d := &drill{lab: newLab(t, fleet.Options{}), t: t, outputs: map[string]string{}}
+	return drillOn(t, fleet.Options{})
+}
+
+func drillOn(t *testing.T, o fleet.Options) *drill {
+	t.Helper()
+	d := &drill{lab: newLab(t, o), t: t, outputs: map[string]string{}}
 	d.home = filepath.Join(d.Dir(), "root")
 	if err := os.MkdirAll(d.home, 0o700); err != nil {
 		t.Fatal(err)
@@ -352,6 +357,11 @@ func TestSlowDrillLeaving(t *testing.T) {
 		return nil
 	}
 	d.Eventually(t, "the retired node knows it", outside)
+	d.Eventually(t, "the fleet knows of the wipe", func() error {
+		_, err := d.do("node-1", "palisade node show node-3 | grep 'wiped: '")
+		return err
+	})
+	d.checkWiped("node-3")
 	if !d.enforced("node-3", g.Addresses[0]) {
 		t.Error("the retired node no longer enforces its blocks")
 	}

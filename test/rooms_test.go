@@ -19,7 +19,7 @@ const module = "github.com/palisade/palisade/"
 // line of their own. CONTRIBUTING.md says what each is for.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"cmd/palisade": {"internal/listfile", "cmd/palisade/internal/setup", "inventory/incus", "internal/when",
+		"cmd/palisade": {"feature/keys", "internal/listfile", "cmd/palisade/internal/setup", "inventory/incus", "internal/when",
 			"agent", "feature", "feature/answer", "feature/antispoof", "feature/apps", "feature/billing", "feature/gate",
 			"feature/health", "feature/lists", "feature/move", "feature/notify", "feature/record", "feature/sense", "feature/spread",
 			"feature/successor", "feature/timeline", "feature/upgrade", "feature/upstream", "audit", "backup", "httpapi/client", "httpapi/wire",
@@ -27,15 +27,17 @@ func mayImport() map[string][]string {
 			"internal/dnsupdate", "internal/networks", "feature/watch", "feature/allvms", "feature/quota", "feature/customer", "feature/report",
 			"feature/owners", "feature/recipes", "feature/networks", "feature/neutron", "internal/loop",
 			"internal/filestore", "internal/datadir", "cmd/palisade/internal/uninstall"},
-		"cmd/palisade/internal/uninstall": {"feature", "internal/loop", "internal/netdump"},
+		"cmd/palisade/internal/uninstall": {"internal/datadir", "feature", "internal/loop", "internal/netdump"},
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
 			"feature/sense/count", "internal/loop", "inventory", "backup", "cluster", "cluster/members", "fsm", "internal/files",
 			"internal/idscope"},
 		"internal/listfile":  {"fsm", "feature/lists", "internal/text", "internal/jsonstream"},
 		"internal/objects":   {"fsm", "feature/incident", "feature/tenancy"},
+		"internal/sealed":    {"fsm", "pki"},
+		"feature/keys":       {"fsm", "feature", "httpapi", "httpapi/wire", "internal/loop", "internal/text"},
 		"internal/reconcile": {"fsm", "feature", "internal/loop", "internal/text"},
 		"internal/fanout":    {"fsm", "httpapi/wire"},
-		"internal/datadir":   {},
+		"internal/datadir":   {"internal/files"},
 		"internal/sender":    {},
 		"internal/when":      {"internal/configtype"},
 
@@ -368,7 +370,7 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			}
 			to, _ := room(dep, table)
 			allowed := table[r]
-			if to == "internal/objects" { // the typed form of what is in fsm
+			if to == "internal/objects" || to == "internal/sealed" { // the typed form of what is in fsm
 				to = "fsm"
 			}
 			if to == "internal/reconcile" { // runs what package feature declares

@@ -122,8 +122,7 @@ type CARotateCmd struct{ rotation }
 func (c *CARotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	err := c.run(ctx, t, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
 	if err == nil && !t.JSON() {
-		t.Note("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, replace the secrets too;\n" +
-			"palisade ca rotate --help lists them.\n")
+		t.Note("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, run: palisade keys rotate\n")
 	}
 	return err
 }

@@ -140,9 +140,6 @@ func (l *loader) get(ctx context.Context, list string, u *url.URL, f *feed) (bod
 	return nil, false, errors.New("the server answered " + res.Status)
 }
 
-// secretKind is the kind under which the URLs of feeds are sealed. Sealed URLs in existing data depend on it.
-const secretKind = "list source"
-
 // screen checks the feed of a list before the leader appends the command to the log, and seals its secrets. It refuses unusable
 // URLs here, because a command that the state machine refuses stays in the log, with the secrets in clear text.
 func (l *loader) screen(op fsm.Op) (sealed fsm.Op, refused *fsm.Error, err error) {

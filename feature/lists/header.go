@@ -14,9 +14,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// headerKind is the kind under which the headers of feeds are sealed. Sealed headers in existing data depend on it.
-const headerKind = "list header"
-
 // parseHeader splits "Name: value". Its errors repeat nothing of the line, which may be a bare secret.
 func parseHeader(line string) (name, value string, err error) {
 	name, value, _ = strings.Cut(line, ":")

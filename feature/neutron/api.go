@@ -155,7 +155,7 @@ func (p *poller) checkAndSeal(ctx context.Context, c cloud.Credential) *checkRes
 	var sealed []byte
 	if err == nil {
 		data, _ := json.Marshal(c) // plain data can always be encoded
-		sealed, err = p.node.Secrets.Seal(connections.Name(), source, data)
+		sealed, err = p.node.Secrets.Seal(credentialKind, source, data)
 	}
 	if err != nil {
 		return &checkResult{Error: err.Error()}

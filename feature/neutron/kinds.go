@@ -3,6 +3,7 @@ package neutron
 import (
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/sealed"
 )
 
 // source is the name of Neutron in assignments, and the id of its connection and its coverage.
@@ -19,4 +20,9 @@ var connections = objects.Declare(objects.Spec[connection]{
 	Name: "neutron-connection", Limit: 1,
 	Formats: []objects.Format[connection]{{Since: shared.AssignmentsFormat}},
 	Access:  objects.Access{Private: true},
+})
+
+var credentialKind = sealed.Declare(sealed.Kind{
+	Name: connections.Name(), Title: "OpenStack credential", Advice: "Replace it in Keystone, then: palisade neutron set",
+	Find: sealed.In(connections, func(c *connection) []byte { return c.Sealed }),
 })

@@ -133,7 +133,7 @@ func (p *poller) read(ctx context.Context, stored *fsm.Object) (*cloud.Snapshot,
 
 func (p *poller) unseal(stored *fsm.Object) (*cloud.Credential, error) {
 	c, _ := connections.Decode(stored)
-	data, err := p.node.Secrets.Open(connections.Name(), source, c.Sealed)
+	data, err := p.node.Secrets.Open(credentialKind, source, c.Sealed)
 	if err != nil {
 		return nil, err
 	}

@@ -10,14 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Purposes for which secrets are encrypted. They must not change: existing secrets can only be decrypted with the same purpose.
-const (
-	sealGateway = "notify gateway"
-	sealBody    = "notify body"
-	sealAddress = "notify address"
-	sealSecret  = "notify secret"
-)
-
 // screener seals the secrets of gateways and recipients before the leader appends a command to the log.
 type screener struct{ node feature.Node }
 

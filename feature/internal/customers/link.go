@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/sealed"
 )
 
 // Fleet is the id of the only Site and the only Key.
@@ -37,14 +38,27 @@ type Key struct {
 	Sealed []byte `json:"sealed"` // the seed of the private key
 }
 
+var signingKind = sealed.Declare(sealed.Kind{
+	Name: KindKey.Name(), Title: "key that signs customers' URLs",
+	Find: sealed.In(KindKey, func(k *Key) []byte { return k.Sealed }),
+	Replace: func(seal func(id string, secret []byte) ([]byte, error)) (fsm.Op, error) {
+		key, err := newKey(seal)
+		return KindKey.Put(Fleet, key, nil), err
+	},
+})
+
 // NewKey returns a random key.
 func NewKey(secrets feature.Secrets) (Key, error) {
+	return newKey(func(id string, secret []byte) ([]byte, error) { return secrets.Seal(signingKind, id, secret) })
+}
+
+func newKey(seal func(id string, secret []byte) ([]byte, error)) (Key, error) {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		return Key{}, err
 	}
-	sealed, err := secrets.Seal(KindKey.Name(), Fleet, private.Seed())
-	return Key{Public: public, Sealed: sealed}, err
+	seed, err := seal(Fleet, private.Seed())
+	return Key{Public: public, Sealed: seed}, err
 }
 
 // AccountID returns the id of an object about an account, whose own id can have any characters.
@@ -72,7 +86,7 @@ func NewLink(view *fsm.View, secrets feature.Secrets, account string, now time.T
 	if site.URL == "" || !made {
 		return Link{}, ErrNoSite
 	}
-	seed, err := secrets.Open(KindKey.Name(), Fleet, key.Sealed)
+	seed, err := secrets.Open(signingKind, Fleet, key.Sealed)
 	if err != nil {
 		return Link{}, fmt.Errorf("open the key that signs URLs: %w", err)
 	}

@@ -14,11 +14,18 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/pki"
 )
 
-// codesKind is the kind under which the secrets of one-time codes are sealed. Sealed secrets in existing data depend on it.
-const codesKind = "one-time codes"
+var codesKind = sealed.Declare(sealed.Kind{
+	Name: "one-time codes", Title: "one-time codes of users", Advice: "palisade user reset-codes NAME, and the user sets them up again",
+	Find: func(view *fsm.View, found func(string, []byte)) {
+		for u := range view.Users("") {
+			found(u.Name, u.Codes.Sealed)
+		}
+	},
+})
 
 // codeLimit limits wrong one-time codes of a user from unknown devices, because there are only a million codes. Only somebody who knows the
 // password can use up the limit.

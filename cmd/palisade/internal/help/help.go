@@ -110,16 +110,16 @@ With --again, the node kvm7, whose certificate has expired, gets a new one and s
     palisade ca show --pem`,
 		"ca rotate": `Every node renews its certificate automatically. After that, the old CA is no longer trusted.
 
-The seal key can't be replaced. It is on the disks of voters and in backups. A thief who has it can read the secrets in the stolen state,
-and in any later copy of the state that they get, including the new CA's key.
-
-After a theft, retire the stolen node, and rotate the CA and the gossip key. Then replace the credentials of feeds, channels and
-webhooks, the passwords and one-time codes of users, and the secrets and certificates of apps. Only a new fleet has a new seal key, and a
-new key for customers' signed URLs; a restored backup has the old ones.
+The seal key and the other keys stay the same. If a voter's disk or a backup was stolen, use "palisade keys rotate" instead.
 
 Example:
 
     palisade ca rotate --wait 5m`,
+		"keys rotate": `Retire the lost node first. The command also lists the secrets that only you can change. It can be interrupted and repeated.
+
+Example:
+
+    palisade node retire node-3 --force && palisade keys rotate`,
 		"gossip-key rotate": `Example:
 
     palisade gossip-key rotate --wait 1m`,

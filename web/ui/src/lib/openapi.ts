@@ -881,6 +881,10 @@ export interface components {
             revision: number;
             since?: components["schemas"]["Epoch"];
         };
+        FleetKey: {
+            name: string;
+            waiting?: string;
+        };
         FleetState: {
             blocks: number;
             busiest?: string;
@@ -1158,6 +1162,18 @@ export interface components {
             since: string;
             size: number;
             until?: string;
+        };
+        KeyRotation: {
+            generation: number;
+            resumed: boolean;
+        };
+        KeyStatus: {
+            change?: components["schemas"]["OutsideSecret"][];
+            done: boolean;
+            generation: number;
+            keys?: components["schemas"]["FleetKey"][];
+            retired_since?: string[];
+            rotated_at?: string;
         };
         KnownDrops: {
             from: string;
@@ -1641,6 +1657,7 @@ export interface components {
             version: string;
             vms: number;
             voter: boolean;
+            wiped_at?: string;
             zone?: string;
         };
         NodeCores: {
@@ -1789,6 +1806,12 @@ export interface components {
             settings?: components["schemas"]["Settings"];
             status: number;
             vm?: components["schemas"]["VM"];
+        };
+        OutsideSecret: {
+            advice: string;
+            names: string[];
+            tracked: boolean;
+            what: string;
         };
         Overview: {
             index: number;
@@ -2114,6 +2137,9 @@ export interface components {
         };
         RetireRequest: {
             force?: boolean;
+        };
+        RotationRequest: {
+            again?: boolean;
         };
         RouterRoute: {
             at?: string;
@@ -3104,6 +3130,7 @@ export type FieldError = components["schemas"]["FieldError"];
 export type FixedClaim = components["schemas"]["FixedClaim"];
 export type FixedList = components["schemas"]["FixedList"];
 export type Fleet = components["schemas"]["Fleet"];
+export type FleetKey = components["schemas"]["FleetKey"];
 export type FleetState = components["schemas"]["FleetState"];
 export type Follow = components["schemas"]["Follow"];
 export type Found = components["schemas"]["Found"];
@@ -3141,6 +3168,8 @@ export type JoinTokenRequest = components["schemas"]["JoinTokenRequest"];
 export type JournalEntry = components["schemas"]["JournalEntry"];
 export type KeptVolumeList = components["schemas"]["KeptVolumeList"];
 export type KeptVolumeStatus = components["schemas"]["KeptVolumeStatus"];
+export type KeyRotation = components["schemas"]["KeyRotation"];
+export type KeyStatus = components["schemas"]["KeyStatus"];
 export type KnownDrops = components["schemas"]["KnownDrops"];
 export type LibvirtAnswer = components["schemas"]["LibvirtAnswer"];
 export type LibvirtHook = components["schemas"]["LibvirtHook"];
@@ -3203,6 +3232,7 @@ export type Occurrence = components["schemas"]["Occurrence"];
 export type Offer = components["schemas"]["Offer"];
 export type OtherBlock = components["schemas"]["OtherBlock"];
 export type Outcome = components["schemas"]["Outcome"];
+export type OutsideSecret = components["schemas"]["OutsideSecret"];
 export type Overview = components["schemas"]["Overview"];
 export type Owners = components["schemas"]["Owners"];
 export type PageAccount = components["schemas"]["PageAccount"];
@@ -3255,6 +3285,7 @@ export type Restriction = components["schemas"]["Restriction"];
 export type RestrictionDetails = components["schemas"]["RestrictionDetails"];
 export type ResumeRequest = components["schemas"]["ResumeRequest"];
 export type RetireRequest = components["schemas"]["RetireRequest"];
+export type RotationRequest = components["schemas"]["RotationRequest"];
 export type RouterRoute = components["schemas"]["RouterRoute"];
 export type Rule = components["schemas"]["Rule"];
 export type Seen = components["schemas"]["Seen"];
