@@ -21,6 +21,18 @@ const (
 // while. Otherwise a customer could fill the sets to get free traffic.
 const countAllFrames = "update @unknown_sources { iifname }"
 
+func (ip ipOf) rememberSource() string {
+	return fmt.Sprintf("update @sources_%[1]s { iifname . %[1]s saddr }", ip.name)
+}
+
+// destinationNIC returns the key of the set "macs".
+func destinationNIC(family table.Family) string {
+	if family == table.Netdev { // nft has no name for the field there
+		return "oifname . @ll,0,48"
+	}
+	return "oifname . ether daddr"
+}
+
 // switchedNICs returns the MAC addresses of the VMs' NICs that can get flooded frames, by their interfaces.
 func switchedNICs(p *plan, vms []string) map[string]fsm.MAC {
 	macs := map[string]fsm.MAC{}
@@ -48,22 +60,18 @@ func (p *layout) skipFlooded(t *table.Table, d fsm.Direction, counting []string)
 			t.Sets = append(t.Sets, table.Set{
 				Name: "sources_" + ip.name, Type: "ifname . " + ip.address, Dynamic: true, Size: sourceSize, Timeout: sourceTime,
 			})
-			rules = append(rules, fmt.Sprintf("update @sources_%[1]s { iifname . %[1]s saddr } goto %s", ip.name, next))
+			rules = append(rules, ip.rememberSource()+" goto "+next)
 		}
 		t.Sets = append(t.Sets, table.Set{Name: "unknown_sources", Type: "ifname", Dynamic: true, Size: sourceSize, Timeout: sourceTime})
 		t.Chains = append(t.Chains, table.Chain{Name: next, Rules: counting})
 		return append(rules, countAllFrames, "goto "+next)
-	}
-	destination, raw := "ether daddr", t.Family == table.Netdev
-	if raw { // nft has no name for the field there
-		destination = "@ll,0,48"
 	}
 	var nics []string
 	for tap, mac := range p.macs {
 		nics = append(nics, tap+" . "+mac.String())
 	}
 	t.Sets = append(t.Sets,
-		table.Set{Name: "macs", Type: "ifname . ether_addr", Raw: raw, Elements: table.ElementsOf(nics...)},
+		table.Set{Name: "macs", Type: "ifname . ether_addr", Raw: t.Family == table.Netdev, Elements: table.ElementsOf(nics...)},
 		table.Set{Name: "switched", Type: "ifname", Elements: table.ElementsOf(slices.Collect(maps.Keys(p.macs))...)})
 	other := table.Chain{Name: "other_mac", Rules: []string{"oifname != @switched return"}}
 	for _, ip := range families() {
@@ -71,5 +79,5 @@ func (p *layout) skipFlooded(t *table.Table, d fsm.Direction, counting []string)
 	}
 	other.Rules = append(other.Rules, "oifname != @unknown_sources accept")
 	t.Chains = append(t.Chains, other)
-	return append([]string{"oifname . " + destination + " != @macs jump " + other.Name}, counting...)
+	return append([]string{destinationNIC(t.Family) + " != @macs jump " + other.Name}, counting...)
 }

@@ -74,11 +74,27 @@ func render(p *plan) restrict.Rules {
 }
 
 // ipOf has the nftables keywords of one address family.
-type ipOf struct{ name, address string }
+type ipOf struct{ name, address, nfproto, protocolField string }
 
 func families() []ipOf {
-	return []ipOf{{"ip", "ipv4_addr"}, {"ip6", "ipv6_addr"}}
+	return []ipOf{{"ip", "ipv4_addr", "ipv4", "@nh,72,8"}, {"ip6", "ipv6_addr", "ipv6", "@nh,48,8"}}
 }
+
+// match returns the test for the address family that nft would add before a field of its header.
+func (ip ipOf) match(family table.Family) string {
+	if family == table.Inet {
+		return "meta nfproto " + ip.nfproto
+	}
+	return "meta protocol " + ip.name
+}
+
+func (ip ipOf) rememberAsked() string {
+	return fmt.Sprintf("update @asked_%[1]s { iifname . %[1]s daddr }", ip.name)
+}
+
+func (ip ipOf) wasAsked() string { return fmt.Sprintf("oifname . %[1]s saddr @asked_%[1]s", ip.name) }
+
+const establishedTCP = "tcp flags & (syn|rst) == 0"
 
 func (p *layout) set(c class) restrict.Set {
 	return restrict.Set{Name: string(c), Counter: true, Cards: p.counted}
@@ -109,8 +125,8 @@ func (p *layout) table(family table.Family, all restrict.Set) table.Table {
 	}
 	t.Sets = append(t.Sets, all.Declare()...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-		hook := restrict.Hook(d)
-		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, restrict.GotoPublic(d))})
+		hook, fast := restrict.Hook(d), p.fastPath(family, d)
+		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, "goto "+fast.Name)}, fast)
 		counting := p.countRules(d)
 		if family != table.Inet {
 			counting = p.skipFlooded(&t, d, counting)
@@ -135,15 +151,25 @@ func (p *layout) table(family table.Family, all restrict.Set) table.Table {
 	return t
 }
 
+// limited returns the NICs that have a limit in a direction.
+func (p *layout) limited(d fsm.Direction) restrict.Set {
+	set := restrict.Set{Name: "slowed_" + string(d)}
+	for _, l := range p.limits {
+		if slices.Contains(restrict.Directions(l.Direction), d) {
+			set.Cards = append(set.Cards, l.Cards...)
+		}
+	}
+	return set
+}
+
 // limitRules returns the rules that drop public packets to closed ports or above the rates, and adds what they need to a table.
 func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
-	slowed, chain := restrict.Set{Name: "slowed_" + string(d)}, table.Chain{Name: "limits_" + string(d)}
+	slowed, chain := p.limited(d), table.Chain{Name: "limits_" + string(d)}
 	var closed []string // these rules come first, so that packets to closed ports use up no rate
 	for _, l := range p.limits {
 		if !slices.Contains(restrict.Directions(l.Direction), d) {
 			continue
 		}
-		slowed.Cards = append(slowed.Cards, l.Cards...)
 		if len(l.Ports) > 0 {
 			for _, match := range restrict.MatchPorts(l.Ports) {
 				closed = append(closed, l.Rules(d, match+" "+restrict.Drop(l.Name))...)
@@ -167,16 +193,16 @@ func (p *layout) countRules(d fsm.Direction) (rules []string) {
 	if d == fsm.In {
 		rules = []string{"meta l4proto tcp " + count(gotTCP)}
 		for _, ip := range families() {
-			rules = append(rules, fmt.Sprintf("oifname . %[1]s saddr @asked_%[1]s %s", ip.name, count(gotOther)))
+			rules = append(rules, ip.wasAsked()+" "+count(gotOther))
 		}
 		return append(rules, count(unrequested))
 	}
 	rules = []string{
-		"tcp flags & (syn|rst) == 0 " + count(sent), "tcp flags & (syn|rst|ack) == syn " + count(sent), "meta l4proto tcp " + count(replies),
+		establishedTCP + " " + count(sent), "tcp flags & (syn|rst|ack) == syn " + count(sent), "meta l4proto tcp " + count(replies),
 		"meta l4proto icmp " + count(replies), "meta l4proto icmpv6 " + count(replies),
 	}
 	for _, ip := range families() {
-		rules = append(rules, fmt.Sprintf("update @asked_%[1]s { iifname . %[1]s daddr }", ip.name))
+		rules = append(rules, ip.rememberAsked())
 	}
 	return append(rules, count(sent))
 }
