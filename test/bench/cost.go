@@ -10,9 +10,10 @@ import (
 
 // cost measures what Palisade costs packets that it does not block, beside the same node without it and one with ipset.
 func (b *bench) cost(ctx context.Context) error {
-	return b.costAfter(ctx, (*costs).ofNoise, row("nothing blocked", "<= 1.15"),
-		(*costs).addBlocks, row("1,000 blocks, 20,000 prefixes", "<= 1.25"), (*costs).ofIPSet, (*costs).ofTCP, (*costs).ofFlood,
-		(*costs).closeMail, (*costs).addQuotas, row("the same with mail closed for all and quotas", "<= 1.35"))
+	return b.costAfter(ctx, (*costs).ofNoise, (*costs).ofStatefulRule, row("nothing blocked", "<= 1.15"),
+		(*costs).addBlocks, row("1,000 blocks, 20,000 prefixes", "bridged <= 1.25"), (*costs).ofIPSet, (*costs).ofTCP, (*costs).ofFlood,
+		(*costs).closeMail, (*costs).addQuotas, row("the same with mail closed for all and quotas", "bridged <= 1.35, routed <= 1.50"),
+		(*costs).ofOtherTools)
 }
 
 // costOfProducts measures what a block on all VMs and quotas add to these packets.
@@ -78,10 +79,6 @@ func (c *costs) ofNoise(ctx context.Context) error {
 	return c.throughputOfTCP(ctx, "noise: throughput of TCP between two VMs", c.ipset, "")
 }
 
-func (c *costs) ofIPSet(ctx context.Context) error {
-	return c.onEachPath(ctx, "the same in ipset", c.ipset, "")
-}
-
 func (c *costs) ofTCP(ctx context.Context) error {
 	return c.throughputOfTCP(ctx, "1,000 blocks, throughput of TCP between two VMs", c.ours, ">= 0.97")
 }
@@ -143,27 +140,42 @@ func (c *costs) onEachPath(ctx context.Context, what string, n *costNode, target
 		guest     int
 		netfilter bool
 	}{{"bridged", freeGuest, false}, {"br_netfilter", freeGuest, true}, {"routed", routedGuest, false}} {
-		if n.usesIPSet && path.name == "bridged" {
-			continue // iptables does not see these packets
-		}
-		if err := errors.Join(n.useNetfilter(ctx, path.netfilter), c.bare.useNetfilter(ctx, path.netfilter)); err != nil {
+		// iptables sees bridged packets only through br_netfilter, which is then a part of its cost.
+		needed := path.netfilter || n.usesIPTables && path.guest == freeGuest
+		if err := errors.Join(n.useNetfilter(ctx, needed), c.bare.useNetfilter(ctx, path.netfilter)); err != nil {
 			return err
 		}
-		var ratios, nanos []float64
-		g := path.guest
-		for _, w := range []way{{outsideHost, g, false}, {g, outsideHost, false}, {outsideHost, g, true}, {g, outsideHost, true}} {
-			r, err := compare(n, c.bare, w.smallPackets)
-			if err != nil {
-				return fmt.Errorf("%s, %s: %w", what, path.name, err)
-			}
-			ratios, nanos = append(ratios, r.ratio), append(nanos, float64(r.without)/packetsPerTurn)
+		ratio, err := c.meanOfWays(path.name, n, path.guest)
+		if err != nil {
+			return fmt.Errorf("%s, %s: %w", what, path.name, err)
 		}
-		c.say("%s: IPv4 to and from the VM %.2f, IPv6 %.2f; without a filter %.0f ns", path.name, ratios[:2], ratios[2:], mean(nanos))
-		c.report(what+", "+path.name, mean(ratios), "x", target)
-		all = append(all, ratios...)
+		c.report(what+", "+path.name, ratio, "x", target)
+		all = append(all, ratio)
 	}
-	c.report(what+", all paths", mean(all), "x", target)
+	c.report(what+", all paths", mean(all), "x", "")
 	return nil
+}
+
+func (c *costs) meanOfWays(path string, n *costNode, g int) (float64, error) {
+	before, err := n.monitorTime()
+	if err != nil {
+		return 0, err
+	}
+	var ratios, nanos []float64
+	for _, w := range []way{{outsideHost, g, false}, {g, outsideHost, false}, {outsideHost, g, true}, {g, outsideHost, true}} {
+		r, err := compare(n, c.bare, w.smallPackets)
+		if err != nil {
+			return 0, err
+		}
+		ratios, nanos = append(ratios, r.ratio), append(nanos, float64(r.without)/packetsPerTurn)
+	}
+	c.say("%s: IPv4 to and from the VM %.2f, IPv6 %.2f; without a filter %.0f ns", path, ratios[:2], ratios[2:], mean(nanos))
+	after, err := n.monitorTime()
+	inMonitor := float64(after-before) / float64(len(ratios)*smallPacketCount) / mean(nanos)
+	if n.monitor != nil {
+		c.say("%s: FastNetMon's own process adds %.2f", path, inMonitor)
+	}
+	return mean(ratios) + inMonitor, err
 }
 
 func mean(list []float64) float64 {

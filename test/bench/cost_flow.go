@@ -21,6 +21,7 @@ const (
 const (
 	flowCount, warmUpRounds, timedRounds = 8, 2, 16
 	streamBytes                          = flowCount * (warmUpRounds + timedRounds) * 2 * bytesPerTurn
+	smallPacketCount                     = flowCount * (warmUpRounds + timedRounds) * 2 * packetsPerTurn
 )
 
 // turn sends some traffic through a node, and returns the CPU time that this took. The time is valid only on a locked thread.

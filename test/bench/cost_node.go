@@ -22,10 +22,11 @@ const (
 // costNode is a fleet of one node, through which packets are timed.
 type costNode struct {
 	*fleet.Fleet
-	outside   string // network namespace of the outside host
-	fds       []int  // open sockets
-	vhost     vhost  // has no cards while the guests are behind veths
-	usesIPSet bool
+	outside      string // network namespace of the outside host
+	fds          []int  // open sockets
+	vhost        vhost  // has no cards while the guests are behind veths
+	usesIPTables bool
+	monitor      *fastNetMon // nil if none runs
 }
 
 // way is a sender, a receiver and an IP version.

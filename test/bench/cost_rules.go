@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
-	"strings"
 	"syscall"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -121,31 +120,4 @@ func (n *costNode) removePalisade(ctx context.Context) error {
 	}
 	_, err := n.Exec(ctx, costHost, "nft", "flush ruleset")
 	return err
-}
-
-// loadIPSet drops packets as hosters do it today: from and to the blocked addresses, and from the list.
-func (n *costNode) loadIPSet(ctx context.Context, blocked, list []netip.Prefix) error {
-	n.usesIPSet = true
-	var script strings.Builder
-	script.WriteString("create blocked4 hash:net\ncreate blocked6 hash:net family inet6\ncreate feed hash:net\n")
-	for _, p := range blocked {
-		fmt.Fprintf(&script, "add %s %s\n", map[bool]string{true: "blocked4", false: "blocked6"}[p.Addr().Is4()], p)
-	}
-	for _, p := range list {
-		fmt.Fprintf(&script, "add feed %s\n", p)
-	}
-	cmd, err := n.Command(ctx, costHost, "sh", "-ec", `ipset -exist restore
-		for side in src dst; do
-			iptables -t raw -A PREROUTING -m set --match-set blocked4 $side -j DROP
-			ip6tables -t raw -A PREROUTING -m set --match-set blocked6 $side -j DROP
-		done
-		iptables -t raw -A PREROUTING -m set --match-set feed src -j DROP`)
-	if err != nil {
-		return err
-	}
-	cmd.Stdin = strings.NewReader(script.String())
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ipset: %w: %s", err, out)
-	}
-	return nil
 }

@@ -10,35 +10,40 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/palisade/palisade/deploy/fleet"
 )
 
 // fastNetMon is a running FastNetMon.
 type fastNetMon struct {
-	cmd    *exec.Cmd
-	alarms string  // path of a file with one line for each alarm: its Unix time in nanoseconds
-	rest   float64 // share of a core that it uses without packets
+	cmd     *exec.Cmd
+	started time.Time
+	alarms  string  // path of a file with one line for each alarm: its Unix time in nanoseconds
+	rest    float64 // share of a core that it uses without packets
 }
 
 // startFastNetMon starts FastNetMon in the namespaces of a node, where it watches the uplink for floods to guests. Its usage reports to the
 // vendor are off.
-func (b *bench) startFastNetMon(ctx context.Context, node string) (*fastNetMon, error) {
+func (b *bench) startFastNetMon(ctx context.Context, nodes *fleet.Fleet, node string, threshold int) (*fastNetMon, error) {
 	var networks strings.Builder
-	for _, g := range b.fleet.Status().Guests {
-		networks.WriteString(g.Addresses[0] + "/32\n")
+	for _, g := range nodes.Status().Guests {
+		networks.WriteString(g.Addresses[0] + "/32\n" + g.Addresses[1] + "/128\n")
 	}
-	dir := filepath.Join(b.dir, "fastnetmon")
+	dir, err := os.MkdirTemp(b.dir, "fastnetmon")
+	if err != nil {
+		return nil, err
+	}
 	at := func(name string) string { return filepath.Join(dir, name) }
-	f := &fastNetMon{alarms: at("alarms")}
+	f := &fastNetMon{alarms: at("alarms"), started: time.Now()}
 	settings := []string{
 		"disable_usage_report = on", "enable_api = off", "prometheus = off", "monitor_local_ip_addresses = off",
 		"mirror_afpacket = on", "interfaces = eth0", "networks_list_path = " + at("networks"), "white_list_path = " + at("none"),
 		"enable_connection_tracking = off", "average_calculation_time = 5", // 5 s is the default; connection tracking would cost CPU time
-		"enable_ban = on", "ban_for_pps = on", "ban_for_bandwidth = off", "threshold_pps = " + strconv.Itoa(floodThreshold),
+		"enable_ban = on", "ban_for_pps = on", "ban_for_bandwidth = off", "threshold_pps = " + strconv.Itoa(threshold),
 		"notify_script_path = " + at("notify"),
 		"pid_path = " + at("pid"), "cli_stats_file_path = " + at("stats"), "cli_stats_ipv6_file_path = " + at("stats6"),
 	}
 	if err := errors.Join(
-		os.Mkdir(dir, 0o700),
 		os.WriteFile(at("notify"), []byte("#!/bin/sh\n[ \"$4\" != ban ] || date +%s%N >> "+f.alarms+"\ncat > /dev/null\n"),
 			0o700),
 		os.WriteFile(at("networks"), []byte(networks.String()), 0o600),
@@ -48,8 +53,7 @@ func (b *bench) startFastNetMon(ctx context.Context, node string) (*fastNetMon, 
 	); err != nil {
 		return nil, err
 	}
-	var err error
-	if f.cmd, err = b.fleet.Command(ctx, node, "fastnetmon", "--configuration_file="+at("conf"), "--log_file="+at("log")); err != nil {
+	if f.cmd, err = nodes.Command(ctx, node, "fastnetmon", "--configuration_file="+at("conf"), "--log_file="+at("log")); err != nil {
 		return nil, err
 	}
 	if err := f.cmd.Start(); err != nil {

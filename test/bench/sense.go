@@ -104,7 +104,7 @@ func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 	if err := b.fleet.Call(ctx, node.Name, "PUT", "/v1/ceilings/fleet", sense.Ceilings{"udp_flood": floodThreshold}, nil); err != nil {
 		return err
 	}
-	other, err := b.startFastNetMon(ctx, node.Name)
+	other, err := b.startFastNetMon(ctx, b.fleet, node.Name, floodThreshold)
 	if err != nil {
 		return err
 	}
