@@ -40,14 +40,7 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		if s.has(fsm.Reject, enforce.Page) { // a bridge marks frames to reject, and may have matched them by MAC address
 			accept = nftrule.Join(nftrule.LacksMark(nftrule.MarkReject), accept)
 		}
-		// Packets from a bridge, also those that br_netfilter shows here, have passed the bridge's rules. At most they still need an
-		// answer.
-		needsAnswer := func(n namedSet) bool { return n.id.Base.Class == nftset.AnyClass && s.answers() }
-		for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
-			if addresses, n := c.absent(s, needsAnswer, k); n <= mostLookups {
-				rules = append(rules, nftrule.Join(nftrule.IsProtocol(c.family, k), nftrule.IsBridge(nftrule.MetaIIFKind), addresses, accept))
-			}
-		}
+		rules = append(rules, alreadyFiltered(s))
 	}
 	for _, k := range []nftset.Kind{nftset.IPv4, nftset.IPv6} {
 		if addresses, n := c.absent(s, inFirstLook, k); n <= mostLookups {
@@ -55,6 +48,16 @@ func (c chain) firstLook(s setList) (rules [][]expr.Any) {
 		}
 	}
 	return rules
+}
+
+// alreadyFiltered returns the rule by which inet prerouting accepts packets from a bridge, also those that br_netfilter shows here. They
+// have passed the bridge's rules, and go on only if the node may have to answer them: the bridge has marked them, or they go to port 80.
+func alreadyFiltered(s setList) []expr.Any {
+	rule := nftrule.IsBridge(nftrule.MetaIIFKind)
+	if s.answers() {
+		rule = nftrule.Join(rule, nftrule.LacksMark(nftrule.MarkReject, nftrule.MarkVisitor), nftrule.NotToHTTP())
+	}
+	return nftrule.Join(rule, nftrule.Verdict(expr.VerdictAccept, ""))
 }
 
 func inFirstLook(n namedSet) bool { return n.inFirstLook }

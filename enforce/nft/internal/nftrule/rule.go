@@ -60,6 +60,11 @@ func IsARP() []expr.Any { return MetaIs(expr.MetaKeyPROTOCOL, 0x08, 0x06) }
 // ToHTTP matches TCP to port 80.
 func ToHTTP() []expr.Any { return append(L4(unix.IPPROTO_TCP), PortIs(2, PortHTTP)...) }
 
+// NotToHTTP matches packets whose transport header has anything but 80 in the place of the destination port.
+func NotToHTTP() []expr.Any {
+	return []expr.Any{Load(expr.PayloadBaseTransportHeader, 2, 2), Compare(expr.CmpOpNeq, 0, PortHTTP)}
+}
+
 // FromHTTP matches TCP from port 80.
 func FromHTTP() []expr.Any { return append(L4(unix.IPPROTO_TCP), PortIs(0, PortHTTP)...) }
 
@@ -116,11 +121,13 @@ func HasMark(mark uint32) []expr.Any {
 	return MetaIs(expr.MetaKeyMARK, binary.NativeEndian.AppendUint32(nil, mark)...)
 }
 
-// LacksMark matches packets with another mark, or none.
-func LacksMark(mark uint32) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyMARK, Register: unix.NFT_REG_1}, Compare(expr.CmpOpNeq, binary.NativeEndian.AppendUint32(nil, mark)...),
+// LacksMark matches packets that have none of these marks.
+func LacksMark(marks ...uint32) []expr.Any {
+	test := []expr.Any{&expr.Meta{Key: expr.MetaKeyMARK, Register: unix.NFT_REG_1}}
+	for _, mark := range marks {
+		test = append(test, Compare(expr.CmpOpNeq, binary.NativeEndian.AppendUint32(nil, mark)...))
 	}
+	return test
 }
 
 // SetMark returns the action that marks a packet.
