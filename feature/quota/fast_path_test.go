@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/netip"
@@ -15,7 +16,9 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/replay"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
@@ -127,4 +130,33 @@ func TestFastPathFitsWithAnyNumberOfNetworks(t *testing.T) {
 			t.Fatalf("with %d networks: %v", len(l.networks), err)
 		}
 	}
+}
+
+func TestRoutingHooksExistOnlyForRoutedNICs(t *testing.T) {
+	b := countingBed(t)
+	b.Routed.Echoes(t, 80)
+	n, monitor := b.nodes["n1"], links.New(slog.New(slog.DiscardHandler))
+	monitor.Set(links.Link{Index: 89, Name: "br0", Kind: "bridge"}, links.Link{Index: 90, Name: "vnet1", Master: 89})
+	kernel := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
+	t.Cleanup(func() { _ = kernel.Close() })
+	n.meter = newMeter(b.node("n1"))
+	featuretest.Open(t, n.tables, restrict.Options{Kernel: kernel.Open("trafficn1"), Dir: n.dir, Links: monitor})
+	wantHooks := func(want int) {
+		t.Helper()
+		if got := strings.Count(b.Host.NS.Run("nft", "list", "table", "inet", "palisade_trafficn1"), " hook "); got != want {
+			t.Fatalf("%d hooks for routed packets, want %d", got, want)
+		}
+	}
+	b.run("web", "n1", "ann", bridged())
+	wantHooks(0)
+	own := b.visitBothFamilies()
+
+	b.run("mail", "n1", "bob", fsm.NIC{MAC: fsm.MAC{0x52, 0x54, 0, 0, 0, 4}, Tap: "rt0", Network: fsm.NetworkBridge}) // wrongly reported
+	wantHooks(2)
+	own = own.plus(b.during(b.Routed, func() { b.visit(b.Outside, b.Routed.V4) }))
+
+	delete(n.nics, "mail")
+	b.reconcile()
+	wantHooks(0)
+	b.wantBilled("after the hooks came and went", own)
 }

@@ -46,6 +46,8 @@ type layout struct {
 	macs     map[string]fsm.MAC // see switchedNICs
 	limits   []limit
 	networks []fsm.Network
+	// skipRouting is true if no routed packet can be counted or limited. With br_netfilter, hooks for them would also cost bridged frames.
+	skipRouting bool
 }
 
 // limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of
@@ -70,7 +72,17 @@ func render(p *plan) restrict.Rules {
 	for _, id := range slices.Sorted(maps.Keys(limits)) {
 		l.limits = append(l.limits, limits[id])
 	}
+	l.skipRouting = len(l.limits) == 0 && allOnBridges(l.counted, p.Links)
 	return restrict.Rules{Tables: l.tables()}
+}
+
+// allOnBridges reports whether each NIC is a port of a Linux bridge now, whatever its hypervisor says.
+func allOnBridges(nics []restrict.Card, links []restrict.Link) bool {
+	ports := map[string]bool{}
+	for _, l := range links {
+		ports[l.Name] = l.MasterKind == "bridge"
+	}
+	return !slices.ContainsFunc(nics, func(c restrict.Card) bool { return !ports[c.Interface()] })
 }
 
 // ipOf has the nftables keywords of one address family.
@@ -108,7 +120,11 @@ func (p *layout) tables() []table.Table {
 	if len(all.Cards) == 0 {
 		return nil
 	}
-	tables := []table.Table{p.table(table.Bridge, all), p.table(table.Inet, all)}
+	routed := p.table(table.Inet, all)
+	if p.skipRouting { // the sets stay, with what they have counted
+		routed.Chains = slices.DeleteFunc(routed.Chains, func(c table.Chain) bool { return c.Hook != "" })
+	}
+	tables := []table.Table{p.table(table.Bridge, all), routed}
 	return append(tables, restrict.OnDevices(p.table(table.Netdev, all), all.Cards)...)
 }
 
