@@ -34,9 +34,12 @@ func (f *Fleet) Roots() (*x509.CertPool, error) {
 
 func (n Node) identity() string { return filepath.Join(n.Dir, "data", "identity") }
 
-// enrolled reports whether a node belongs to a fleet.
+// enrolled reports whether a node belongs to a fleet, or did until it was retired and deleted its identity.
 func (n Node) enrolled() bool {
 	_, err := os.Stat(filepath.Join(n.identity(), "fleet.json"))
+	if err != nil {
+		_, err = os.Stat(filepath.Join(n.Dir, "data", "retired"))
+	}
 	return err == nil
 }
 
