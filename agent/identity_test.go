@@ -141,7 +141,7 @@ func TestARefusedNodeGoesOnWithItsNewCertificate(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), outsideStep/2)
 	defer cancel()
-	if err := a.waitOutside(ctx, newService(log), id.Certificate().Serial-1, "it has ended"); err != nil || ctx.Err() != nil {
+	if err := a.waitOutside(ctx, newService(log), refusal{id, id.Certificate().Serial - 1, "it has ended"}); err != nil || ctx.Err() != nil {
 		t.Errorf("waitOutside failed, or did not notice the new certificate: %v, %v", err, ctx.Err())
 	}
 }
@@ -159,7 +159,7 @@ func TestAStopIsNoFailure(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	if err := a.waitOutside(stopped, newService(a.log), id.Certificate().Serial, "it was retired"); err != nil {
+	if err := a.waitOutside(stopped, newService(a.log), refusal{id, id.Certificate().Serial, "it was retired"}); err != nil {
 		t.Errorf("stopped after the fleet has refused the node: %v", err)
 	}
 	if err := a.live(stopped, id, newService(a.log)); err != nil {
