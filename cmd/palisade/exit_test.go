@@ -43,7 +43,7 @@ func TestUntrustedServerNamesTheFlag(t *testing.T) {
 // TestEmptyNamesAreRefused: a command with an empty name is refused before it sends a request.
 func TestEmptyNamesAreRefused(t *testing.T) {
 	for _, args := range [][]string{
-		{"policy", "set", ""}, {"policy", "rm", ""}, {"answer", "accept", ""}, {"notify", "rules", "rm", ""}, {"incident", "show", ""},
+		{"policy", "set", ""}, {"policy", "rm", ""}, {"response", "accept", ""}, {"notify", "rules", "rm", ""}, {"incident", "show", ""},
 		{"block", "lift", "b1", ""}, {"vm", "show", ""}, {"list", "rm", ""},
 	} {
 		var stderr bytes.Buffer
