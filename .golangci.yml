@@ -100,6 +100,8 @@ linters:
       # Kinds of objects and their indexes are declared as variables.
       - path: (/kinds\.go$|internal/objects/shared/)
         linters: [gochecknoglobals]
+      - source: '= (sealed\.)?Declare\((sealed\.)?Kind\{' # and so are kinds of sealed secrets
+        linters: [gochecknoglobals]
       - path: (^|/)(test|internal/testutil/probe|deploy/fleet)/
         linters: [forbidigo]
       # A string, a struct tag or an explanation of an exception can't go on in the next line.

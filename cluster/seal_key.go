@@ -41,7 +41,7 @@ func (c *Cluster) stageSealKey(ctx context.Context, r *running, generation uint6
 	op := fsm.ReplaceSealKey{Generation: generation, AsOf: view.Index()}
 	f, ok := view.Fleet()
 	if !ok || generation != f.SealKey.Generation+1 || view.Readable(op) != nil {
-		return op, nil // it will change nothing
+		return op, nil //nolint:nilerr // the op will change nothing
 	}
 	refuse := func(why any) (fsm.ReplaceSealKey, *fsm.Error) {
 		return op, &fsm.Error{Code: fsm.CodeConflict, Detail: fmt.Sprintf("the seal key was not replaced: %v; try again", why)}

@@ -111,7 +111,7 @@ func chosenPages(view *fsm.View, c *storedCase, urls []string) (customers.Pages,
 		page, field := refang.Replace(strings.TrimSpace(written)), fmt.Sprintf("body.urls[%d]", i)
 		switch u, err := url.Parse(page); {
 		case len(page) > maxPageBytes:
-			return pages, httpapi.RefuseField(field, written, fmt.Sprintf("is longer than %d bytes", maxPageBytes))
+			return pages, httpapi.RefuseField(field, written, "is longer than %d bytes", maxPageBytes)
 		case err != nil, u.Host == "", u.Scheme != "http" && u.Scheme != "https":
 			return pages, httpapi.RefuseField(field, written, "is not a valid URL, such as https://example.com/login")
 		case !slices.Contains(pages.URLs, page):

@@ -58,7 +58,7 @@ func TestAFailedUploadRaisesTheProblem(t *testing.T) {
 func TestATimeoutInTheQueueRaisesTheProblem(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		slow, sender := io.Pipe()
-		defer sender.Close()
+		defer func() { _ = sender.Close() }()
 		go b.upload(t.Context(), slow)
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

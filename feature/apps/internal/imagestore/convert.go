@@ -56,7 +56,7 @@ func (i *Store) convertInChild(ctx context.Context, c conversion) (converted, er
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
 	c.Scratch = filepath.Base(scratch)
-	return conversionJob(i.dir).Run(ctx, c, nil) //nolint:contextcheck // the child is killed when ctx ends
+	return conversionJob(i.dir).Run(ctx, c, nil)
 }
 
 func (i *Store) convertHere(ctx context.Context, c conversion) (converted, error) {
