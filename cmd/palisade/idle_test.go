@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
@@ -28,7 +29,7 @@ func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
 		})
 		for _, f := range features() {
 			for _, l := range f.New(node).Leading {
-				go func() { _ = monitor.Observe(f.Name, l)(t.Context()) }()
+				wait.Background(t, monitor.Observe(f.Name, l))
 			}
 		}
 		roundsAfter := func(span time.Duration) map[string]float64 {

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // An image that no app ever uses is the only work here. Before and after it, no loop may read the state.
@@ -27,7 +28,7 @@ func TestLoopsSleepWhileAppsAreNotUsed(t *testing.T) {
 		node.View = func() *fsm.View { reads.Add(1); return fleet.View() }
 		s := newService(node, &Config{})
 		for _, run := range []func(context.Context) error{s.catalogs.Run, s.files, s.linker.Run, s.placer.Run, s.issuer.Run, s.counter.Run} {
-			go func() { _ = run(t.Context()) }()
+			wait.Background(t, run)
 		}
 		wantIdle := func(joining string) {
 			synctest.Wait()

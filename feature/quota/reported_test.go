@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // reportingFleet has five nodes with ledgers but no kernels, in virtual time. n1 leads and has the API.
@@ -48,7 +49,7 @@ func newReportingFleet(t *testing.T) *reportingFleet {
 		loops = append(loops, f.wire(id, map[string]uint64{"n2": 1000, "n3": 200}[id])...)
 	}
 	for _, run := range loops {
-		go func() { _ = run(t.Context()) }()
+		wait.Background(t, run)
 	}
 	var err error
 	if f.api, err = httpapi.New(httpapi.Options{Backend: f, Routes: New().New(featuretest.Node(f, feature.Node{})).Routes}); err != nil {

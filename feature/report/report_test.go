@@ -30,6 +30,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // bed is a fleet of one node. Since yesterday, vm-N has the address 192.0.2.N and belongs to alice, but vm-3 was sold an hour ago.
@@ -84,7 +85,7 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		}
 		b.api = server.Handler()
 		for _, l := range slices.Concat(parts.Loops, parts.Leading) {
-			go func() { _ = l.Run(t.Context()) }()
+			wait.Background(t, l.Run)
 		}
 		test(t, b)
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"os"
 	"path/filepath"
 	"strings"
@@ -109,14 +110,12 @@ func TestDamageIsRepairedBeforeUseAndNeverSpreads(t *testing.T) {
 func TestTheScrubRepairsFilesThatNobodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, n := fleetWithDay(t, 3)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go func() { _ = n.Run(ctx) }()
-		for _, wait := range []time.Duration{2 * firstScrubAfter, scrubEvery} {
+		wait.Background(t, n.Run)
+		for _, pause := range []time.Duration{2 * firstScrubAfter, scrubEvery} {
 			f.must(overwrite(f.dayPath(n), flipped, 0))
-			time.Sleep(wait)
+			time.Sleep(pause)
 			if got, err := os.ReadFile(f.dayPath(n)); string(got) != billed {
-				t.Fatalf("after %v the disk has %q, %v", wait, got, err)
+				t.Fatalf("after %v the disk has %q, %v", pause, got, err)
 			}
 		}
 	})
