@@ -49,9 +49,7 @@ func TestBillsCountEachLedgerOnce(t *testing.T) {
 	run(t, f, s.config(), "n2", t.TempDir(), false)
 	bill := example(t, "Public traffic of each customer")
 	s.has("seller|1|5\n"+nasty+"|0|4", bill)
-	if text := a.problem("record_held"); text != "" {
-		t.Errorf("the problem stays: %s", text)
-	}
+	wait.Until(t, "the problem is over", func() bool { return a.problem("record_held") == "" })
 
 	a.stop()
 	s.stop()
