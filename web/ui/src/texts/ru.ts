@@ -148,7 +148,7 @@ export const ru: Texts = {
   },
   targets: { vm: 'Машина', prefix: 'Адрес', account: 'Клиент', list: 'Список' },
   states: { active: 'действует', pending: 'запланирована', lifted: 'снята', ended: 'истекла' },
-  vmStates: { declared: 'задана вручную', running: 'работает', migrating: 'переезжает', stopped: 'остановлена', lost: 'потеряна', gone: 'удалена' },
+  vmStates: { declared: 'добавлена', running: 'работает', migrating: 'переезжает', stopped: 'остановлена', lost: 'потеряна', gone: 'удалена' },
   restriction: { none: 'своих блокировок нет', partial: 'частично закрыта', full: 'отключена от сети', notYet: 'ещё не действует', wouldBe: (what) => `была бы ${what}`, notLifted: 'возможно, ещё отключена', planned: 'будет заблокирована', uncertain: 'неизвестно', away: (node) => `${node} не отвечает, поэтому неизвестно, проходят ли пакеты.`, stays: 'Остаётся ограничение:' },
   effects: {
     mail: 'почта', more: (n) => `ещё ${n} ${plural(n, 'адрес', 'адреса', 'адресов')}`, of: (where, text) => `${where}: ${text}`,
