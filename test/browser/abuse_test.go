@@ -280,8 +280,15 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 		}
 		return nil
 	})
-	if mails := d.mailsTo("staff"); !strings.Contains(mails, "the customer says that they have fixed it") || strings.Contains(mails, "/c/") {
-		t.Errorf("the staff has %q", mails)
+	d.Eventually(t, "the staff are told of the fix and of the case's end", func() error {
+		mails := d.mailsTo("staff")
+		if !strings.Contains(mails, "the customer says that they have fixed it") || !strings.Contains(mails, "closed: reported brute force") {
+			return fmt.Errorf("they have %q", mails)
+		}
+		return nil
+	})
+	if mails := d.mailsTo("staff"); strings.Contains(mails, "/c/") {
+		t.Errorf("the staff have the customer's signed URL: %q", mails)
 	}
 	b.quiet()
 
