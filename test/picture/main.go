@@ -39,7 +39,7 @@ func run(args []string) error {
 	}
 	var png []byte
 	err = chromedp.Run(browser.Page,
-		chromedp.EmulateViewport(1440, 900),
+		chromedp.EmulateViewport(1440, 680),
 		chromedp.Navigate(args[0]),
 		chromedp.SendKeys("#user", "demo", chromedp.ByQuery),
 		chromedp.SendKeys("#password", password+kb.Enter, chromedp.ByQuery),
