@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/palisade/palisade/internal/testutil/wait"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 const billed, flipped = `{"out":12000000}`, `{"out":92000000}`
