@@ -321,6 +321,13 @@ func TestTheGateWaitsForTheKernel(t *testing.T) {
 			t.Error(err)
 		}
 		b.expectReports(t, "let in", "vm1 incoming armed")
+
+		b.bench.kernel.Mu.Lock()
+		clear(b.bench.kernel.Held) // another program has removed the elements
+		b.bench.kernel.Mu.Unlock()
+		if err := b.expect(t, time.Second); err == nil || errors.Is(err, ErrNotReady) {
+			t.Errorf("the kernel has lost a block of the guest, and it is let in: %v", err)
+		}
 	})
 }
 
