@@ -14,8 +14,9 @@ import (
 	"github.com/palisade/palisade/feature/sense/capture"
 )
 
-// TestOnlyTheFloodProvesItsSource sends real packets from three addresses to a guest: one sends requests by TCP, one only UDP, and the
-// third has a connection while somebody else sends UDP with its address. Only the first is proven to flood the guest.
+// TestOnlyTheFloodProvesItsSource sends real packets from four addresses to a guest: one sends requests by TCP, one only UDP, the
+// third has a connection while somebody else sends UDP with its address, and the fourth sends TCP requests that acknowledge what the guest
+// has never sent. Only the first is proven to flood the guest.
 func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 	if !ownNetwork(t) {
 		return
@@ -41,9 +42,18 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 		defer func() { _ = c.Close() }()
 		floods = append(floods, c)
 	}
+	run(t, "ip", "addr", "add", "10.0.0.5/24", "dev", "tap0")
+	guesses := netip.MustParseAddr("10.0.0.5")
+	raw, err := net.DialIP("ip4:tcp", &net.IPAddr{IP: guesses.AsSlice()}, &net.IPAddr{IP: net.IPv4(10, 0, 0, 2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = raw.Close() }()
+	guess := &layers.TCP{SrcPort: 4000, DstPort: 9001, ACK: true}
+	_ = guess.SetNetworkLayerForChecksum(&layers.IPv4{SrcIP: guesses.AsSlice(), DstIP: net.IPv4(10, 0, 0, 2)}) // never fails for IPv4
 	done := make(chan []netip.Addr)
 	go func() {
-		proven, err := capture.Prove(t.Context(), "tap0", []netip.Addr{talks, forged, customer}, 10)
+		proven, err := capture.Prove(t.Context(), "tap0", []netip.Addr{talks, forged, customer, guesses}, 10)
 		if err != nil {
 			t.Error(err)
 		}
@@ -69,6 +79,15 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 				if _, err := c.Write(b); err != nil {
 					t.Fatal(err)
 				}
+			}
+			guess.Ack += 1 << 21
+			request := gopacket.NewSerializeBuffer()
+			if err := gopacket.SerializeLayers(request, gopacket.SerializeOptions{FixLengths: true, ComputeChecksums: true}, guess,
+				gopacket.Payload(b)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := raw.Write(request.Bytes()); err != nil {
+				t.Fatal(err)
 			}
 		}
 	}
