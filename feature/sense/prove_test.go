@@ -15,8 +15,8 @@ import (
 )
 
 // TestOnlyTheFloodProvesItsSource sends real packets from four addresses to a guest: one sends requests by TCP, one only UDP, the
-// third has a connection while somebody else sends UDP with its address, and the fourth sends TCP requests that acknowledge what the guest
-// has never sent. Only the first is proven to flood the guest.
+// third has a connection while somebody else sends UDP with its address, and the fourth sends TCP requests without a connection, whose
+// acknowledgment number the guest repeats in its resets. Only the first is proven to flood the guest.
 func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 	if !ownNetwork(t) {
 		return
@@ -49,7 +49,7 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = raw.Close() }()
-	guess := &layers.TCP{SrcPort: 4000, DstPort: 9001, ACK: true}
+	guess := &layers.TCP{SrcPort: 4000, DstPort: 9001, ACK: true, Ack: 12345}
 	_ = guess.SetNetworkLayerForChecksum(&layers.IPv4{SrcIP: guesses.AsSlice(), DstIP: net.IPv4(10, 0, 0, 2)}) // never fails for IPv4
 	done := make(chan []netip.Addr)
 	go func() {
@@ -80,7 +80,6 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			guess.Ack += 1 << 21
 			request := gopacket.NewSerializeBuffer()
 			if err := gopacket.SerializeLayers(request, gopacket.SerializeOptions{FixLengths: true, ComputeChecksums: true}, guess,
 				gopacket.Payload(b)); err != nil {

@@ -17,6 +17,7 @@ type Headers struct {
 
 	end, acknowledged uint32 // of TCP: the sequence number after the packet's data, and the acknowledgment number
 	payload           int    // of TCP, in bytes
+	reset             bool   // of TCP: the flag RST
 	// keep is how many bytes at the beginning of the packet may be stored. The bytes after that may be private: over TCP, mail and old
 	// protocols send what people write as plain text.
 	keep int
@@ -58,7 +59,7 @@ func readHeaders(b []byte) Headers {
 // readProtocol parses the header that follows the IP header. length is how many bytes followed the IP header before the packet was
 // truncated.
 func (h *Headers) readProtocol(protocol byte, b []byte, length int) {
-	const tcpHeader, udpHeader, syn, ack = 20, 8, 0x02, 0x10
+	const tcpHeader, udpHeader, syn, rst, ack = 20, 8, 0x02, 0x04, 0x10
 	const icmpHeader, quoted = 8, 28 // an error quotes the beginning of the packet that it is about
 	switch protocol {
 	case unix.IPPROTO_TCP:
@@ -67,7 +68,7 @@ func (h *Headers) readProtocol(protocol byte, b []byte, length int) {
 			return
 		}
 		h.keep += max(int(b[12]>>4)*4, tcpHeader)
-		h.SYN, h.ACK = b[13]&syn != 0, b[13]&ack != 0
+		h.SYN, h.ACK, h.reset = b[13]&syn != 0, b[13]&ack != 0, b[13]&rst != 0
 		h.acknowledged = binary.BigEndian.Uint32(b[8:])
 		h.payload = max(0, length-int(b[12]>>4)*4)
 		h.end = binary.BigEndian.Uint32(b[4:]) + uint32(h.payload)
