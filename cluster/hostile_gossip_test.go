@@ -22,6 +22,7 @@ import (
 
 // The first bytes of memberlist's messages.
 const (
+	gossipIndirect = 1 // asks the receiver to ping another node
 	gossipAlive    = 4
 	gossipDead     = 5
 	gossipPushPull = 6
@@ -149,6 +150,26 @@ func (f *fleet) gossips(t *testing.T, e *toldHints, vm string) {
 	}
 }
 
+// ignoresClearPing asks a node in clear text to ping the sender. The first byte of this message equals the version of an encrypted one, so
+// it passes the port's filter, and only memberlist's own check refuses it.
+func ignoresClearPing(t *testing.T, to string) {
+	t.Helper()
+	udp, err := net.Dial("udp", to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer udp.Close()
+	self := udp.LocalAddr().(*net.UDPAddr)
+	request := pack("SeqNo", 1, "Target", []byte(self.IP), "Port", self.Port, "Node", "stranger")
+	if _, err := udp.Write(append([]byte{gossipIndirect}, request...)); err != nil {
+		t.Fatal(err)
+	}
+	_ = udp.SetReadDeadline(time.Now().Add(time.Second))
+	if n, err := udp.Read(make([]byte, 1400)); !isTimeout(err) {
+		t.Errorf("the node answers a message in clear text with %d bytes: %v", n, err)
+	}
+}
+
 // TestSlowStrangersAtTheGossipPort: a sender without the gossip key changes nothing. The node reads little from each such sender, and
 // serves only a few at a time.
 func TestSlowStrangersAtTheGossipPort(t *testing.T) {
@@ -157,6 +178,7 @@ func TestSlowStrangersAtTheGossipPort(t *testing.T) {
 	key, foreign := f.born.keys.Keys[0].Key, noise(32)
 	e := f.listen(t)
 	f.gossips(t, e, "before")
+	ignoresClearPing(t, to)
 	sighting := hint(t, "strange")
 	full := packet(t, key, append([]byte{gossipUser}, sighting...))
 	// A genuine message with another version, which the tag does not cover.
