@@ -286,7 +286,7 @@ func TestLimitsOfLogins(t *testing.T) {
 		evil := newBrowser(s)
 		evil.from = "198.51.100.1:1"
 		tried := 0
-		for evil.login(t, "ann", "guess after guess").StatusCode == http.StatusUnauthorized {
+		for tried < 20 && evil.login(t, "ann", "guess after guess").StatusCode == http.StatusUnauthorized {
 			tried++
 		}
 		if tried != 5 {
@@ -314,7 +314,7 @@ func TestLimitsOfLogins(t *testing.T) {
 		decode[wire.Whoami](t, mine.login(t, "ann", rightPassword), 200)
 		// A stolen device cookie has a limit of its own.
 		tried = 0
-		for mine.login(t, "ann", "guess after guess").StatusCode == http.StatusUnauthorized {
+		for tried < 20 && mine.login(t, "ann", "guess after guess").StatusCode == http.StatusUnauthorized {
 			tried++
 		}
 		if tried != 10 {
