@@ -142,6 +142,7 @@ func TestSlowTheLeaderDiesWhenABlockIsDue(t *testing.T) {
 // After the network is healed, the fleet continues normally.
 func TestSlowWithoutQuorumABlockStartsAndNoneEnds(t *testing.T) {
 	l := sharedLab(t)
+	l.awaitThreeVoters(t)
 	f := l.Flows(t)
 	starting := f.UDP("guest1", "guest2") // on one node
 	ending := f.UDP("guest3", "guest4")   // on another
