@@ -239,6 +239,7 @@ func TestSlowANodeWhoseKernelDropsItComesBack(t *testing.T) {
 // the age of their state, and refuse writes with the reason. After the network is healed, everything continues by itself.
 func TestWithoutQuorum(t *testing.T) {
 	l := sharedLab(t)
+	l.awaitThreeVoters(t)
 	w := watch(t, l)
 	before := l.Rulesets(t)
 	for _, n := range []string{"node-1", "node-2"} {
