@@ -150,9 +150,11 @@ func (f *fleet) gossips(t *testing.T, e *toldHints, vm string) {
 	}
 }
 
-// ignoresClearPing asks a node in clear text to ping the sender. The first byte of this message equals the version of an encrypted one, so
-// it passes the port's filter, and only memberlist's own check refuses it.
-func ignoresClearPing(t *testing.T, to string) {
+// expectNoReplyToPlaintext sends a node an unencrypted request for an indirect ping, and fails the test if the node sends the ping.
+//
+// It uses this message type to test memberlist's GossipVerifyIncoming. Our own filter drops packets that don't begin with the encryption
+// version, 1. The type of an indirect ping is also 1, so the packet gets past that filter.
+func expectNoReplyToPlaintext(t *testing.T, to string) {
 	t.Helper()
 	udp, err := net.Dial("udp", to)
 	if err != nil {
@@ -166,7 +168,7 @@ func ignoresClearPing(t *testing.T, to string) {
 	}
 	_ = udp.SetReadDeadline(time.Now().Add(time.Second))
 	if n, err := udp.Read(make([]byte, 1400)); !isTimeout(err) {
-		t.Errorf("the node answers a message in clear text with %d bytes: %v", n, err)
+		t.Errorf("the node answers an unencrypted message with %d bytes: %v", n, err)
 	}
 }
 
@@ -178,7 +180,7 @@ func TestSlowStrangersAtTheGossipPort(t *testing.T) {
 	key, foreign := f.born.keys.Keys[0].Key, noise(32)
 	e := f.listen(t)
 	f.gossips(t, e, "before")
-	ignoresClearPing(t, to)
+	expectNoReplyToPlaintext(t, to)
 	sighting := hint(t, "strange")
 	full := packet(t, key, append([]byte{gossipUser}, sighting...))
 	// A genuine message with another version, which the tag does not cover.

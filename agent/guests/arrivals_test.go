@@ -323,10 +323,10 @@ func TestTheGateWaitsForTheKernel(t *testing.T) {
 		b.expectReports(t, "let in", "vm1 incoming armed")
 
 		b.bench.kernel.Mu.Lock()
-		clear(b.bench.kernel.Held) // another program has removed the elements
+		clear(b.bench.kernel.Held) // as if another program had flushed nftables
 		b.bench.kernel.Mu.Unlock()
 		if err := b.expect(t, time.Second); err == nil || errors.Is(err, ErrNotReady) {
-			t.Errorf("the kernel has lost a block of the guest, and it is let in: %v", err)
+			t.Errorf("want a refusal because the guest's block is missing from the kernel, got %v", err)
 		}
 	})
 }

@@ -14,9 +14,13 @@ import (
 	"github.com/palisade/palisade/feature/sense/capture"
 )
 
-// TestOnlyTheFloodProvesItsSource sends real packets from four addresses to a guest: one sends requests by TCP, one only UDP, the
-// third has a connection while somebody else sends UDP with its address, and the fourth sends TCP requests without a connection, whose
-// acknowledgment number the guest repeats in its resets. Only the first is proven to flood the guest.
+// TestOnlyTheFloodProvesItsSource checks that a source counts as genuine only if it sends its requests over a real TCP connection.
+// A guest gets packets from four addresses, and only the first may count:
+//
+//   - 10.0.0.1 sends requests over a TCP connection.
+//   - 10.0.0.3 sends only UDP, which anybody can forge.
+//   - 10.0.0.4 has a TCP connection, but most packets with its address are UDP.
+//   - 10.0.0.5 has no connection, and sends TCP segments with one made-up ACK number. The guest's resets echo that number.
 func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 	if !ownNetwork(t) {
 		return
@@ -43,17 +47,17 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 		floods = append(floods, c)
 	}
 	run(t, "ip", "addr", "add", "10.0.0.5/24", "dev", "tap0")
-	guesses := netip.MustParseAddr("10.0.0.5")
-	raw, err := net.DialIP("ip4:tcp", &net.IPAddr{IP: guesses.AsSlice()}, &net.IPAddr{IP: net.IPv4(10, 0, 0, 2)})
+	blindSender := netip.MustParseAddr("10.0.0.5")
+	raw, err := net.DialIP("ip4:tcp", &net.IPAddr{IP: blindSender.AsSlice()}, &net.IPAddr{IP: net.IPv4(10, 0, 0, 2)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = raw.Close() }()
-	guess := &layers.TCP{SrcPort: 4000, DstPort: 9001, ACK: true, Ack: 12345}
-	_ = guess.SetNetworkLayerForChecksum(&layers.IPv4{SrcIP: guesses.AsSlice(), DstIP: net.IPv4(10, 0, 0, 2)}) // never fails for IPv4
+	strayACK := &layers.TCP{SrcPort: 4000, DstPort: 9001, ACK: true, Ack: 12345}
+	_ = strayACK.SetNetworkLayerForChecksum(&layers.IPv4{SrcIP: blindSender.AsSlice(), DstIP: net.IPv4(10, 0, 0, 2)}) // can't fail
 	done := make(chan []netip.Addr)
 	go func() {
-		proven, err := capture.Prove(t.Context(), "tap0", []netip.Addr{talks, forged, customer, guesses}, 10)
+		proven, err := capture.Prove(t.Context(), "tap0", []netip.Addr{talks, forged, customer, blindSender}, 10)
 		if err != nil {
 			t.Error(err)
 		}
@@ -81,7 +85,7 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 				}
 			}
 			request := gopacket.NewSerializeBuffer()
-			if err := gopacket.SerializeLayers(request, gopacket.SerializeOptions{FixLengths: true, ComputeChecksums: true}, guess,
+			if err := gopacket.SerializeLayers(request, gopacket.SerializeOptions{FixLengths: true, ComputeChecksums: true}, strayACK,
 				gopacket.Payload(b)); err != nil {
 				t.Fatal(err)
 			}

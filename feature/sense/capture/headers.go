@@ -17,7 +17,7 @@ type Headers struct {
 
 	end, acknowledged uint32 // of TCP: the sequence number after the packet's data, and the acknowledgment number
 	payload           int    // of TCP, in bytes
-	reset             bool   // of TCP: the flag RST
+	reset             bool   // the TCP flag RST is set
 	// keep is how many bytes at the beginning of the packet may be stored. The bytes after that may be private: over TCP, mail and old
 	// protocols send what people write as plain text.
 	keep int

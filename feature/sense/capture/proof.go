@@ -50,7 +50,8 @@ func (p *proof) add(h *Headers, fromGuest bool) {
 	from, to := netip.AddrPortFrom(h.Source, h.SourcePort), netip.AddrPortFrom(h.Destination, h.DestinationPort)
 	tcp := h.Protocol == "TCP" && !h.Fragment
 	if fromGuest {
-		// A reset's sequence number is no secret: it is 0, or the acknowledgment number of the packet that caused it (RFC 9293, 3.5.2).
+		// Ignore resets, because a forger can predict their sequence numbers without seeing them. A reset echoes the ACK number of the
+		// packet that caused it, or uses 0 if that packet had none (RFC 9293, section 3.5.2).
 		if tcp && !h.reset {
 			p.sent[connection{to, from}] = h.end
 		}

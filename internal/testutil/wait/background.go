@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// Background runs a loop until the test ends, and ignores its error. The test waits for the loop to return before it runs the cleanups
-// that were registered earlier, so the loop can't write to a temporary directory while that is being removed.
+// Background calls run in a goroutine with the test's context, and ignores its error. When the test ends, it waits for run to return.
+//
+// Call it after t.TempDir. Cleanups run in reverse order, so the goroutine then stops before the directory is removed.
 func Background(t testing.TB, run func(context.Context) error) {
 	done := make(chan struct{})
 	go func() {
