@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// Loop declares a loop. Node and Reconcile are required. All its functions are called from the goroutine of Run, so they can share
-// variables without a lock.
+// Loop declares a loop. Node and Reconcile are required. Its functions never run at the same time, so they can share variables without a
+// lock. Events and While must not block, because one goroutine calls them for all loops of the node.
 type Loop struct {
 	Node *feature.Node
 
@@ -83,7 +83,7 @@ func (l Loop) Run(ctx context.Context) error {
 			next = sooner(next, l.Every-elapsed)
 		}
 		earliest := time.Now().Add(l.Pause)
-		l.wait(ctx, changes, next, suspended)
+		l.wait(ctx, &results.monitor.dispatcher, changes, next, suspended)
 		if rest := time.Until(earliest); rest > 0 {
 			loop.Sleep(ctx, rest)
 		}

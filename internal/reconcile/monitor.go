@@ -14,10 +14,12 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// Monitor has the metric and the problem of all loops of a node. It is safe for concurrent use.
+// Monitor has what all loops of a node share: their metric, their problem, and the dispatcher of changes. It is safe for concurrent use.
 type Monitor struct {
 	rounds  *prometheus.CounterVec
 	failing sync.Map // the text of the last error, by registration
+
+	dispatcher dispatcher
 }
 
 // NewMonitor returns a Monitor and registers its metric.

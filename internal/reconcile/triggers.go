@@ -3,11 +3,9 @@ package reconcile
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
 )
 
 // subscribe discards the pending triggers, which the coming round covers. It returns a watcher of all later changes, or nil if the loop
@@ -20,51 +18,52 @@ func (l Loop) subscribe(ctx context.Context) *fsm.Watcher {
 	if !l.followsEvents() && l.While == nil {
 		return nil
 	}
-	// A watcher notices the restore of an older state only after it has delivered a view. So let it deliver the current one.
-	changes := l.Node.Watch(max(l.Node.View().Index(), 1) - 1)
-	nonBlocking, cancel := context.WithCancel(ctx)
-	cancel()
-	_, _, _ = changes.Next(nonBlocking)
-	return changes
+	return watchFromNow(ctx, l.Node)
 }
 
 // wait returns when a trigger fires, when ctx ends, or after limit unless that is Idle. suspended means that While has returned false.
-func (l Loop) wait(ctx context.Context, changes *fsm.Watcher, limit time.Duration, suspended bool) {
+func (l Loop) wait(ctx context.Context, d *dispatcher, changes *fsm.Watcher, limit time.Duration, suspended bool) {
 	if limit != Idle {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
 	if !l.followsEvents() && !suspended {
-		l.awaitWake(ctx)
+		l.await(ctx, nil)
 		return
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var waking sync.WaitGroup
-	defer waking.Wait() // or the goroutine could swallow a value that is sent during the next round
-	defer cancel()
-	if l.Wake != nil {
-		waking.Go(func() {
-			l.awaitWake(ctx)
-			cancel()
-		})
-	}
+	throttled := l.Pause > 0 && !l.followsEvents() // While need not see each of many writes
 	for ctx.Err() == nil {
-		view, events, err := changes.Next(ctx)
-		if err != nil || slices.ContainsFunc(events, l.triggeredBy) || suspended && l.While(view) {
-			return // also if events were lost, because any of them may have been a trigger
-		}
-		if l.Pause > 0 && !l.followsEvents() {
-			loop.Sleep(ctx, l.Pause) // While need not see each of many writes
+		var due bool
+		matched, cancel := d.subscribe(ctx, l.Node, changes, func(c change) bool {
+			// Any of the lost events may have been a trigger.
+			due = c.lost || slices.ContainsFunc(c.events, l.triggeredBy) || suspended && l.While(c.view)
+			return due || throttled
+		})
+		changed := l.await(ctx, matched)
+		cancel()
+		if !changed || due || !l.pause(ctx) {
+			return
 		}
 	}
 }
 
-func (l Loop) awaitWake(ctx context.Context) {
+// await waits until done is closed. It returns false if Wake fires or ctx ends first.
+func (l Loop) await(ctx context.Context, done <-chan struct{}) bool {
 	select {
+	case <-done:
+		return true
 	case <-l.Wake:
 	case <-ctx.Done():
 	}
+	return false
+}
+
+// pause waits for the time Pause. It returns false if Wake fires first.
+func (l Loop) pause(ctx context.Context) bool {
+	paused, cancel := context.WithTimeout(ctx, l.Pause)
+	defer cancel()
+	return l.await(ctx, paused.Done())
 }
 
 func (l Loop) followsEvents() bool { return len(l.Kinds) > 0 || l.Events != nil }
