@@ -45,7 +45,7 @@ func (b *bench) watchIdleLeaders(ctx context.Context) (used [2]schedStat, err er
 	var leaders [2]int
 	for i, prefix := range []string{"palpair", "palearlier"} {
 		defer func() { err = errors.Join(err, sides[i].down(ctx)) }()
-		if err := sides[i].upOf(ctx, fleet.Options{Prefix: prefix, GuestsPerNode: -1}); err != nil {
+		if err := sides[i].upOf(ctx, fleet.Options{Nodes: 3, Prefix: prefix, GuestsPerNode: -1}); err != nil {
 			return used, err
 		}
 		if leaders[i], err = sides[i].leaderPID(ctx); err != nil {

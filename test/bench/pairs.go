@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -12,39 +14,66 @@ import (
 // pairs compares the latency of single blocks with that of an earlier release. The speed of the test machine varies more from second to
 // second than two releases differ. So both fleets run at the same time, and get a few blocks each in turn.
 func (b *bench) pairs(ctx context.Context) error {
-	const rounds = 5
 	if b.earlier == "" {
 		b.say("no comparison with an earlier release: that needs -earlier")
 		return nil
 	}
+	if err := b.compareLatency(ctx, "", nil); err != nil {
+		return err
+	}
+	return b.compareLatency(ctx, "with 1,000,000 prefixes: ", manyPrefixes(listEntries))
+}
+
+// compareLatency reports this build's latency relative to the earlier one's, while both block the list. The names of the figures begin with
+// label. The fleet that starts first is a few percent slower, whichever build it runs. So each round measures both orders, and takes the
+// geometric mean of their ratios.
+func (b *bench) compareLatency(ctx context.Context, label string, list []netip.Prefix) error {
+	const rounds = 3
 	var kernel, answer []float64
 	for range rounds {
-		ours, earlier, err := b.takeTurns(ctx)
+		ours, earlier, err := b.takeTurns(ctx, b.binary, b.earlier, list)
 		if err != nil {
 			return err
 		}
-		kernel = append(kernel, float64(quantile(ours.kernel, 0.5))/float64(quantile(earlier.kernel, 0.5)))
-		answer = append(answer, float64(quantile(ours.answer, 0.5))/float64(quantile(earlier.answer, 0.5)))
+		earlierFirst, oursSecond, err := b.takeTurns(ctx, b.earlier, b.binary, list)
+		if err != nil {
+			return err
+		}
+		kernel = append(kernel, math.Sqrt(ratioOfMedians(ours.kernel, earlier.kernel)*ratioOfMedians(oursSecond.kernel, earlierFirst.kernel)))
+		answer = append(answer, math.Sqrt(ratioOfMedians(ours.answer, earlier.answer)*ratioOfMedians(oursSecond.answer, earlierFirst.answer)))
 	}
-	b.report("request -> in all kernels, of the earlier release's, median of 5 pairs", median(kernel), "x", "<= 1")
+	b.report(label+"request -> in all kernels, of the earlier release's, median of 3 rounds", median(kernel), "x", "<= 1")
 	b.report("the same, lowest", slices.Min(kernel), "x", "")
 	b.report("the same, highest", slices.Max(kernel), "x", "")
-	b.report("request -> answer with all receipts, of the earlier release's, median", median(answer), "x", "<= 1")
+	b.report(label+"request -> answer with all receipts, of the earlier release's, median", median(answer), "x", "<= 1")
 	return nil
+}
+
+func ratioOfMedians(a, b []time.Duration) float64 {
+	return float64(quantile(a, 0.5)) / float64(quantile(b, 0.5))
 }
 
 // latencies has what oneByOne returns.
 type latencies struct{ kernel, answer []time.Duration }
 
-// takeTurns brings up a new fleet of each release, and measures single blocks in both.
-func (b *bench) takeTurns(ctx context.Context) (ours, earlier latencies, err error) {
+// takeTurns brings up a new fleet of each binary, blocks the list in both unless it is empty, and measures single blocks.
+func (b *bench) takeTurns(ctx context.Context, firstBinary, secondBinary string, list []netip.Prefix) (first, second latencies, err error) {
 	const turns, blocks = 60, 9
 	sides := [2]*bench{{options: b.options}, {options: b.options}}
-	sides[1].binary = b.earlier
-	for i, prefix := range []string{"palpair", "palearlier"} {
+	sides[0].binary, sides[1].binary = firstBinary, secondBinary
+	for i, prefix := range []string{"palpair1", "palpair2"} {
 		defer func() { err = errors.Join(err, sides[i].down(ctx)) }()
-		if err := sides[i].upOf(ctx, fleet.Options{Prefix: prefix, GuestsPerNode: -1}); err != nil {
-			return ours, earlier, err
+		if err := sides[i].upOf(ctx, fleet.Options{Nodes: 3, Prefix: prefix, GuestsPerNode: -1}); err != nil {
+			return first, second, err
+		}
+		if len(list) == 0 {
+			continue
+		}
+		if _, err := sides[i].blockedList(ctx); err != nil {
+			return first, second, err
+		}
+		if _, _, err := sides[i].loadList(ctx, list); err != nil {
+			return first, second, err
 		}
 	}
 	var took [2]latencies
@@ -52,7 +81,7 @@ func (b *bench) takeTurns(ctx context.Context) (ours, earlier latencies, err err
 		i := turn % 2
 		kernel, answer, err := sides[i].oneByOne(ctx, blocks)
 		if err != nil {
-			return ours, earlier, err
+			return first, second, err
 		}
 		took[i].kernel, took[i].answer = append(took[i].kernel, kernel...), append(took[i].answer, answer...)
 	}
