@@ -9,21 +9,22 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// change is a new state, and the events that led to it.
+// change describes one or more writes to the replicated state: the state after them, and the events that they caused.
 type change struct {
 	view   *fsm.View
 	events []*fsm.Event
 	lost   bool // events are missing, or an older state was restored
 }
 
-// dispatcher runs the filters of all waiting loops of a node in one goroutine, and wakes only the loops that a change concerns. If each
-// loop watched the state itself, every write would wake dozens of goroutines just when a block is on its way to the kernel.
+// dispatcher watches the replicated state on behalf of all loops of a node. Each waiting loop registers a filter. After a write, the
+// dispatcher calls these filters and wakes only the loops whose filter returns true. If each loop watched the state itself, every write
+// would wake all their goroutines, which would delay new blocks on their way to the kernel.
 //
-// The goroutine runs while any loop is waiting. The zero value is ready for use.
+// The dispatcher starts its goroutine when the first loop subscribes, and stops it when the last one unsubscribes. It needs no constructor.
 type dispatcher struct {
 	mu      sync.Mutex
 	waiters map[*waiter]struct{}
-	changes *fsm.Watcher // of the changes that the waiters have not seen yet
+	changes *fsm.Watcher // delivers the changes that the waiters have not seen yet
 	stop    context.CancelFunc
 }
 
@@ -34,8 +35,9 @@ type waiter struct {
 	done    bool          // whether matched is closed
 }
 
-// subscribe returns a channel that is closed as soon as filter returns true for a change. The changes that missed has not delivered yet
-// count, too. The caller must call cancel; once that has returned, filter is not running and will not be called again.
+// subscribe returns a channel that is closed as soon as filter returns true for a change. The argument missed is a watcher that the loop
+// created before its last round, so that filter also sees the writes made during that round. The caller must call cancel. After cancel has
+// returned, filter is not running and will not be called again.
 func (d *dispatcher) subscribe(
 	ctx context.Context, n *feature.Node, missed *fsm.Watcher, filter func(change) bool,
 ) (matched <-chan struct{}, cancel func()) {
@@ -62,10 +64,11 @@ func (d *dispatcher) remove(w *waiter) {
 	}
 }
 
-// start starts the goroutine. The caller holds mu.
+// start launches the goroutine that calls dispatch after each write. The caller must hold d.mu.
 func (d *dispatcher) start(ctx context.Context, n *feature.Node) {
-	// The goroutine blocks on a watcher without holding the lock, so it needs one of its own. It may outlive the loop that starts it.
+	// d.changes may be used only with d.mu held, and the goroutine must not hold d.mu while it waits. So it waits on a second watcher.
 	wakeUps := watchFromNow(ctx, n)
+	// Other loops still need the goroutine after the calling loop has ended, so it must not stop when ctx is canceled.
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	d.waiters, d.changes, d.stop = map[*waiter]struct{}{}, watchFromNow(ctx, n), stop
 	go func() {
@@ -80,7 +83,7 @@ func (d *dispatcher) start(ctx context.Context, n *feature.Node) {
 	}()
 }
 
-// dispatch offers the pending change, if there is one, to all waiters. The caller holds mu.
+// dispatch calls the filter of every waiter if the state has changed since the last call. The caller must hold d.mu.
 func (d *dispatcher) dispatch(ctx context.Context) {
 	if c, ok := poll(ctx, d.changes); ok {
 		for w := range d.waiters {
@@ -104,7 +107,7 @@ func watchFromNow(ctx context.Context, n *feature.Node) *fsm.Watcher {
 	return changes
 }
 
-// poll returns the watcher's next change without waiting. ok is false if there is none.
+// poll is a non-blocking w.Next. It returns false if the state has not changed since w was last read.
 func poll(ctx context.Context, w *fsm.Watcher) (c change, ok bool) {
 	nonBlocking, cancel := context.WithCancel(ctx)
 	cancel()

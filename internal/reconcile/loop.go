@@ -11,8 +11,10 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// Loop declares a loop. Node and Reconcile are required. Its functions never run at the same time, so they can share variables without a
-// lock. Events and While must not block, because one goroutine calls them for all loops of the node.
+// Loop describes a background task of a feature, and when to run it. The fields Node and Reconcile are required.
+//
+// The callbacks Reconcile, Events and While of one Loop never run at the same time, so they can share variables without a lock. Events and
+// While must return quickly: one goroutine calls them for all loops of the node, so a slow one would delay every loop.
 type Loop struct {
 	Node *feature.Node
 

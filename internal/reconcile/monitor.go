@@ -14,7 +14,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// Monitor has what all loops of a node share: their metric, their problem, and the dispatcher of changes. It is safe for concurrent use.
+// Monitor is shared by all loops of a node. It counts their rounds in a metric, reports loops that keep failing, and holds the dispatcher
+// that wakes them when the state changes. It is safe for concurrent use.
 type Monitor struct {
 	rounds  *prometheus.CounterVec
 	failing sync.Map // the text of the last error, by registration

@@ -32,7 +32,8 @@ func (l Loop) wait(ctx context.Context, d *dispatcher, changes *fsm.Watcher, lim
 		l.await(ctx, nil)
 		return
 	}
-	throttled := l.Pause > 0 && !l.followsEvents() // While need not see each of many writes
+	// A loop that waits only for l.While to become true calls it at most once per l.Pause, however many writes there are.
+	throttled := l.Pause > 0 && !l.followsEvents()
 	for ctx.Err() == nil {
 		var due bool
 		matched, cancel := d.subscribe(ctx, l.Node, changes, func(c change) bool {
@@ -48,7 +49,7 @@ func (l Loop) wait(ctx context.Context, d *dispatcher, changes *fsm.Watcher, lim
 	}
 }
 
-// await waits until done is closed. It returns false if Wake fires or ctx ends first.
+// await returns true when the channel done is closed. It returns false if a value arrives on l.Wake, or ctx ends, before that.
 func (l Loop) await(ctx context.Context, done <-chan struct{}) bool {
 	select {
 	case <-done:
@@ -59,7 +60,7 @@ func (l Loop) await(ctx context.Context, done <-chan struct{}) bool {
 	return false
 }
 
-// pause waits for the time Pause. It returns false if Wake fires first.
+// pause sleeps for l.Pause. If a value arrives on l.Wake meanwhile, it returns false at once.
 func (l Loop) pause(ctx context.Context) bool {
 	paused, cancel := context.WithTimeout(ctx, l.Pause)
 	defer cancel()

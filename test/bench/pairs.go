@@ -24,9 +24,11 @@ func (b *bench) pairs(ctx context.Context) error {
 	return b.compareLatency(ctx, "with 1,000,000 prefixes: ", manyPrefixes(listEntries))
 }
 
-// compareLatency reports this build's latency relative to the earlier one's, while both block the list. The names of the figures begin with
-// label. The fleet that starts first is a few percent slower, whichever build it runs. So each round measures both orders, and takes the
-// geometric mean of their ratios.
+// compareLatency reports how long a block takes in this build, relative to the earlier build. Both fleets also block the prefixes in list.
+// label is put before the name of each figure.
+//
+// With a large list, the fleet that starts first is about 5 % slower, whichever build it runs. So each round measures both orders, and
+// takes the geometric mean of the two ratios.
 func (b *bench) compareLatency(ctx context.Context, label string, list []netip.Prefix) error {
 	const rounds = 3
 	var kernel, answer []float64
@@ -56,7 +58,8 @@ func ratioOfMedians(a, b []time.Duration) float64 {
 // latencies has what oneByOne returns.
 type latencies struct{ kernel, answer []time.Duration }
 
-// takeTurns brings up a new fleet of each binary, blocks the list in both unless it is empty, and measures single blocks.
+// takeTurns starts one fleet with each binary. If list has prefixes, it blocks them in both fleets. Then it adds blocks to the two fleets
+// in turn, and returns how long each block took.
 func (b *bench) takeTurns(ctx context.Context, firstBinary, secondBinary string, list []netip.Prefix) (first, second latencies, err error) {
 	const turns, blocks = 60, 9
 	sides := [2]*bench{{options: b.options}, {options: b.options}}
