@@ -77,6 +77,9 @@ type Report struct {
 	// Found is true if the driver has just found its hypervisor again and has listed everything anew. A migration to here that began
 	// earlier and is not in this report is no longer under way.
 	Found bool
+	// Deleted has the sorted ids of VMs that the platform has certainly destroyed since the last report, as opposed to VMs that are only
+	// missing here. An id can be in VMs too, if another VM has got it meanwhile. Drivers that can't tell the difference leave it empty.
+	Deleted []string
 }
 
 // Driver watches one hypervisor.
