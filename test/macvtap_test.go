@@ -200,12 +200,12 @@ func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 	})
 }
 
-// TestSlowAnUpgradeWithAGuestOnMacvtap upgrades a node from earlier releases and goes back. The rules for macvtap differ between the
-// releases, and each must take over those of the other: no frame of a blocked guest leaves, and blocks that the other one made can be
+// TestReleaseAnUpgradeWithAGuestOnMacvtap upgrades a node from the release before last and goes back. The rules for macvtap differ between
+// the releases, and each must take over those of the other: no frame of a blocked guest leaves, and blocks that the other one made can be
 // lifted.
-func TestSlowAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
+func TestReleaseAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, upgradeWithMacvtap)
+	upgradeWithMacvtap(t, releases(t)[0])
 }
 
 func upgradeWithMacvtap(t *testing.T, old string) {

@@ -62,11 +62,11 @@ compile() {
 		go list -export -test ./... > /dev/null && upgrade_builds &&
 			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
 		;;
-	release) previous '1p;3,$p' ;;
+	release) previous p ;;
 	soak | storms) race_agent ;;
 	esac
 }
-upgrade_builds() { previous 1,2p && go list -export -tags nextformat ./cmd/palisade > /dev/null; } # the versions that upgrade tests run
+upgrade_builds() { previous 1p && go list -export -tags nextformat ./cmd/palisade > /dev/null; } # the versions that upgrade tests run
 race_agent() { make -s --no-print-directory build-race; }
 
 format() {
@@ -134,8 +134,8 @@ package() { slower $debian; }
 slow_platforms() { slower -p 1 $(having TestSlow $platforms); }
 platforms() { isolated -p 1 $platforms; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
-slow_fleet() { previous 2p && slower ./test -skip "$(slow_parallel_tests)"; }
-slow_parallel() { previous 2p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
+slow_fleet() { previous 1p && slower ./test -skip "$(slow_parallel_tests)"; }
+slow_parallel() { previous 1p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
 slow_parallel_tests() {
 	echo "^($(grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | paste -sd '|'))\$"
 }
@@ -159,7 +159,7 @@ browser_half() { # 1 or 2
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian) -skip=^TestReleaseTheDemo; }
 release_demo() { for_release ./test/readme; }
-release_upgrade() { previous '3,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak)'; }
+release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
 release_soak() { previous 1p && isolated -run=^TestReleaseSoak ./test; }
 

@@ -42,12 +42,7 @@ func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	upgradeAndBack(t, releases(t)[0])
 }
 
-func TestSlowUpgradesFromEarlierReleasesAndBack(t *testing.T) {
-	t.Parallel()
-	forEachRelease(t, upgradeAndBack)
-}
-
-func TestReleaseUpgradesFromTheOldestReleasesAndBack(t *testing.T) {
+func TestReleaseUpgradesFromEarlierReleasesAndBack(t *testing.T) {
 	forEachRelease(t, upgradeAndBack)
 }
 
