@@ -7,7 +7,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help go build build-race stress package release demo demo-down deps check test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race stress package release demo demo-down deps check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -45,6 +45,9 @@ deps: go ## install the Debian packages that the tests need
 
 check: go ## format, vet, and the tests that need no root
 	@test/run.sh check
+
+test-changed: go ## the tests of make check, only for packages that changed since BASE (default: the upstream branch) and their importers
+	@test/run.sh changed
 
 test: go ## as root, about 11 minutes: what a change is likely to break, on real fleets, with real packets
 	@[ "$$(id -u)" = 0 ] || { echo "make test needs root; without it, run make check" >&2; exit 2; }

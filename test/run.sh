@@ -2,6 +2,7 @@
 # Runs the test suite. test/stages.sh has the stages, and CONTRIBUTING.md says what belongs to which tier.
 #
 #   test/run.sh check            no root: format, vet, the tests that need no root
+#   test/run.sh changed          no root: of these tests, those of changed packages and their importers
 #   test/run.sh test             as root: what a change is likely to break, on real fleets
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
@@ -19,7 +20,7 @@ cd "$(dirname "$0")/.."
 . test/report.sh
 
 tier=${1:-}
-[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,15p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,16p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
 read -ra queue <<< "${*:-${tiers[$tier]}}"
 for name in "${queue[@]}"; do
@@ -27,9 +28,10 @@ for name in "${queue[@]}"; do
 done
 jobs=${JOBS:-$(nproc)}
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || { echo "test: JOBS is '$jobs'; give the number of stages that run at the same time, such as 2" >&2; exit 2; }
-[ $# = 0 ] && [ "$tier" != check ] || jobs=1
+needs_root() { [ "$tier" != check ] && [ "$tier" != changed ]; }
+[ $# = 0 ] && needs_root || jobs=1
 
-if [ "$tier" != check ]; then
+if needs_root; then
 	[ "$(id -u)" = 0 ] || { echo "test: run as root: the suite makes network namespaces and nftables rules (make check needs no root)" >&2; exit 2; }
 	export PALISADE_TEST_STRICT=1 # a test that lacks root or a program fails instead of being skipped
 	# A test on a full disk fails with an error that does not name the disk.
@@ -63,7 +65,7 @@ stage() { # NAME: runs the stage, prints its result and time, and writes the res
 	[ "$code" = 0 ] || [ "$jobs" = 1 ] || reasons "$results/$1.log" | sed 's/^/    /'
 }
 
-[ $# != 0 ] || [ "$tier" = check ] || stage compile
+[ $# != 0 ] || ! needs_root || stage compile
 for name in "${queue[@]}"; do
 	if [[ " $alone " = *" $name "* ]]; then
 		stage "$name"

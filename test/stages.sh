@@ -4,6 +4,7 @@
 # The stages of each tier, in the order in which they start. Long ones come first, so that none runs alone at the end.
 declare -A tiers=(
 	[check]="format vet rootless"
+	[changed]="changed"
 	[test]="fleet qemu browser kernel system unit generated format"
 	[rest]="race storm slow_platforms slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises workflow vuln"
 	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_promises"
@@ -75,7 +76,14 @@ format() {
 	[ -z "$files" ] || { printf 'gofmt would change:\n%s\n' "$files"; return 1; }
 }
 vet() { go vet ./...; } # only for make check: the linter has all checks of vet
-rootless() { hide=skipped gotest -short -skip='^Test(Slow|Release)' -timeout=20m ./...; }
+short() { hide=skipped gotest -short -skip='^Test(Slow|Release)' -timeout=20m "$@"; }
+rootless() { short ./...; }
+changed() { # those of rootless that a change since BASE can affect
+	local base=${BASE:-$(git merge-base HEAD '@{upstream}' 2> /dev/null || echo HEAD)} packages
+	packages=$(test/changed-packages.sh "$base") || return
+	[ -n "$packages" ] || { echo "no package has changed since $base"; return; }
+	short $packages
+}
 unit() { # Go's cache has the results of packages that did not change
 	gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure) || return
 	gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm # in a build that knows one more format
