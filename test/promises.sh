@@ -54,9 +54,10 @@ go_names() { # apidiff leaves out packages below internal. fsm.Format and wire.K
 		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds): value changed/d' || { cat "$work/log" >&2; return 1; }
 }
 
-http_api() {
+http_api() { # documents up to 0.6 lack the maximum of 16-bit fields, although larger values were refused
 	"$(go -C test/tools tool -n oasdiff)" breaking --severity-levels test/tools/oasdiff-levels.txt --format singleline --color never \
-		"$source/docs/openapi.json" docs/openapi.json | sed -nE 's/^(error|warning) at .*, in API (.*\[[a-z-]+\])\..*/\2/p'
+		"$source/docs/openapi.json" docs/openapi.json | sed -nE 's/^(error|warning) at .*, in API (.*\[[a-z-]+\])\..*/\2/p' |
+		sed '/ max was set to `65535\.00` /d'
 }
 
 lists() { # tests compare these lists with the build. So it remains to check that nobody has deleted a line
