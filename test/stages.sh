@@ -40,10 +40,25 @@ impure() {
 	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testutil/testenv .*|\1|p'
 }
 pure() { without_fleet | grep -vxF "$(impure)"; }
-raced="./cluster ./agent ./agent/enforcing ./agent/guests ./httpapi ./httpapi/internal/receipts ./feature/... ./internal/restrict"
+
+# The race detector runs on every package, except for these reasons:
+not_raced="./test/... ./deploy/... ./cmd/palisade ./billing/..." # they mostly drive other programs. The storm's agents have the detector
+not_raced+=" ./enforce/nft"                                      # minutes of packets through the kernel. agent/enforcing runs its code
+not_raced+=" ./internal/testutil/probe"                          # it sends floods for other tests
+concurrent() { # DIRECTORY: fails if neither the code nor the tests use goroutines, locks, loops or servers
+	grep -qE '^\s*go |\.Go\(|\bchan\b|"(sync|sync/atomic|testing/synctest|net/http/httptest)"|/(reconcile|featuretest)"' "$1"/*.go
+}
+raced() {
+	local dir
+	for dir in $(having Test ./... | grep -vxF "$(go list -f '{{.Dir}}' $not_raced)"); do
+		! concurrent "$dir" || echo "$dir"
+	done
+}
 # Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
 without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
 without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
+without_race+='|AgainstModel|AgainstItsModel|^TestPrefixSet|OldCommandsMakeNothingNew|^Test(Objects|Lists)AreBounded|TheAuditTellsEverything'
+without_race+='|ManyBlocksOnAList'
 # These run their own program in a container, which has no C library for the race detector.
 without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
 
@@ -61,7 +76,7 @@ compile() {
 	test) go list -export -test ./... > /dev/null && previous 1p ;;
 	rest)
 		go list -export -test ./... > /dev/null && upgrade_builds &&
-			race_agent && CGO_ENABLED=1 go list -race -export -test $raced > /dev/null
+			race_agent && CGO_ENABLED=1 go list -race -export -test $(raced) > /dev/null
 		;;
 	release) previous p ;;
 	soak | storms) race_agent ;;
@@ -124,7 +139,7 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_race" $raced; }
+race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_race" $(raced); }
 slow() { slower $(having TestSlow $(without_fleet)); }
 fuzz() { nice test/fuzz.sh 2000x; }
 workflow() { go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
