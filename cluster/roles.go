@@ -93,7 +93,7 @@ func (c *Cluster) streamCommits(ctx context.Context, r *running) {
 }
 
 func (c *Cluster) publishProgress(r *running) {
-	leader, term, contact := c.leader(), r.raft.CurrentTerm(), r.transport.LastContact()
+	leader, term, contact := c.leader(), r.raft.CurrentTerm(), r.transport.LastReplicated()
 	commit, proven := r.transport.Commits.Committed()
 	if r.leadership.current() != nil {
 		commit, proven, contact = r.raft.CommitIndex(), true, time.Now()

@@ -52,6 +52,9 @@ func (c *Cluster) standing() fsm.Status {
 		}
 		return s
 	}
+	if commit, proven := r.transport.Commits.Committed(); proven {
+		s.CommitIndex = max(s.CommitIndex, commit) // raft's own index ends with this node's log
+	}
 	s.LastContact = r.transport.LastContact()
 	if r.leadership.endedAt().After(s.LastContact) {
 		s.LastContact = r.leadership.endedAt()

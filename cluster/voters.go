@@ -158,8 +158,8 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 			c.Current = c.Alive && now.After(t.skipUntil[id])
 		default:
 			// No node counts as dead before this leader has had the time to hear from it. Only contact by raft counts, because a node that
-			// is alive by gossip alone can't vote.
-			heard := slices.MaxFunc([]time.Time{t.r.transport.Answered(raft.ServerID(id)), term.since, t.since(id, role)}, time.Time.Compare)
+			// is alive by gossip alone can't vote. Nor is a node of use that answers heartbeats but does not get the log.
+			heard := slices.MaxFunc([]time.Time{t.r.transport.KeptUp(raft.ServerID(id)), term.since, t.since(id, role)}, time.Time.Compare)
 			c.Dead = now.Sub(heard)
 			if c.Alive = c.Dead < t.c.timing.Heartbeat; c.Alive {
 				c.Dead = 0

@@ -124,7 +124,7 @@ func whyRemoved(c Candidate, patience time.Duration) string {
 	case c.Barred:
 		return "it is drained, or it is not a member of the fleet"
 	case !c.Alive && c.Dead >= patience:
-		return fmt.Sprintf("it has not been heard for %s", c.Dead.Round(time.Second))
+		return fmt.Sprintf("it has been unreachable or behind for %s", c.Dead.Round(time.Second))
 	default:
 		return "others vote in its place"
 	}

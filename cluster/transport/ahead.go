@@ -2,6 +2,7 @@ package transport
 
 import (
 	"runtime"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -63,12 +64,12 @@ func (l *AheadLogs) previous(entries []*raft.Log) (term uint64, ok bool) {
 }
 
 // sendAhead sends new entries of this leader to each follower. A follower whose answer to the last such message is still missing is left
-// out. A follower that lacks the entry before them refuses them.
+// out, and so is one that lags and needs its link to catch up. A follower that lacks the entry before them refuses them.
 func (t *Transport) sendAhead(entries []*raft.Log, previous uint64) {
 	first := entries[0]
 	for _, id := range t.led(first.Term) {
 		s, ok := t.template(id, first.Term)
-		if !ok || !t.beginAhead(id) {
+		if !ok || time.Since(s.progress.reached) > staleAfter || !t.beginAhead(id) {
 			continue
 		}
 		t.wg.Go(func() {

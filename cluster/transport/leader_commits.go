@@ -2,6 +2,7 @@ package transport
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,6 +24,8 @@ type LeaderCommits struct {
 	proof   uint64 // the index that the leader confirmed in this term, after the last silence
 	proven  bool   // proof is set
 	silence uint64 // counts silences
+
+	received time.Time // when raft last accepted a message other than a heartbeat
 }
 
 // forget discards what is known, after a silence in which the leader may have committed anything.
@@ -42,6 +45,9 @@ func (f *LeaderCommits) note(req *raft.AppendEntriesRequest) {
 	if req.Term < f.term {
 		return
 	}
+	if !isHeartbeat(req) {
+		f.received = time.Now()
+	}
 	own := func(index, term uint64) {
 		if term == f.term && index > 0 && (f.start == 0 || index < f.start) {
 			f.start = index
@@ -59,11 +65,11 @@ func (f *LeaderCommits) note(req *raft.AppendEntriesRequest) {
 }
 
 // Committed returns what the present leader is known to have committed. It returns false if nothing is proven since the leader took over,
-// or since the last silence.
+// or since the last silence, and while only heartbeats arrive.
 func (f *LeaderCommits) Committed() (uint64, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.proven || f.commit == 0 {
+	if !f.proven || f.commit == 0 || time.Since(f.received) > staleAfter {
 		return 0, false
 	}
 	return max(f.commit, f.proof), true

@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"sync"
@@ -17,7 +18,7 @@ import (
 // errNotVoting refuses a vote that this node must not ask for or give yet.
 var errNotVoting = errors.New("this node may lack what it once acknowledged and does not vote before the leader has brought it up to date")
 
-// Transport wraps raft's network transport. It does not change raft's messages, but it keeps this node out of elections while Gated is set,
+// Transport wraps raft's network transport. It limits the size of raft's messages, keeps this node out of elections while Gated is set,
 // and repeats failed calls to followers that are away (see hold). It records in which term this node leads and which headers it sends (for
 // the commit notices), what the leader has committed (for CaughtUp), and when each node was last heard.
 type Transport struct {
@@ -53,6 +54,8 @@ type template struct {
 	header raft.RPCHeader
 	term   uint64
 	commit uint64 // highest LeaderCommitIndex sent in the term
+
+	progress progress
 }
 
 var (
@@ -186,11 +189,12 @@ func (t *Transport) note(id raft.ServerID, target raft.ServerAddress, req *raft.
 	defer t.mu.Unlock()
 	s := t.sent[id]
 	if s == nil || s.term < req.Term || s.target != target {
-		s = &template{target: target, header: req.RPCHeader, term: req.Term}
+		s = &template{target: target, header: req.RPCHeader, term: req.Term, progress: progress{reached: time.Now()}}
 		t.sent[id] = s
 	}
 	if s.term == req.Term {
 		s.commit = max(s.commit, req.LeaderCommitIndex)
+		s.progress.goal = cmp.Or(s.progress.goal, req.LeaderCommitIndex)
 	}
 }
 
@@ -239,8 +243,8 @@ func (t *Transport) removed(id raft.ServerID) bool {
 	return t.gone[id]
 }
 
-// AppendEntries implements raft.Transport.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
+// send sends one message, and records the follower's response.
+func (t *Transport) send(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	t.note(id, target, req)
 	err := t.Transport.AppendEntries(id, target, req, resp)
@@ -252,6 +256,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		t.mu.Lock()
 		t.answers[id] = time.Now()
 		t.mu.Unlock()
+		if resp.Success {
+			t.acknowledged(id, req)
+		}
 	}
 	return err
 }
@@ -261,27 +268,6 @@ func (t *Transport) Answered(id raft.ServerID) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.answers[id]
-}
-
-// AppendEntriesPipeline implements raft.Transport.
-func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	p, err := t.Transport.AppendEntriesPipeline(id, target)
-	if err != nil {
-		return nil, err
-	}
-	return &pipeline{AppendPipeline: p, transport: t, id: id, target: target}, nil
-}
-
-type pipeline struct {
-	raft.AppendPipeline
-	transport *Transport
-	id        raft.ServerID
-	target    raft.ServerAddress
-}
-
-func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	p.transport.note(p.id, p.target, req)
-	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
 // RequestVote implements raft.Transport.
