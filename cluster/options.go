@@ -95,7 +95,7 @@ type Timing struct {
 	StuckIO   time.Duration // a store call that takes longer ends the process; 5 s
 	StuckLead time.Duration // a leader that commits nothing for this long ends the process; 10 s
 	Handshake time.Duration // of a TLS connection; 5 s
-	Call      time.Duration // of a raft call to a peer, without the transfer of a snapshot; 3 s
+	Call      time.Duration // how long a raft call to a peer may make no progress; 3 s
 }
 
 func (t Timing) withDefaults() Timing {

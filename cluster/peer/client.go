@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/stall"
 )
 
 // keepIdle is how long a connection without calls stays open. One request, such as a block that waits for its receipts, can connect this
@@ -123,7 +124,7 @@ func (h *httpPeers) Call(ctx context.Context, id, verb string, req, resp proto.M
 		return fmt.Errorf("%s of peer %s: %w", verb, id, err)
 	}
 	defer res.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes+1))
+	data, err := io.ReadAll(io.LimitReader(stall.Reader(ctx, res.Body), maxResponseBytes+1))
 	if err == nil && len(data) > maxResponseBytes {
 		err = fmt.Errorf("answer of more than %d bytes", maxResponseBytes)
 	}

@@ -23,6 +23,10 @@ func (p *Port) dial(ctx context.Context, id, address, proto string) (*tls.Conn, 
 	if err != nil {
 		return nil, err
 	}
+	tuneSocket(tcp)
+	if proto == identity.ProtoRaft {
+		tcp = &progressConn{Conn: tcp}
+	}
 	raw := &peerConn{Conn: tcp, port: p}
 	p.mu.Lock()
 	p.conns[raw] = struct{}{}

@@ -214,6 +214,7 @@ func (p *Port) start(raw net.Conn, server *tls.Config) {
 
 // admit handles a new connection. It calls leave after the handshake.
 func (p *Port) admit(raw *peerConn, host string, leave func(), server *tls.Config) {
+	tuneSocket(raw.Conn)
 	conn := tls.Server(raw, server)
 	ctx, cancel := context.WithTimeout(p.ctx, p.opts.Handshake)
 	defer cancel()

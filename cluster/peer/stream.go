@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -20,8 +22,9 @@ const (
 	maxFrame = MaxCommandBytes + 64<<10
 	// maxUpFrame limits a message of a non-voter.
 	maxUpFrame = 4 << 10
-	// takeTime is how long a non-voter may leave a message unread before its connection is closed.
-	takeTime = 10 * time.Second
+	// takeTime is how long a non-voter may take to read pieceBytes of a message before its connection is closed.
+	takeTime   = 10 * time.Second
+	pieceBytes = 32 << 10
 )
 
 // Upstream is the non-voter's end of a stream. Send and Receive may be called concurrently with each other. Receive blocks. Close ends both
@@ -72,6 +75,8 @@ type httpUpstreamConn struct {
 	cancel context.CancelFunc
 	body   io.ReadCloser
 
+	partial atomic.Int64 // bytes that have arrived of the next message
+
 	mu  sync.Mutex
 	out *io.PipeWriter
 }
@@ -120,8 +125,18 @@ func (u *httpUpstreamConn) Send(m *peerpb.FollowUp) error {
 
 func (u *httpUpstreamConn) Receive() (*peerpb.FollowDown, error) {
 	m := &peerpb.FollowDown{}
-	return m, ReadMessage(u.body, maxFrame, m)
+	defer u.partial.Store(0)
+	return m, ReadMessage(u, maxFrame, m)
 }
+
+func (u *httpUpstreamConn) Read(p []byte) (int, error) {
+	n, err := u.body.Read(p)
+	u.partial.Add(int64(n))
+	return n, err
+}
+
+// Partial returns how many bytes have arrived of the message that Receive waits for.
+func (u *httpUpstreamConn) Partial() int64 { return u.partial.Load() }
 
 func (u *httpUpstreamConn) Close() {
 	u.cancel()
@@ -136,11 +151,23 @@ type httpDownstreamConn struct {
 	rc *http.ResponseController
 }
 
-func (d *httpDownstreamConn) Send(m *peerpb.FollowDown) error {
-	if err := d.rc.SetWriteDeadline(time.Now().Add(takeTime)); err != nil {
-		return err
+// Write gives each piece its own deadline, so that a large message gets through a slow link.
+func (d *httpDownstreamConn) Write(p []byte) (written int, err error) {
+	for piece := range slices.Chunk(p, pieceBytes) {
+		if err := d.rc.SetWriteDeadline(time.Now().Add(takeTime)); err != nil {
+			return written, err
+		}
+		n, err := d.w.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
 	}
-	if err := WriteMessage(d.w, m); err != nil {
+	return written, nil
+}
+
+func (d *httpDownstreamConn) Send(m *peerpb.FollowDown) error {
+	if err := WriteMessage(d, m); err != nil {
 		return err
 	}
 	return d.rc.Flush()

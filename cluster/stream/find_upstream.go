@@ -51,6 +51,16 @@ func (l *upstream) read() {
 	}
 }
 
+// partial returns how many bytes have arrived of an incomplete message.
+func (l *upstream) partial() int64 {
+	if l != nil {
+		if conn, ok := l.conn.(interface{ Partial() int64 }); ok {
+			return conn.Partial()
+		}
+	}
+	return 0
+}
+
 // close ends the stream and waits for its reader.
 func (l *upstream) close() {
 	l.cancel()

@@ -19,12 +19,38 @@ type intake struct {
 	detached <-chan time.Time  // fires when the upstream has had no upstream for too long
 	sink     raft.SnapshotSink // of the snapshot that is being received, nil if there is none
 	left     uint64            // bytes of the snapshot that are still missing
+
+	arrived time.Time // when data was last seen to arrive
+	partial int64     // link.partial() at that time
+}
+
+// transferTimeouts is the number of heartbeat timeouts for which a transfer may stall. TCP pauses on a congested link, and giving up loses
+// what has arrived of a message or a snapshot.
+const transferTimeouts = 4
+
+// heard restarts the wait for the next message.
+func (in *intake) heard() {
+	in.arrived, in.partial = time.Now(), 0
+	in.silence.Reset(in.opts.Heartbeat)
+}
+
+// checkProgress is called when no message has arrived for a heartbeat timeout. It returns an error unless a transfer is still going on.
+func (in *intake) checkProgress() error {
+	partial := in.link.partial()
+	if partial != in.partial || len(in.link.frames) > 0 { // messages wait if this node is the slow one
+		in.arrived, in.partial = time.Now(), partial
+	} else if transferring := partial > 0 || in.sink != nil; !transferring || time.Since(in.arrived) >= transferTimeouts*in.opts.Heartbeat {
+		return fmt.Errorf("%s is silent", in.link.id)
+	}
+	in.silence.Reset(in.opts.Heartbeat)
+	return nil
 }
 
 // adopt starts to receive from an upstream.
 func (in *intake) adopt(l *upstream) {
 	in.link, in.detached = l, nil
-	in.silence.Reset(in.opts.Heartbeat)
+	in.current.Store(l)
+	in.heard()
 	l.reader.Go(func() {
 		room := in.opts.Server.Room() // it may have changed since the stream was opened
 		for {
@@ -68,7 +94,7 @@ func (in *intake) message(m *peerpb.FollowDown, open bool) error {
 	if !open {
 		return fmt.Errorf("%s: %w", in.link.id, in.link.err)
 	}
-	in.silence.Reset(in.opts.Heartbeat)
+	in.heard()
 	switch what := m.GetWhat().(type) {
 	case *peerpb.FollowDown_Beat:
 		if what.Beat.GetAttached() {

@@ -72,8 +72,10 @@ type NonVoter struct {
 	// better carries upstreams that are to replace the present one. The method scout sends them, and the method take receives them.
 	better chan *upstream
 	// idle reports that this node has processed everything that its upstream has sent.
-	idle     atomic.Bool
-	throttle throttle.Log
+	idle       atomic.Bool
+	current    atomic.Pointer[upstream] // the latest upstream, nil before the first
+	inSnapshot atomic.Bool              // a snapshot is being received
+	throttle   throttle.Log
 }
 
 // New returns a NonVoter and applies everything in its store. That needs no network.
@@ -156,6 +158,7 @@ func (f *NonVoter) take(ctx context.Context, l *upstream) error {
 		}
 		var err error
 		f.idle.Store(len(in.link.frames) == 0)
+		f.inSnapshot.Store(in.sink != nil)
 		select {
 		case <-changed:
 		case <-tick.C:
@@ -164,9 +167,7 @@ func (f *NonVoter) take(ctx context.Context, l *upstream) error {
 			compacted = nil
 			err = f.log.compacted(done)
 		case <-in.silence.C:
-			if len(in.link.frames) == 0 { // otherwise the upstream has sent something, and this node is too slow
-				err = fmt.Errorf("%s is silent", in.link.id)
-			}
+			err = in.checkProgress()
 		case <-in.detached:
 			err = fmt.Errorf("%s has lost its own upstream", in.link.id)
 		case <-ctx.Done():

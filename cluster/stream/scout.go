@@ -20,7 +20,9 @@ func (f *NonVoter) scout(ctx context.Context) {
 	var searches searchBudget
 	for loop.Sleep(ctx, scoutFirst/2+rand.N(scoutFirst)) {
 		k, index := f.view.now(), f.Index()
-		if !k.Attached {
+		partial := f.current.Load().partial()
+		largeTransfer := partial > batchBytes || f.inSnapshot.Load() // another upstream would have to start it again
+		if !k.Attached || largeTransfer {
 			continue
 		}
 		// The upstream is slow if it has still not sent entries that were committed at the last check, although this node has processed
@@ -35,6 +37,9 @@ func (f *NonVoter) scout(ctx context.Context) {
 			accept = func(b *peerpb.FollowBeat) bool { return stale || b.GetIndex() >= owed }
 			ask = f.candidates()
 			retryAt = now.Add(rest.Next()) // more and more rarely, because there may be no better one
+			if partial > 0 {
+				retryAt = now.Add(scoutEvery) // the slow link may be this node's own, and each change wastes the data in flight
+			}
 		case stale || slow:
 		case now.After(far):
 			far = now.Add(loop.Jitter(scoutEvery))

@@ -22,8 +22,8 @@ const (
 	FanOut = 12
 	// batchEntries and batchBytes limit one message with entries, except for a single large entry.
 	batchEntries = 256
-	batchBytes   = 512 << 10
-	chunkBytes   = 256 << 10 // of a snapshot
+	batchBytes   = 128 << 10
+	chunkBytes   = 64 << 10 // of a snapshot
 	// maxSnapshotsOut is how many non-voters are sent a snapshot at once.
 	maxSnapshotsOut = 2
 	// maxTry limits how many other nodes a full node names.
