@@ -21,6 +21,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	v.Status, v.Members, v.Health, v.Halted = m.cluster.Status, m.cluster.Members, m.cluster.Health, m.store.Halted
 	v.ClockOffset, v.Certificate = m.clock.Offset, m.certificateLife
 	v.Applied = func() uint64 { return m.store.View().Index() }
+	v.PeerApplied = w.reports.Applied
 	v.TokensEnding = func(now time.Time) string { return watchdog.TokensEnding(m.store.View(), now) }
 	v.SetAside = func() string { return asideWarning(m.cluster.Status().Aside) }
 	v.Blocks, v.Lists, v.Drifts = h.enforcer.StandingWithKept, h.lists.Standing, h.enforcer.Drifts()

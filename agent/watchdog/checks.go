@@ -53,6 +53,7 @@ type Vitals struct {
 	Halted           func() error
 	ClockOffset      func() (time.Duration, bool)
 	Applied          func() uint64                            // log index of the state
+	PeerApplied      func(node string) uint64                 // the same of another node, as last reported to this leader
 	Blocks           func() (enforced uint64, problem string) // log index of the kernel, and why it is behind
 	Lists            func() (enforced uint64, problem string) // the same for lists
 	Drifts           []*Drift                                 // of all tables
@@ -79,7 +80,7 @@ type Vitals struct {
 
 // Checks returns the checks of a node. docs/problems.md has a line for each.
 func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
-	l := newLags(reg)
+	l, peers := newLags(reg), new(peerLags)
 	return []feature.Problem{
 		{Code: "no_quorum", Severity: fsm.Critical, After: quorumPatience, Look: v.noQuorum,
 			Advice: "Nothing can be changed; blocks stay in force. Start nodes or repair the network until a majority of the voters can reach each other."},
@@ -129,6 +130,8 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 			Advice: "Set the clock by NTP (chronyc tracking, timedatectl). Without a leader, this node would start pending blocks at the wrong time."},
 		{Code: "gossip_late", Severity: fsm.Warning, After: gossipPatience, Look: v.gossipLate,
 			Advice: "The node notices late which nodes are alive, and the others may take it for dead. Look at its CPU and at packet loss on the gossip port."},
+		{Code: "peers_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.peersBehind(now, peers) },
+			Advice: "New blocks and unblocks may not be in force on these nodes. Check their disks, and their network for a saturated link, a one-way firewall or a wrong MTU."},
 		{Code: "peers_silent", Severity: fsm.Warning, After: silentPatience, Look: v.peersSilent,
 			Advice: "Their kernels keep enforcing their blocks. Start their agents, or retire nodes that are permanently gone."},
 		{Code: "audit_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.Audit() },

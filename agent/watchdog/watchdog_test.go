@@ -155,6 +155,12 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 			less: func(p *patient) { p.ahead = time.Second }, text: "1.1s behind"},
 		"gossip_late": {ill: func(p *patient) { p.health.Gossip = 4 }, within: gossipPatience,
 			less: func(p *patient) { p.health.Gossip = 3 }, text: "score 4 of 8"},
+		"peers_behind": {less: func(p *patient) {
+			p.peers[0].Leader = true
+			p.PeerApplied = func(string) uint64 { return p.index - uint64(min(time.Now().Unix()%30, 1)) } // every other report is lost
+		}, ill: func(p *patient) {
+			p.PeerApplied = func(string) uint64 { return p.index - 1 }
+		}, within: peerLagLimit, text: "latest changes: n2 for 3"},
 		"peers_silent": {ill: func(p *patient) { p.peers[0].Leader, p.peers[1].Alive = true, false }, within: silentPatience,
 			less: func(p *patient) { p.peers[0].Leader, p.peers[1].Alive = false, false }, text: "n2"},
 		"audit_failing":        {ill: func(p *patient) { p.Audit = func() string { return "the audit: full" } }, text: "full"},

@@ -167,6 +167,15 @@ groups:
           description: 'It differs from the voters'' clocks by {{ $value | humanizeDuration }}. This ends no block early. But if the node is cut off, it starts scheduled blocks at the wrong time.'
           runbook: 'Synchronize the clock by NTP: `timedatectl`, `chronyc tracking`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+      - alert: PalisadePeersBehind
+        expr: 'palisade_problem{code="peers_behind"} == 1'
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Some nodes are alive but do not confirm changes'
+          description: 'New blocks and unblocks may not be in force on them.'
+          runbook: '`palisade status` names them. Check their disks, links, firewalls and MTU.'
+          runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadePeersSilent
         expr: 'palisade_cluster_peers - palisade_cluster_peers_alive > 0 and on (instance, job) palisade_cluster_is_leader == 1'
         for: 2m

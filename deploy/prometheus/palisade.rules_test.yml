@@ -428,6 +428,30 @@ tests:
       - eval_time: 420s
         alertname: PalisadeClockOffset
         exp_alerts: []
+  - name: PalisadePeersBehind fires
+    interval: 15s
+    input_series:
+      - series: 'palisade_problem{code="peers_behind",severity="critical",instance="n1:8440",job="palisade"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 60s
+        alertname: PalisadePeersBehind
+        exp_alerts:
+          - exp_labels: {code: 'peers_behind', instance: 'n1:8440', job: 'palisade', severity: 'critical'}
+            exp_annotations:
+              summary: 'Some nodes are alive but do not confirm changes'
+              description: 'New blocks and unblocks may not be in force on them.'
+              runbook: '`palisade status` names them. Check their disks, links, firewalls and MTU.'
+              runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
+  - name: PalisadePeersBehind does not fire
+    interval: 15s
+    input_series:
+      - series: 'palisade_problem{code="peers_behind",severity="critical",instance="n1:8440",job="palisade"}'
+        values: '0x20'
+    alert_rule_test:
+      - eval_time: 60s
+        alertname: PalisadePeersBehind
+        exp_alerts: []
   - name: PalisadePeersSilent fires
     interval: 15s
     input_series:

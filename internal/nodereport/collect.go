@@ -215,6 +215,16 @@ func (x *Exchange) ofMembers() map[string]Entry {
 	return all
 }
 
+// Applied returns the log index in a node's last report, 0 if this leader has had none. It does not block.
+func (x *Exchange) Applied(node string) uint64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if report := x.entries[node].Report; report != nil {
+		return report.Applied
+	}
+	return 0
+}
+
 // Answers returns the answers to a question in the current reports, by node.
 func Answers[Q, A any](entries map[string]Entry, question fsm.Question[Q, A]) map[string]*A {
 	answers := map[string]*A{}
