@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/stall"
 )
 
 // fill fetches from other nodes the records between those on the disk and those in the state. When it returns nil, the disk has all of
@@ -108,7 +109,7 @@ func order(m fsm.Member) int {
 }
 
 func (k *Keeper) askFor(ctx context.Context, node string, from uint64) ([][]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, k.timing.ask)
+	ctx, cancel := stall.WithTimeout(ctx, k.timing.ask)
 	defer cancel()
 	rep, err := k.Ask(ctx, node, fsm.Query{AuditFrom: from})
 	return rep.Audit, err

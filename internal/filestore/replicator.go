@@ -41,6 +41,7 @@ type Replicator struct {
 	opts         Options
 	stores       map[string]*Store
 	blobs        map[string]Blobs
+	incoming     incoming
 	placements   placementCache
 	damagedBlobs findings
 	skipped      findings // nodes and files; see repairPause
@@ -67,6 +68,7 @@ func NewReplicator(o Options) *Replicator {
 	return &Replicator{
 		opts: o, stores: map[string]*Store{}, blobs: map[string]Blobs{},
 		confirmed: map[shard]map[string]confirmation{}, problems: map[string]string{},
+		incoming: incoming{running: map[shard]*download{}},
 	}
 }
 
@@ -90,6 +92,7 @@ func (r *Replicator) names() []string {
 
 // Run works until ctx ends. Each store has its own loop, so that large files do not delay small ones.
 func (r *Replicator) Run(ctx context.Context) error {
+	defer r.incoming.close()
 	var loops sync.WaitGroup
 	for _, name := range r.names() {
 		loops.Go(func() { r.replicate(ctx, name) })

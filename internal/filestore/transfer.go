@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/sender"
+	"github.com/palisade/palisade/internal/stall"
 )
 
 // A node offers a shard, and the other one fetches what it lacks: questions must be small, but answers may be large.
@@ -22,8 +23,8 @@ const (
 )
 
 const (
-	askTimeout = 15 * time.Second
-	fetchTime  = 3 * time.Second // after which a node answers an offer, even if it still lacks files
+	askTimeout = 15 * time.Second // without progress
+	fetchTime  = 3 * time.Second  // after which a node answers an offer, even if it still lacks files
 	// handOverTime is shorter than askTimeout, and than the time that clients of the API wait.
 	handOverTime = 8 * time.Second
 )
@@ -87,7 +88,7 @@ func (r *Replicator) Answers() map[string]fsm.Answerer {
 }
 
 func ask[Q, A any](ctx context.Context, r *Replicator, node string, question fsm.Question[Q, A], q Q) (*A, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := stall.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	report, err := r.opts.Ask(ctx, node, question.Ask(q))
 	if err != nil {
@@ -133,16 +134,17 @@ func (r *Replicator) accept(ctx context.Context, o offer) error {
 	if d.summary().digest == o.Digest {
 		return nil
 	}
+	return r.incoming.run(ctx, o.shard, func(ctx context.Context) error { return r.fetchMissing(ctx, o, d) })
+}
+
+// fetchMissing copies the files of an offer that d lacks.
+func (r *Replicator) fetchMissing(ctx context.Context, o offer, d *Dir) error {
 	theirs, err := ask(ctx, r, o.From, askList, o.shard)
 	if err != nil {
 		return err
 	}
-	began := time.Now()
 	newer, err := d.lacks(*theirs)
 	for _, f := range newer {
-		if time.Since(began) > fetchTime {
-			return errCopying
-		}
 		c, err := r.fetch(ctx, o, f)
 		if err == nil {
 			err = d.receive(c.File, c.Data)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/stall"
 )
 
 // AskPart asks a node for a piece of a file.
@@ -80,9 +81,7 @@ func (i *Store) fetch(ctx context.Context, digest string) error {
 		running = &fetch{done: make(chan struct{})}
 		i.fetching[digest] = running
 		go func() { // the download goes on for other callers if this one hangs up
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Hour)
-			defer cancel()
-			running.err = i.get(ctx, digest)
+			running.err = i.get(context.WithoutCancel(ctx), digest)
 			i.lock.Lock()
 			delete(i.fetching, digest)
 			i.lock.Unlock()
@@ -140,7 +139,9 @@ func (i *Store) get(ctx context.Context, digest string) error {
 // part asks one node after the other for a piece. Nodes that can't send it are removed from the list.
 func (i *Store) part(ctx context.Context, nodes *[]string, q PartQuery) (*Part, error) {
 	for ; len(*nodes) > 0; *nodes = (*nodes)[1:] {
-		report, err := i.node.Ask(ctx, (*nodes)[0], AskPart.Ask(q))
+		call, cancel := stall.WithTimeout(ctx, time.Minute)
+		report, err := i.node.Ask(call, (*nodes)[0], AskPart.Ask(q))
+		cancel()
 		if err != nil {
 			continue
 		}
