@@ -36,7 +36,7 @@ type Occurrence struct {
 	Index    uint64      `json:"index,omitempty" doc:"Log index at which the block changed, as in GET /v1/events"`
 	Target   string      `json:"target,omitempty" doc:"Target of the block: VM, address, account or list. For an incident: the account, if it is about all VMs of the account together"`
 	Blocked  bool        `json:"blocked,omitempty" doc:"After the end of a block: others still apply to the VM, or to a VM of the account"`
-	CutOff   bool        `json:"cut_off,omitempty" doc:"With blocked: nothing passes. Without it, the other blocks stop only a part of the traffic"`
+	CutOff   bool        `json:"cut_off,omitempty" doc:"With blocked: the other blocks apply to all traffic, not only to a part. This is not a receipt"`
 	By       string      `json:"by,omitempty" doc:"Who set or lifted the block"`
 	Starts   time.Time   `json:"starts,omitzero" doc:"Start of a block that was agreed for later, or the deadline of an incident, or the start of a time without a leader (problem no_quorum without a node)"`
 	Ends     time.Time   `json:"ends,omitzero" doc:"End of the block, or of a time without a leader"`

@@ -38,6 +38,8 @@ type VMOverview struct {
 	Owner string `json:"owner,omitempty"`
 	State string `json:"state"`
 	Level string `json:"level,omitempty" enum:"partial,full" doc:"How much of it is blocked; missing if nothing is"`
+
+	Unconfirmed bool `json:"unconfirmed,omitempty" doc:"Its node has not confirmed that it enforces level"`
 }
 
 // NodeOverview counts the VMs of a node.

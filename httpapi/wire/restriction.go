@@ -26,7 +26,7 @@ type Restriction struct {
 	What  []string `json:"what" nullable:"false" doc:"For a partial restriction: what is stopped, for people" example:"mail out closed"`
 	// Effects and What have the same order: each text describes one effect.
 	Effects []Effect `json:"effects" nullable:"false" doc:"The same as what, for programs and other languages"`
-	// NotInForce is empty if the VM's node has confirmed the blocks, or may have done so.
+	// NotInForce is empty if the VM's node has confirmed the blocks.
 	NotInForce string `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the VM's node may not enforce this yet, so that most of its packets may still pass"`
 	// NotLifted is empty if the VM's node has applied all lifts, or may have done so.
 	NotLifted string `json:"not_lifted,omitempty" hide:"quotes" doc:"Why the VM's node may still enforce a block that is over, so that the VM may be more restricted than level says"`

@@ -239,6 +239,12 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.No
 		out.Version = r.Report.Version
 		out.Problem = cmp.Or(r.Report.Problem, r.Report.Warning)
 		out.Healthy = r.Report.Problem == "" && (m.Alive || m.Self)
+		for _, p := range r.Report.Problems {
+			if p.Code == "state_behind" {
+				what, _, _ := strings.Cut(p.Text, ". ") // without the advice
+				out.Healthy, out.Problem = false, cmp.Or(r.Report.Problem, what)
+			}
+		}
 		if r.Report.ClockKnown {
 			out.ClockOffsetMS = new(float64(r.Report.ClockOffset.Microseconds()) / 1e3)
 		}

@@ -50,6 +50,9 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 			out.Planned, out.Starts = append(out.Planned, BlockedBy(b)), cmp.Or(out.Starts, b.StartsAt)
 		}
 	}
+	if len(r.Effects) > 0 {
+		s.Tracker.Refresh(q.View, vms, q.Members)
+	}
 	runs := len(vms) == 0
 	for _, vm := range vms {
 		runs = runs || causes.Runs(vm)
@@ -86,7 +89,7 @@ func (s *Shared) verdict(q *Question, r fsm.Restriction, vms []*fsm.VM) wire.Res
 
 // addDoubt adds to out why the VM's node may not enforce the restriction r. A VM does not count as online while its node is down.
 func (s *Shared) addDoubt(q *Question, out *wire.Restriction, vm *fsm.VM, r *fsm.Restriction) {
-	out.NotInForce = s.Tracker.NotInForce(vm, r, q.Members)
+	out.NotInForce = s.Tracker.NotInForce(q.View, vm, r, q.Members)
 	if r.Level != fsm.CutOff {
 		out.NotLifted = s.Tracker.NotLifted(q.View, vm, q.Members)
 	}

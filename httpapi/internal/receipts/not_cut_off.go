@@ -125,14 +125,17 @@ func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) st
 		return whyUnconfirmed
 	}
 	switch last := t.ProgressOf(node); {
-	case !last.at.IsZero() && last.Enforced >= b.Index:
+	case !last.at.IsZero() && last.Enforced >= b.Index, b.Target.List == "" && last.blocks >= max(b.Index, 1):
 		return ""
 	case !r.Live() && r.Member.LastHeard.After(changedAt(b).Add(time.Second)): // it was alive for long enough to apply the change
+		if b.State == fsm.BlockActive { // but a living node can be behind
+			return whySilentSince
+		}
 		return ""
 	case b.State.Over() && !r.Live() && t.neverHad(&r.Member, b, len(replies)):
 		return ""
 	case last.at.IsZero() && changedAt(b).Before(t.began): // it may have confirmed the change before this agent was restarted
-		if r.Live() {
+		if r.Live() && (r.unasked || b.State != fsm.BlockActive) {
 			return ""
 		}
 		return whySilentSince
@@ -146,10 +149,10 @@ func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) st
 	return whySilent
 }
 
-// NotInForce returns why the blocks on a running VM are possibly not in force on its node, "" if there is no sign of that. It only uses
-// what this node knows already.
-func (t *Tracker) NotInForce(vm *fsm.VM, r *fsm.Restriction, members []*Reply) string {
-	if len(r.Effects) == 0 || vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating {
+// NotInForce returns why the blocks on a running VM are possibly not in force on its node, "" if that node has confirmed them. It only
+// uses what this node knows already, see Refresh.
+func (t *Tracker) NotInForce(v *fsm.View, vm *fsm.VM, r *fsm.Restriction, members []*Reply) string {
+	if len(r.Effects) == 0 || !runs(vm) && vm.State != fsm.VMLost {
 		return ""
 	}
 	for _, e := range r.Effects {
@@ -157,7 +160,10 @@ func (t *Tracker) NotInForce(vm *fsm.VM, r *fsm.Restriction, members []*Reply) s
 			return why
 		}
 	}
-	return t.changedAway(vm, members)
+	if t.ProgressOf(vm.Node).covers(required{}.add(v, vm, r)) {
+		return ""
+	}
+	return cmp.Or(t.changedAway(vm, members), whyUnconfirmed)
 }
 
 // changedAway returns whyChanged if somebody has given the VM another owner or other addresses since its node's agent was last heard: then

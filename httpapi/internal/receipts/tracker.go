@@ -33,18 +33,20 @@ type Tracker struct {
 	began time.Time
 	lifts lateLifts
 
-	mu   sync.Mutex
-	last map[string]Progress // by member, also of those that do not answer now
+	mu        sync.Mutex
+	last      map[string]Progress // by member, also of those that do not answer now
+	refreshes map[string]refresh  // by member
 }
 
 // NewTracker returns a tracker that has heard from no member yet.
 func NewTracker(o Options) *Tracker {
-	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}}
+	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}, refreshes: map[string]refresh{}}
 }
 
 // Progress has the log indexes that a member last reported.
 type Progress struct {
 	Applied, Enforced uint64
+	blocks            uint64    // like Enforced, but without lists
 	at                time.Time // by this node's clock; zero if the member never answered
 }
 
@@ -52,8 +54,8 @@ type Progress struct {
 func (t *Tracker) remember(member string, r *fsm.Report, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if last := t.last[member]; now.After(last.at) || last.at.IsZero() {
-		t.last[member] = Progress{Applied: r.Applied, Enforced: r.Enforced, at: now}
+	if last := t.last[member]; !now.Before(last.at) {
+		t.last[member] = Progress{Applied: r.Applied, Enforced: r.Enforced, blocks: max(r.EnforcedBlocks, r.Enforced), at: now}
 	}
 }
 

@@ -59,8 +59,25 @@ func (s *Resource) overview(ctx context.Context, in *overviewInput) (*api.StateO
 	out.Index = out.Body.Index
 	if in.VMs {
 		out.Body.VMs = nameVMs(v)
+		s.markUnconfirmed(v, out.Body.VMs)
 	}
 	return out, nil
+}
+
+// markUnconfirmed marks the restricted VMs whose nodes have not confirmed the restriction.
+func (s *Resource) markUnconfirmed(v *fsm.View, all []wire.VMOverview) {
+	restricted := map[*fsm.VM]*wire.VMOverview{}
+	for i := range all {
+		if all[i].Level != "" {
+			vm, _ := v.VM(all[i].ID)
+			restricted[vm] = &all[i]
+		}
+	}
+	members := s.Tracker.Unasked()
+	s.Tracker.Refresh(v, slices.Collect(maps.Keys(restricted)), members)
+	for vm, shown := range restricted {
+		shown.Unconfirmed = s.Tracker.NotInForce(v, vm, new(v.Restriction(vm)), members) != ""
+	}
 }
 
 func nameVMs(v *fsm.View) []wire.VMOverview {

@@ -104,6 +104,7 @@ func (s *Resource) bestVMs(ctx context.Context, v *fsm.View, found []*fsm.VM, te
 	}
 	p.cut()
 	members := s.Tracker.Unasked()
+	s.Tracker.Refresh(v, api.Each(p.items, func(at placed) *fsm.VM { return at.vm }), members)
 	return api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 }
 

@@ -65,6 +65,7 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 	p.cut()
 	out := &api.StateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
 	members := s.Tracker.Unasked()
+	s.Tracker.Refresh(v, api.Each(p.items, func(at placed) *fsm.VM { return at.vm }), members)
 	out.Body.Items = api.Each(p.items, func(at placed) wire.VM { return s.WireVM(v, at.vm, api.CallerOf(ctx).Scope, members) })
 	out.Body.Total = p.total
 	if p.after > len(p.items) {

@@ -31,6 +31,7 @@
       const bits = 8 * (busy.value?.get(v.id) ?? 0);
       return bits >= 1e8 ? 'warn' : bits >= 1e6 ? 'accent' : 'calm';
     }
+    if (v.unconfirmed) return 'bad';
     return v.level === 'full' ? 'held' : v.level === 'partial' ? 'accent' : v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
   }
   $effect(() => {
@@ -83,7 +84,7 @@
     <ul class="row small muted legend" aria-label={t().map.legend}>
       {#each Object.entries(t().cells.legend[colour]) as [name, text] (name)}<li><span class="key {name}"></span>{text}</li>{/each}
     </ul>
-    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(vmTitle(under), 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
+    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(vmTitle(under), 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.unconfirmed ? 'notYet' : under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
   </div>
 </section>
 

@@ -64,7 +64,8 @@
   }
   function words(v: VM): string {
     const w = [t().vmStates[v.state]];
-    if (v.blocked) w.push(v.restriction.level === 'partial' ? [t().restriction.partial, ...stopped(v.restriction).slice(0, 3)].join(': ') : t().restriction.full);
+    if (v.blocked && v.restriction.not_in_force) w.push(t().restriction.notYet);
+    else if (v.blocked) w.push(v.restriction.level === 'partial' ? [t().restriction.partial, ...stopped(v.restriction).slice(0, 3)].join(': ') : t().restriction.full);
     else if (pendingVMs.has(v.id)) w.push(t().vms.pendingHold);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
     return `${visible(vmTitle(v), 60)}: ${w.join(', ')}`;

@@ -19,7 +19,7 @@
 {:else}
   <!-- This badge comes first, because a narrow table hides the second one, and the VM would look as if it were cut off. -->
   {#if of.not_in_force}<span class="badge open" title={visible(whyOf({ why: of.not_in_force, why_code: of.why_code }), 300)}><Icon name="warn" />{texts.notYet}</span>{/if}
-  {#if !brief || !of.not_in_force}<span class="badge blocked" data-restriction={of.level} title={what}><Icon name={of.level === 'full' ? 'ban' : 'part'} /><bdi>{what}</bdi></span>{/if}
+  {#if !of.not_in_force || (!brief && of.level === 'partial')}<span class="badge blocked" data-restriction={of.level} title={what}><Icon name={of.level === 'full' ? 'ban' : 'part'} /><bdi>{what}</bdi></span>{/if}
 {/if}
 
 <style>

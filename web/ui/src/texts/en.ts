@@ -80,7 +80,7 @@ export const en = {
   },
   cells: {
     legend: {
-      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', warn: 'lost', line: 'not running' },
+      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', bad: 'not in force yet', warn: 'lost', line: 'not running' },
       traffic: { calm: 'below 1 Mbit/s', accent: 'below 100 Mbit/s', warn: 'more' }, incident: { calm: 'no incident', bad: 'open incident' },
     },
     title: 'All VMs', group: 'Group by', groups: { node: 'by node', owner: 'by account' }, colour: 'Colour', colours: { level: 'Blocked', traffic: 'Traffic', incident: 'Incidents' }, all: (n: string) => `${n} VMs`,

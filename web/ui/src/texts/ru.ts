@@ -82,7 +82,7 @@ export const ru: Texts = {
   },
   cells: {
     legend: {
-      level: { calm: 'работает', held: 'отключена от сети', accent: 'частично заблокирована', warn: 'потеряна', line: 'не запущена' },
+      level: { calm: 'работает', held: 'отключена от сети', accent: 'частично заблокирована', bad: 'блокировка ещё не действует', warn: 'потеряна', line: 'не запущена' },
       traffic: { calm: 'до 1 Мбит/с', accent: 'до 100 Мбит/с', warn: 'больше' }, incident: { calm: 'инцидентов нет', bad: 'открытый инцидент' },
     },
     title: 'Все машины', group: 'Группы', groups: { node: 'по узлам', owner: 'по клиентам' }, colour: 'Цвет', colours: { level: 'Блокировки', traffic: 'Трафик', incident: 'Инциденты' }, all: (n) => `Машин: ${n}`,
