@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 )
 
 func (op DeclareVM) apply(a *applier) Result {
@@ -32,11 +31,12 @@ func (op DeclareVM) apply(a *applier) Result {
 		}
 	}
 	old, known := a.vms.get([]byte(op.ID))
-	vm := new(*cmp.Or(old, &VM{ID: op.ID, State: VMDeclared}))
+	vm := new(*cmp.Or(old, a.newVM(op.ID)))
 	if refused := checkRevision(op.IfRevision, vm.Revision); refused != nil {
 		return Result{Err: refused}
 	}
-	if op.OwnerOnly {
+	ownerOnly := op.OwnerOnly
+	if ownerOnly {
 		if !known {
 			return Result{Err: &Error{CodeNotFound, "id", noSuchVM + quote(op.ID)}}
 		}
@@ -55,11 +55,20 @@ func (op DeclareVM) apply(a *applier) Result {
 	default:
 		vm.SourceGuard = op.SourceGuard
 	}
-	if known && equalVMs(old, vm) {
+	if known && equalVMs(old, vm) && op.Owner == old.ConfirmedOwner() {
 		return Result{VM: old}
 	}
 	if refused := first(a.checkGuarding(old, vm), a.checkDeclared(old, vm)); refused != nil {
 		return Result{Err: refused}
+	}
+	switch {
+	case !known:
+	case vm.Predecessor == nil:
+		a.noteSale(old, vm, ownerOnly)
+	case a.compareOwners(old, vm, op.Owner):
+		old = nil
+	case equalVMs(old, vm):
+		return Result{VM: old}
 	}
 	a.changeVM(old, vm, EventVMDeclared)
 	a.postpone(vm.Owner, func(yield func(*VM) bool) { yield(vm) })
@@ -94,14 +103,21 @@ func (op ObserveVM) apply(a *applier) Result {
 	if !known && (op.Phase == PhaseGone || op.Phase == PhaseRemoved) {
 		return Result{Err: &Error{CodeNotFound, "id", noSuchVM + op.ID}}
 	}
-	old := cmp.Or(stored, &VM{ID: op.ID, State: VMDeclared})
+	old := cmp.Or(stored, a.newVM(op.ID))
 	if op.Migration == MigrationSettled {
 		return a.settleMigration(old, op)
 	}
-	if refused := checkFresh(old, op); refused != nil {
+	if refused := first(checkFresh(old, op), checkReuse(old, op.Reuse)); refused != nil {
 		return Result{Err: refused}
 	}
 	vm := *old
+	if len(op.GivenAway) > 0 {
+		kept := slices.DeleteFunc(slices.Clone(old.Declared), func(p netip.Prefix) bool { return slices.Contains(op.GivenAway, p) })
+		vm.Declared = sortedSet(kept, comparePrefix)
+	}
+	if op.Reuse != nil && a.reuse(old, &vm, op.Reuse) {
+		stored = nil
+	}
 	vm.Name = cmp.Or(cleanName(op.Name), vm.Name)
 	vm.Kind = cmp.Or(op.Kind, vm.Kind)
 	vm.Fingerprint = cmp.Or(op.Fingerprint, vm.Fingerprint)
@@ -111,20 +127,19 @@ func (op ObserveVM) apply(a *applier) Result {
 	if n, ok := a.nodes.get([]byte(vm.Node)); ok && !n.Member() && vm.State != VMMigrating {
 		vm.State = VMLost // its migration from a retired node has failed
 	}
-	if vm.GoneAt = old.GoneAt; vm.State != VMGone {
-		vm.GoneAt = time.Time{}
-	} else if old.State != VMGone {
-		vm.GoneAt = a.Time()
-	}
+	a.notePresence(old, &vm)
 	vm.Migration = migrate(old, &vm, op, a.Time())
-	if known && equalVMs(old, &vm) {
+	if op.Reuse != nil && vm.State != VMMigrating {
+		vm.Migration = nil // it was created here, wherever the earlier VM ran
+	}
+	if stored != nil && equalVMs(old, &vm) {
 		return Result{VM: old}
 	}
 	event := EventVMObserved
 	switch {
 	case vm.State == VMMigrating && vm.Destination != old.Destination:
 		event = EventVMMigrating
-	case old.Node != "" && vm.Node != old.Node:
+	case stored != nil && old.Node != "" && vm.Node != old.Node:
 		event = EventVMMoved
 	case !sameMigration(vm.Migration, old.Migration):
 		event = EventVMMigration
@@ -324,6 +339,7 @@ func equalVMs(a, b *VM) bool {
 	return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Fingerprint == b.Fingerprint &&
 		a.Node == b.Node && a.Destination == b.Destination && a.State == b.State && a.GoneAt.Equal(b.GoneAt) &&
 		a.Epoch == b.Epoch && a.Revision == b.Revision && a.DoNotBlockUntil.Equal(b.DoNotBlockUntil) && a.SourceGuard == b.SourceGuard &&
+		a.Life == b.Life && a.Predecessor == b.Predecessor &&
 		sameMigration(a.Migration, b.Migration) && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel &&
 		slices.Equal(a.Assignments, b.Assignments) && slices.Equal(a.Overruled, b.Overruled) &&
 		slices.Equal(a.Declared, b.Declared) && SameNICs(a.NICs, b.NICs) && slices.Equal(a.Devices, b.Devices)
@@ -334,14 +350,8 @@ func equalVMs(a, b *VM) bool {
 func Observed(name string, nics []NIC) (string, []NIC) { return cleanName(name), cleanNICs(nics) }
 
 func (op ForgetVM) apply(a *applier) Result {
-	if refused := checkID("id", op.ID); refused != nil {
-		return Result{Err: refused}
-	}
-	vm, known := a.vms.get([]byte(op.ID))
-	if !known {
-		return Result{Err: &Error{CodeNotFound, "id", noSuchVM + quote(op.ID)}}
-	}
-	if refused := checkRevision(op.IfRevision, vm.Revision); refused != nil {
+	vm, refused := a.registeredVM(op.ID, op.IfRevision)
+	if refused != nil {
 		return Result{Err: refused}
 	}
 	if vm.State == VMRunning || vm.State == VMMigrating {

@@ -20,6 +20,10 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "block.change", op.ID, &op
 	case DeclareVM:
 		return "vm.declare", op.ID, &op
+	case ReplaceVM:
+		return "vm.declare", op.ID, nil
+	case ConfirmVM:
+		return "vm.declare", op.ID, nil
 	case ForgetVM:
 		return "vm.forget", op.ID, nil
 	case PutAccount:

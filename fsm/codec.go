@@ -14,7 +14,7 @@ import (
 func ops() map[schema.Number]any {
 	return map[schema.Number]any{
 		1: AddBlock{}, 2: LiftBlock{}, 8: PatchBlock{}, 9: FireBlock{}, 10: LiftReason{},
-		3: DeclareVM{}, 4: ObserveVM{}, 53: ForgetVM{},
+		3: DeclareVM{}, 4: ObserveVM{}, 53: ForgetVM{}, 100: ArchiveVM{}, 101: ReplaceVM{}, 102: ConfirmVM{},
 		5: PutNode{}, 6: PutGuard{}, 7: DeleteGuard{}, 11: PutAccount{}, 12: PutSettings{},
 		15: Batch{},
 		16: BeginList{}, 17: AddListChunk{}, 18: CommitList{}, 19: AbortList{}, 20: PatchList{}, 21: DeleteList{}, 22: DescribeList{},

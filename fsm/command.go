@@ -90,7 +90,8 @@ type FireBlock struct {
 	At       time.Time `pb:"3"` // a time that has passed by the clocks of a majority
 }
 
-// DeclareVM creates a VM or replaces its declared fields. Observed fields stay.
+// DeclareVM creates a VM or replaces its declared fields. Observed fields stay. Another owner makes it a Sale or, for a VM with a
+// Predecessor, decides as in Reuse.
 type DeclareVM struct {
 	ID        string         `pb:"1" audit:"id"`
 	Name      string         `pb:"2" audit:"name"` // empty keeps the known name
@@ -164,6 +165,9 @@ type ObserveVM struct {
 	// Label and OwnerLabel replace those of the VM unless they are empty. They are cleaned like Name.
 	Label      string `pb:"21,binary,since=10"`
 	OwnerLabel string `pb:"22,binary,since=10"`
+	Reuse      *Reuse `pb:"60,since=12"`
+	// GivenAway are declared addresses of a returning VM that another customer has by now. The VM loses them.
+	GivenAway []netip.Prefix `pb:"61,since=12"`
 }
 
 // PutNode replaces what a node reports about itself. Of its Membership, only addresses and generation are used, if they are set; the rest

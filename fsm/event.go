@@ -113,6 +113,7 @@ const (
 	EventNodeRetired    EventType = "node.retired"
 	EventVMLost         EventType = "vm.lost"         // its node was retired
 	EventVMForgotten    EventType = "vm.forgotten"    // removed from the registry; the event has its last version
+	EventVMArchived     EventType = "vm.archived"     // counts as deleted, see VM.Archived
 	EventFleetRecovered EventType = "fleet.recovered" // a new epoch, from the state of one node
 	EventFleetRestored  EventType = "fleet.restored"  // a new epoch, from a backup
 	EventFleetSettled   EventType = "fleet.settled"   // nodes may remove elements from before the epoch, see SettleEpoch
@@ -190,6 +191,7 @@ var eventActions = []struct { //nolint:gochecknoglobals // a table that never ch
 	{EventObjectChanged, "object.put"},
 	{EventObjectRemoved, "object.delete"},
 	{EventSealKeyReplaced, "fleet.rotate_seal_key"},
+	{EventVMArchived, "vm.archive"},
 }
 
 func eventTypes() (types []EventType) {

@@ -25,6 +25,8 @@ func newOp(op Op) uint32 {
 		}
 	case ForgetVM:
 		return 2
+	case ArchiveVM, ReplaceVM, ConfirmVM:
+		return livesFormat
 	case PutObject, DeleteObject:
 		return 3
 	case PutCodes, TouchToken:

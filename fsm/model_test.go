@@ -147,7 +147,7 @@ func (m *model) op(op Op) Result {
 		}
 		vm := old
 		if !known {
-			vm = VM{ID: op.ID, State: VMDeclared}
+			vm = VM{ID: op.ID, State: VMDeclared, Life: m.index}
 		}
 		if op.Name != "" {
 			vm.Name = op.Name
@@ -182,6 +182,7 @@ func (m *model) op(op Op) Result {
 				}
 			}
 		}
+		m.sell(old, &vm)
 		r.VM = m.putVM(old, vm, known, EventVMDeclared)
 		if r.VM.Revision == m.index && (!known || !equalVMs(&old, r.VM)) {
 			m.postpone(vm.Owner, vm)
@@ -319,7 +320,7 @@ func (m *model) observe(op ObserveVM) Result {
 	}
 	vm := old
 	if !known {
-		vm = VM{ID: op.ID, State: VMDeclared}
+		vm = VM{ID: op.ID, State: VMDeclared, Life: m.index}
 	}
 	if op.Name != "" {
 		vm.Name = op.Name
@@ -370,9 +371,13 @@ func (m *model) observe(op ObserveVM) Result {
 	}
 	switch {
 	case vm.State != VMGone:
-		vm.GoneAt = time.Time{}
+		vm.GoneAt, vm.LastMACs = time.Time{}, nil
+		if vm.Sale != nil {
+			vm.Sale = new(*vm.Sale)
+			vm.Sale.WhileGone = false
+		}
 	case old.State != VMGone:
-		vm.GoneAt = m.time
+		vm.GoneAt, vm.LastMACs = m.time, old.MACs()
 	}
 	// The model calls the real migrate, because TestPhasesOfMigrations checks that function.
 	if vm.Migration = migrate(&old, &vm, op, m.time); event == EventVMObserved && !sameMigration(old.Migration, vm.Migration) {
@@ -380,6 +385,27 @@ func (m *model) observe(op ObserveVM) Result {
 	}
 	r.VM = m.putVM(old, vm, known, event)
 	return r
+}
+
+// sell follows a change of the owner.
+func (m *model) sell(old VM, vm *VM) {
+	seller := old.Owner + old.LastOwner // at most one is set
+	vm.LastOwner = ""
+	if vm.Owner == "" {
+		vm.LastOwner = seller
+	}
+	if vm.Owner == "" || seller == "" || seller == vm.Owner {
+		return
+	}
+	if old.Sale == nil || !old.Sale.WhileGone {
+		vm.Sale = &Sale{Seller: seller, Index: m.index, LastBlock: uint64(m.created), WhileGone: old.State == VMGone}
+	}
+	if old.SourceGuard == SourceOff && vm.SourceGuard == SourceOff {
+		vm.SourceGuard = SourceInherit
+	}
+	if old.DoNotBlockUntil.Equal(vm.DoNotBlockUntil) {
+		vm.DoNotBlockUntil = time.Time{}
+	}
 }
 
 // landed returns the interfaces of a VM that does not run.

@@ -22,11 +22,12 @@ type state struct {
 	eventsAfter uint64 // events has every event after this log index
 	format      uint32 // highest command format that was applied; 0 stands for 1
 
-	nodes  table[*Node] // by id
-	vms    table[*VM]   // by id
-	names  table[*VM]   // by name and id; VMs without a name are absent
-	places table[*VM]   // by node or destination, and id
-	owners table[*VM]   // by owner and id; VMs without an owner are absent
+	nodes    table[*Node] // by id
+	vms      table[*VM]   // by id
+	names    table[*VM]   // by name and id; VMs without a name are absent
+	places   table[*VM]   // by node or destination, and id
+	owners   table[*VM]   // by owner and id; VMs without an owner are absent
+	archived table[*VM]   // by id; they are in the other tables too
 	// hardware has the VMs by the last five bytes of each of their MAC addresses, and by id.
 	hardware table[*VM]
 	// addresses has the addresses of all VMs, by prefix and VM id.
@@ -88,13 +89,13 @@ func (s *state) freeze() {
 	}
 }
 
-func (s *state) tables() [29]anyTable {
+func (s *state) tables() [30]anyTable {
 	a := &s.access
 	return [...]anyTable{
 		&s.nodes, &s.vms, &s.names, &s.places, &s.owners, &s.hardware, &s.addresses,
 		&s.blocks, &s.active, &s.pending, &s.over, &s.due, &s.guards, &s.accounts, &s.lists, &s.contents, &s.uploads,
 		&s.joinTokens, &a.tokens, &a.tokenHashes, &a.users, &a.sessions, &a.secrets, &a.userSessions, &a.sessionEnds,
-		&s.objects, &s.results, &s.overridden, &s.objectChanges,
+		&s.objects, &s.results, &s.overridden, &s.objectChanges, &s.archived,
 	}
 }
 
@@ -149,6 +150,9 @@ func (a *applier) unindexVM(old, vm *VM) {
 		a.vms.remove([]byte(old.ID))
 		vm = &VM{}
 	}
+	if old.Archived() {
+		a.archived.remove([]byte(old.ID))
+	}
 	if old.Name != "" && old.Name != vm.Name {
 		a.names.remove(pairKey(old.Name, old.ID))
 	}
@@ -171,6 +175,9 @@ func (a *applier) unindexVM(old, vm *VM) {
 
 func (s *state) indexVM(vm *VM) {
 	s.vms.put([]byte(vm.ID), vm)
+	if vm.Archived() {
+		s.archived.put([]byte(vm.ID), vm)
+	}
 	if vm.Name != "" {
 		s.names.put(pairKey(vm.Name, vm.ID), vm)
 	}

@@ -95,14 +95,16 @@ func (v *View) Account(id string) (*Account, bool) { return v.accounts.get([]byt
 // Accounts iterates over the accounts for which something is set, by id, after the one given ("" for all).
 func (v *View) Accounts(after string) iter.Seq[*Account] { return v.accounts.after([]byte(after)) }
 
-// Owners iterates in sorted order over the ids of accounts that own a VM and are greater than after.
+// Owners iterates in sorted order over the ids of accounts that own a VM outside the archive and are greater than after.
 func (v *View) Owners(after string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for owner, more := after, true; more; {
 			more = false
 			for vm := range v.owners.from(append([]byte(owner), 1)) { // behind all keys of that owner, see pairKey
-				owner, more = vm.Owner, yield(vm.Owner)
-				break
+				if !vm.Archived() {
+					owner, more = vm.Owner, yield(vm.Owner)
+					break
+				}
 			}
 		}
 	}

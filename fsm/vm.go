@@ -9,7 +9,7 @@ import (
 // VM is a virtual machine (KVM domain or OpenVZ container). Name, owner and addresses are declared through the API or taken from the node;
 // location and NICs are observed by nodes.
 type VM struct {
-	ID    string `pb:"1" audit:"id"`           // the hypervisor's UUID or the operator's id; never reused
+	ID    string `pb:"1" audit:"id"`           // the hypervisor's UUID or the operator's id; see Life
 	Name  string `pb:"2" audit:"name"`         // need not be unique
 	Kind  string `pb:"3,intern" audit:"kind"`  // "kvm", "openvz", "netns"; empty while only declared
 	Owner string `pb:"4,intern" audit:"owner"` // account, "" if undeclared
@@ -38,6 +38,20 @@ type VM struct {
 	// Migration is the last migration of the VM, nil if there was none.
 	Migration *Migration `pb:"20" audit:"migration"`
 	GoneAt    time.Time  `pb:"22" audit:"gone_at"` // when its State became VMGone, else zero
+
+	// Life tells apart the VMs that different customers have had under one id. It is the log index at which this one was registered, or 0
+	// if that was before format 12. A reinstallation for the same customer keeps it.
+	Life        uint64       `pb:"60,since=12" audit:"life"`
+	IDReusedAt  time.Time    `pb:"68,since=12" audit:"id_reused_at"` // when it got the id of another customer's VM, else zero
+	Predecessor *Predecessor `pb:"61,since=12" audit:"predecessor"`  // nil unless a question about a reused id is open
+	Sale        *Sale        `pb:"62,since=12" audit:"sale"`         // nil if the VM was never sold
+	LastOwner   string       `pb:"63,intern,since=12"`               // of a VM whose owner was removed
+	LastMACs    []MAC        `pb:"64,full,since=12"`                 // of a VM that is gone
+	ArchivedAt  time.Time    `pb:"65,since=12" audit:"archived_at"`
+	// OriginalID and Settings are set in an archived VM whose id has gone to another customer. Settings are the objects that it had.
+	OriginalID string   `pb:"66,since=12" audit:"original_id"`
+	Settings   []Object `pb:"67,since=12"`
+
 	// Epoch grows by one with every claim of the VM by a node. An observation with a lower epoch is stale and is ignored.
 	Epoch    uint64 `pb:"10" audit:"epoch"`
 	Revision uint64 `pb:"11" audit:"revision"` // log index of the last change

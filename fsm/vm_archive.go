@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"iter"
+	"time"
+)
+
+// ArchiveVM marks a gone VM as deleted. It keeps its blocks and settings, and leaves the archive when a node reports it again.
+type ArchiveVM struct {
+	ID         string `pb:"1"`
+	IfRevision uint64 `pb:"2"`
+}
+
+func (op ArchiveVM) apply(a *applier) Result {
+	old, refused := a.registeredVM(op.ID, op.IfRevision)
+	switch {
+	case refused != nil:
+		return Result{Err: refused}
+	case old.State != VMGone:
+		return Result{Err: &Error{CodeConflict, "id", "VM " + old.ID + " is " + string(old.State) + "; only a gone VM can be archived"}}
+	case old.Archived():
+		return Result{VM: old}
+	}
+	vm := new(*old)
+	vm.ArchivedAt = a.Time()
+	return Result{VM: a.changeVM(old, vm, EventVMArchived)}
+}
+
+// notePresence updates the fields that depend on whether a VM is gone. vm is the observed version of old.
+func (a *applier) notePresence(old, vm *VM) {
+	switch {
+	case vm.State != VMGone:
+		vm.GoneAt, vm.ArchivedAt, vm.LastMACs = time.Time{}, time.Time{}, nil
+		if vm.Sale != nil && vm.Sale.WhileGone {
+			vm.Sale = new(*vm.Sale)
+			vm.Sale.WhileGone = false
+		}
+	case old.State != VMGone:
+		vm.GoneAt = a.Time()
+		if a.format >= livesFormat {
+			vm.LastMACs = old.MACs()
+		}
+	}
+}
+
+// Archived reports whether the VM counts as deleted. Such a VM is gone, and is left out of counts, limits and default lists.
+func (v *VM) Archived() bool { return !v.ArchivedAt.IsZero() }
+
+// IsArchived reports whether there is an archived VM with this id.
+func (v *View) IsArchived(id string) bool {
+	_, archived := v.archived.get([]byte(id))
+	return archived
+}
+
+// ArchivedVMs iterates over the archived VMs by id. All other methods that find VMs include them.
+func (v *View) ArchivedVMs() iter.Seq[*VM] { return v.archived.all() }
+
+// CountArchived returns how many of CountVMs are archived.
+func (v *View) CountArchived() int { return v.archived.n }

@@ -1,0 +1,57 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Sale describes the last time that a VM went from one account to another.
+type Sale struct {
+	Seller    string `pb:"1,intern" audit:"seller"`
+	Index     uint64 `pb:"2"` // of the log; objects with a lower revision were set for the seller
+	LastBlock uint64 `pb:"3"` // the number of the newest block at that time
+	// WhileGone is set until a hypervisor reports the VM again. The buyer may then turn out to have another VM with the same id.
+	WhileGone bool `pb:"4"`
+	OwnerOnly bool `pb:"5"` // the addresses were not declared together with the buyer
+}
+
+// noteSale records a change of the owner in vm, which is the next version of old. A time without an owner does not hide a sale.
+func (a *applier) noteSale(old, vm *VM, ownerOnly bool) {
+	if a.format < livesFormat || vm.Owner == old.Owner {
+		return
+	}
+	seller := cmp.Or(old.Owner, old.LastOwner)
+	if vm.Owner == "" {
+		vm.LastOwner = seller
+		return
+	}
+	vm.LastOwner = ""
+	renamed := isTenant(seller) != isTenant(vm.Owner) // a billing system and a platform have different names for one customer
+	if seller == "" || seller == vm.Owner || renamed {
+		return
+	}
+	if old.Sale == nil || !old.Sale.WhileGone {
+		vm.Sale = &Sale{Seller: seller, Index: a.index, LastBlock: a.lastBlock, WhileGone: old.State == VMGone, OwnerOnly: ownerOnly}
+	}
+	vm.endAllowances(old)
+}
+
+// isTenant reports whether an account comes from a platform's metadata. All builds must agree on that, so the list can't simply grow.
+func isTenant(account string) bool { return hasAnyPrefix(account, "openstack:", "opennebula:") }
+
+func hasAnyPrefix(s string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(s, p) })
+}
+
+// endAllowances takes back what staff allowed the previous customer. Clients send back the values that they have read, so only a value
+// that differs from the old one is meant for the new customer.
+func (v *VM) endAllowances(old *VM) {
+	if v.SourceGuard == SourceOff && old.SourceGuard == SourceOff {
+		v.SourceGuard = SourceInherit
+	}
+	if v.DoNotBlockUntil.Equal(old.DoNotBlockUntil) {
+		v.DoNotBlockUntil = time.Time{}
+	}
+}
