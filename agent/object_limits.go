@@ -33,7 +33,7 @@ func (l *objectLimits) screen(op fsm.Op) (fsm.Op, *fsm.Error, error) {
 	}
 	limit := fsm.MaxObjectsOfKind
 	if kind, declared := objects.Lookup(put.Kind); declared {
-		limit = kind.Limit
+		limit = kind.LimitIn(l.view())
 	}
 	refused := l.view().CheckRoom(put, cmp.Or(l.byKind[put.Kind], limit))
 	if refused != nil {

@@ -9,7 +9,7 @@ import (
 
 // CanEnd reports whether the leader deletes objects with this lifecycle.
 func (l Lifecycle) CanEnd() bool {
-	return l.EndsWithVM || l.EndsOnSale || l.EndsWithBlock || l.Expires || l.MaxAge > 0
+	return l.EndsWithVM || l.EndsOnSale || l.EndsWithOwner || l.EndsWithBlock || l.Expires || l.MaxAge > 0
 }
 
 // Orphaned reports whether an object has ended with its VM or its block.
@@ -17,8 +17,9 @@ func (k *Info) Orphaned(view *fsm.View, o *fsm.Object) bool {
 	l, owner := k.Lifecycle, k.Owner(o)
 	if owner.VM != "" {
 		vm, known := view.VM(owner.VM)
-		sold := known && vm.Owner != owner.VMAccount
-		if l.EndsWithVM && !known || l.EndsOnSale && sold {
+		sold := known && vm.Sale != nil && o.Revision < vm.Sale.Index
+		otherOwner := known && vm.Owner != owner.VMAccount
+		if l.EndsWithVM && !known || l.EndsOnSale && sold || l.EndsWithOwner && otherOwner {
 			return true
 		}
 	}
@@ -48,4 +49,31 @@ func SettingsOf(view *fsm.View, vm string) (all []*fsm.Object) {
 		}
 	}
 	return all
+}
+
+// OfLife returns the objects that must not pass to another customer who gets a VM's id.
+func OfLife(view *fsm.View, vm string) (refs []fsm.ObjectRef) {
+	for kind := range Kinds() {
+		if !kind.Lifecycle.FollowsReinstall && !kind.Lifecycle.EndsWithLife {
+			continue
+		}
+		for o := range kind.OfVM(view, vm) {
+			refs = append(refs, fsm.ObjectRef{Kind: o.Kind, ID: o.ID})
+		}
+	}
+	return refs[:min(len(refs), fsm.MaxVMAddresses)] // with more, the state would refuse the observation of the VM
+}
+
+// LimitIn returns how many objects a state may have. The settings of archived VMs do not count against Limit.
+func (k *Info) LimitIn(view *fsm.View) int {
+	limit := k.Limit
+	if k.Count(view) < limit || !k.Lifecycle.FollowsReinstall {
+		return limit
+	}
+	for vm := range view.ArchivedVMs() {
+		for range k.OfVM(view, vm.ID) {
+			limit++
+		}
+	}
+	return limit
 }

@@ -41,19 +41,22 @@ type Access struct {
 // Owner is what an object belongs to. Each field may be empty.
 type Owner struct {
 	VM, Account, Block, App string
-	VMAccount               string    // the account that had the VM when the object was made; see Lifecycle.EndsOnSale
+	VMAccount               string    // the account that had the VM when the object was made; see Lifecycle.EndsWithOwner
 	Until                   time.Time // when the object stops to apply
 }
 
 // Lifecycle says what happens to an object when its Owner changes. By default, nothing does.
 type Lifecycle struct {
-	// FollowsReinstall makes the object a setting of its VM. It passes to a VM that replaces this one, and until then it keeps a gone VM in
-	// the registry. Its id must be OfVM and the VM's id, or else its field "vm" must have that id.
+	// FollowsReinstall makes the object a setting of its VM. It passes to a VM that replaces this one, and goes to the archive if another
+	// customer gets the VM's id. Its id must be OfVM and the VM's id, or else its field "vm" must have that id.
 	FollowsReinstall bool
+	// EndsWithLife deletes an object that is not a setting when another customer gets the id of its VM.
+	EndsWithLife bool
 
 	// The leader deletes the object:
 	EndsWithVM    bool          // when the VM is removed from the registry
-	EndsOnSale    bool          // when the VM's account is no longer Owner.VMAccount
+	EndsOnSale    bool          // when the VM goes to another customer, see fsm.Sale
+	EndsWithOwner bool          // when the VM's account is no longer Owner.VMAccount
 	EndsWithBlock bool          // when the block is over
 	Expires       bool          // at Owner.Until
 	MaxAge        time.Duration // this long after its last change, unless that is zero

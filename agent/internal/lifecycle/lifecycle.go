@@ -41,7 +41,7 @@ func (c collector) concerns(e *fsm.Event) bool {
 	switch {
 	case c.kind.ChangedBy(e):
 		return e.Type == fsm.EventObjectChanged && (c.kind.Orphaned(view, e.Object) || !c.kind.Expiry(e.Object).IsZero())
-	case e.VM != nil && (rules.EndsOnSale || rules.EndsWithVM && e.Type == fsm.EventVMForgotten):
+	case e.VM != nil && (rules.EndsOnSale || rules.EndsWithOwner || rules.EndsWithVM && e.Type == fsm.EventVMForgotten):
 		return c.anyOrphaned(view, c.kind.OfVM(view, e.VM.ID))
 	case e.Block != nil && rules.EndsWithBlock:
 		return c.anyOrphaned(view, c.kind.OfBlock(view, e.Block.ID))

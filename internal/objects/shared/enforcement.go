@@ -17,7 +17,7 @@ var Exceptions = objects.Declare(objects.Spec[fsm.Exception]{
 	Owner: func(_ string, e *fsm.Exception) objects.Owner {
 		return objects.Owner{VM: e.VM, VMAccount: e.Owner, Account: e.Account, Block: e.Block, Until: e.EndsAt}
 	},
-	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true, EndsWithBlock: true, Expires: true},
+	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsWithOwner: true, EndsWithBlock: true, Expires: true},
 	Restore: &objects.Restore[fsm.Exception]{
 		Title: func(_ string, e *fsm.Exception, o objects.Owner) string {
 			if e.Remote != "" {

@@ -24,7 +24,7 @@ var Ceilings = objects.Declare(objects.Spec[Thresholds]{
 	Name:      "ceilings",
 	Limit:     25_000,
 	Owner:     objects.OwnerInID[Thresholds],
-	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true},
+	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[Thresholds]{
 		Title: func(_ string, _ *Thresholds, o objects.Owner) string { return "the set of thresholds of " + o.String() },
 		Rules: objects.RestoreRules{CustomersOnly: true},
@@ -52,7 +52,7 @@ var Policies = objects.Declare(objects.Spec[Policy]{
 		{Since: 9, Uses: (*Policy).hasPublicOnly}, // an older leader would block private traffic too
 	},
 	Owner:     func(_ string, p *Policy) objects.Owner { return objects.Owner{VM: p.VM, Account: p.Account} },
-	Lifecycle: objects.Lifecycle{FollowsReinstall: true},
+	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[Policy]{
 		Title: func(id string, _ *Policy, o objects.Owner) string { return "policy " + id + " of " + o.String() },
 		Rules: objects.RestoreRules{CustomersOnly: true, Ignored: []string{"generation", "warning"}, Advice: repeatChange},

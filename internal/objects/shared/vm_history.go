@@ -30,10 +30,17 @@ var Successions = objects.Declare(objects.Spec[Succession]{Name: SuccessionName,
 
 // Replacement returns the id of the VM that has directly taken over the settings of another.
 func Replacement(view *fsm.View, id string) (heir string, replaced bool) {
-	if s, _ := Successions.Get(view, id); s.State == Followed {
-		return s.VM, true
+	o, _ := Successions.Object(view, id)
+	s, _ := Successions.Decode(o)
+	if s.State != Followed {
+		return "", false
 	}
-	return "", false
+	for _, party := range []string{id, s.VM} {
+		if vm, known := view.VM(party); known && vm.Life > o.Revision { // the id belongs to another customer by now
+			return "", false
+		}
+	}
+	return s.VM, true
 }
 
 // Tenancies is the history of who had each VM and address. feature/owners writes it. Read it with package tenancy, which has an index of
