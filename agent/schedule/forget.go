@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -15,7 +16,7 @@ const forgetInterval = time.Minute
 // maxForgets limits the VMs in one log entry, so that this entry does not delay a block that comes after it.
 const maxForgets = 500
 
-// Forgetter removes deleted VMs from the registry after the time that the settings give. Only the leader does so.
+// Forgetter archives gone VMs after the time that the settings give, and keeps the archive within its limit. Only the leader does so.
 type Forgetter struct {
 	Store   *fsm.Store
 	Leads   func() bool // reports whether this node is the leader
@@ -40,23 +41,15 @@ func (f *Forgetter) Run(ctx context.Context) error {
 	}
 }
 
-// forget removes the VMs that are due, unless they change in the meantime.
+// forget archives and removes the VMs that are due, unless one of them changes in the meantime.
 func (f *Forgetter) forget(ctx context.Context, now time.Time) {
-	v := f.Store.View()
-	settings, policy := v.Settings(), retention.New(v)
-	var ops []fsm.Op
-	for vm := range v.VMs("") {
-		if vm.State != fsm.VMGone || now.Sub(vm.GoneAt) < settings.KeepsGoneVMs() || policy.Keeps(vm) {
-			continue
-		}
-		if ops = append(ops, fsm.ForgetVM{ID: vm.ID, IfRevision: vm.Revision}); len(ops) == maxForgets {
-			break // the others follow next time
-		}
-	}
+	groups := retention.Plan(f.Store.View(), now, retention.MaxArchived)
+	ops := slices.Concat(groups[:min(len(groups), maxForgets)]...) // the others follow next time
 	if len(ops) == 0 {
 		return
 	}
-	if _, err := f.Propose(ctx, fsm.Command{Actor: "schedule:forget", Op: fsm.Batch{Ops: ops}}); err != nil && ctx.Err() == nil {
-		f.Logger.Warn("deleted VMs could not be removed from the registry; trying again", "vms", len(ops), "after", forgetInterval, "err", err)
+	batch := fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)], Atomic: true}
+	if _, err := f.Propose(ctx, fsm.Command{Actor: "schedule:forget", Op: batch}); err != nil && ctx.Err() == nil {
+		f.Logger.Warn("gone VMs could not be archived; trying again", "vms", len(groups), "after", forgetInterval, "err", err)
 	}
 }

@@ -12,17 +12,16 @@ import (
 // migration, and the next customer may soon get its number.
 const numberedGrace = time.Minute
 
-// Absent reports whether a VM is gone but may return. No hypervisor says why it has stopped listing a VM: one that is shelved, or a
-// transient domain that is off, looks like a deleted one. So a gone VM counts as deleted only once another VM has replaced it, or after the
-// time for which the settings keep gone VMs.
+// Absent reports whether a VM is gone but may return. A VM that is shelved, or a transient domain that is off, looks like a deleted
+// one. So a gone VM counts as deleted only once it is archived, another VM has replaced it, or the time in the settings has passed.
 func Absent(view *fsm.View, vm *fsm.VM, now time.Time) bool {
-	if vm.State != fsm.VMGone {
+	if vm.State != fsm.VMGone || vm.OriginalID != "" {
 		return false
 	}
 	if _, replaced := shared.Replacement(view, vm.ID); replaced {
 		return false
 	}
-	if idscope.Numbered(view, vm) {
+	if vm.Archived() || idscope.Numbered(view, vm) { // the grace period also covers a quick reinstallation
 		return now.Sub(vm.GoneAt) < numberedGrace
 	}
 	settings := view.Settings()

@@ -1,5 +1,4 @@
-// Package retention decides which gone VMs count as deleted, and which stay in the registry. The leader removes the others in time, and the
-// status announces that.
+// Package retention decides which gone VMs count as deleted, when they are archived, and which ones a full archive drops.
 package retention
 
 import (
@@ -13,6 +12,9 @@ import (
 
 var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
+// IsUUID reports whether a VM's id is a UUID, which no other customer will get.
+func IsUUID(id string) bool { return uuid.MatchString(id) }
+
 // Policy decides for one state.
 type Policy struct {
 	view *fsm.View
@@ -21,13 +23,13 @@ type Policy struct {
 // New returns the policy for a state.
 func New(view *fsm.View) *Policy { return &Policy{view: view} }
 
-// Keeps reports whether a gone VM stays in the registry however long it is gone.
+// Keeps reports whether a gone VM stays in the registry however long it is gone. All do once the fleet has an archive. Before that:
 //
 // Protected VMs stay, and so do those of a blocked account: only the registry knows their owner, and they must be blocked if they come
 // back. A VM with settings stays because libvirt can't tell a transient domain that is powered off from a deleted one. That is only safe
 // with a UUID: an id such as pve-142 may go to the next customer, who must not inherit the settings.
 func (p *Policy) Keeps(vm *fsm.VM) bool {
-	if _, protected := p.view.GuardedVMs()[vm.ID]; protected {
+	if _, protected := p.view.GuardedVMs()[vm.ID]; protected || p.view.Format() >= ArchiveFormat {
 		return true
 	}
 	for range p.view.OpenOn(fsm.Target{Account: vm.Owner}) {
