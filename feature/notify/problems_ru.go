@@ -87,6 +87,7 @@ func russianProblems() map[string]string {
 		"second_address":        "второй адрес ВМ не работает",
 		"vm_prefix_conflict":    "префиксы id ВМ не соответствуют кластерам",
 		"vm_runs_twice":         "ВМ работает на двух узлах",
+		"vm_sold_blocked":       "проданная ВМ осталась заблокированной",
 		"vm_successor":          "ВМ заменила другую или осталась без владельца",
 	}
 }

@@ -25,7 +25,7 @@ type Successors struct {
 type Successor struct {
 	VM       string    `json:"vm" doc:"Id of the new VM"`
 	Name     string    `json:"name" doc:"Name of the new VM"`
-	Gone     string    `json:"gone" doc:"Id of the old VM, which is gone, or was left behind by a change of id"`
+	Gone     string    `json:"gone" doc:"Id of the old VM, which is gone, or was left behind by a change of id. Equal to vm if the id was reused: then the old blocks and settings apply until somebody declines"`
 	Same     []string  `json:"same" nullable:"false" enum:"name,mac,address" doc:"What both have in common"`
 	Since    time.Time `json:"since" doc:"When the successor was found"`
 	State    string    `json:"state" enum:"asked,following,followed,declined" doc:"asked: somebody has to accept or decline. following, followed: blocks, owner and settings are being transferred, or were"`
@@ -41,6 +41,9 @@ func (s *Successor) text() string {
 	name := cmp.Or(s.Name, s.VM)
 	if name != s.VM {
 		name += " (" + s.VM + ")"
+	}
+	if s.reusesID() {
+		return s.reuseText(name)
 	}
 	var lacks []string
 	if len(s.Blocks) > 0 {
@@ -62,7 +65,7 @@ func (s *Successor) text() string {
 // successors returns the VMs that have replaced others, the newest first. If nobody has accepted or declined yet, a VM is only included
 // while it lacks something of the old VM.
 func successors(b *belongings) []Successor {
-	view, out := b.view, []Successor{}
+	view, out := b.view, append([]Successor{}, reusedIDs(b.view)...)
 	for o, f := range kindFormer.All(view) {
 		gone, _ := view.VM(o.ID)
 		vm, known := view.VM(f.VM)
@@ -135,9 +138,13 @@ func (w *worker) decision(verb, state, summary string) httpapi.Route {
 			return nil, httpapi.Refusal(refused, httpapi.Fields{"id": {Location: "path.id", Value: in.ID}})
 		}
 		var ops []fsm.Op
-		by, retried := f.Caller(ctx), false // retried: the caller has decided the same before, so the request succeeds again
+		by, retried := f.Caller(ctx), f.Answered(ctx, in.Key) // retried: the caller has decided the same before, so it succeeds again
+		reused := vm.Predecessor != nil && isThere(vm)        // other questions about the VM depend on this one, so they stay open
+		if reused {
+			ops = append(ops, decideReuse(vm, state))
+		}
 		for _, s := range successors(w.belongings(f.View())) {
-			if s.VM != vm.ID && s.Gone != vm.ID {
+			if reused || s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}
 			o, _ := kindFormer.Object(f.View(), s.Gone)

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // belongings finds what belongs to the VMs of a state.
@@ -38,8 +39,16 @@ func newBelongings(view *fsm.View, kinds []string) *belongings {
 }
 
 // settings returns the objects of features that people have set for a VM.
-func (b *belongings) settings(vm string) []*fsm.Object {
-	return append(objects.SettingsOf(b.view, vm), b.undeclared[vm]...)
+func (b *belongings) settings(vm *fsm.VM) []*fsm.Object {
+	all := append(objects.SettingsOf(b.view, vm.ID), b.undeclared[vm.ID]...)
+	for _, kept := range vm.Settings {
+		_, exists := b.view.Object(kept.Kind, kept.ID)
+		if nameTaken := exists && !strings.HasPrefix(kept.ID, feature.OfVM); isSetting(kept.Kind) && !nameTaken {
+			kept.Revision = 0
+			all = append(all, &kept)
+		}
+	}
+	return all
 }
 
 // lack has the blocks, owner and settings that an old VM had and its successor does not have.
@@ -55,7 +64,7 @@ func (l *lack) any() bool { return len(l.blocks) > 0 || len(l.ops) > 0 || len(l.
 // missing returns what a new VM (heir) lacks of the VM that it replaces (gone). If both have owners and these differ, the new VM belongs to
 // another customer and lacks nothing. What is set for the new VM already is never replaced.
 func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
-	if heir.Owner != "" && gone.Owner != "" && heir.Owner != gone.Owner {
+	if otherCustomer(gone, heir) {
 		return l
 	}
 	l.blocks = slices.Collect(b.view.OpenOn(fsm.Target{VM: gone.ID}))
@@ -65,15 +74,17 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 			l.settings, l.ops = append(l.settings, "protection"), append(l.ops, fsm.PutGuard{VM: heir.ID, Note: note})
 		}
 	}
-	for _, o := range b.settings(gone.ID) {
+	for _, o := range b.settings(gone) {
 		if name, op, ok := b.transfer(o, heir.ID); ok {
 			l.settings, l.ops = append(l.settings, name), append(l.ops, op)
-		} else if o.Kind == fsm.ObjectQuota && feature.Successor(b.view, gone.ID) == gone.ID {
+		} else if o.Kind == fsm.ObjectQuota && gone.OriginalID == "" && feature.Successor(b.view, gone.ID) == gone.ID {
 			l.settings = append(l.settings, "used traffic") // feature/quota adds it to the quota that the new VM has already
 		}
 	}
 	return l
 }
+
+func otherCustomer(a, b *fsm.VM) bool { return a.Owner != "" && b.Owner != "" && a.Owner != b.Owner }
 
 // declare adds the fields of the VM itself to a lack.
 func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {
@@ -84,7 +95,7 @@ func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {
 		op.Owner, l.owner = gone.Owner, gone.Owner
 	}
 	more := slices.DeleteFunc(slices.Clone(gone.Declared), func(p netip.Prefix) bool {
-		return slices.Contains(heir.Declared, p) || b.givenAway(p, heir.ID, op.Owner)
+		return slices.Contains(heir.Declared, p) || retention.GivenAway(b.view, p, heir.ID, op.Owner)
 	})
 	if len(more) > 0 {
 		op.Addresses, l.settings = slices.Concat(heir.Declared, more), append(l.settings, "declared addresses")
@@ -98,19 +109,6 @@ func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {
 	if l.owner != "" || len(l.settings) > 0 {
 		l.ops = append(l.ops, op)
 	}
-}
-
-// givenAway reports whether another customer's VM has got an address of the prefix since the old VM has gone.
-func (b *belongings) givenAway(p netip.Prefix, heir, owner string) bool {
-	if b.view.Private(p) {
-		return false
-	}
-	for vm := range b.view.VMsWithin(p) {
-		if vm.ID != heir && (owner == "" || vm.Owner != owner) && slices.ContainsFunc(vm.HeldAddresses(), p.Overlaps) {
-			return true
-		}
-	}
-	return false
 }
 
 // transfer returns the op that gives a feature's setting to another VM. An object with the id of a VM is copied, unless the other VM has

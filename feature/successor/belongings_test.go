@@ -29,7 +29,8 @@ func (b *bed) object(kind, id string) string {
 // TestEveryFieldOfAVMFollowsOrNot fails for a new field until somebody has decided whether it is a setting.
 func TestEveryFieldOfAVMFollowsOrNot(t *testing.T) {
 	observed := []string{"ID", "Name", "Kind", "Fingerprint", "Devices", "Label", "OwnerLabel", "Assignments", "Overruled",
-		"NICs", "Node", "Destination", "State", "Migration", "GoneAt", "Epoch", "Revision"}
+		"NICs", "Node", "Destination", "State", "Migration", "GoneAt", "Epoch", "Revision",
+		"Life", "IDReusedAt", "Predecessor", "Sale", "LastOwner", "LastMACs", "ArchivedAt", "OriginalID", "Settings"}
 	run(t, func(b *bed) {
 		b.call("PUT", "/v1/successors", `{"follow":["name"]}`, 200)
 		b.see("old", "web", 1, "192.0.2.1")

@@ -76,6 +76,9 @@ func send(ctx context.Context, t feature.Terminal, method, path string, body any
 func list(t feature.Terminal, s *Successors) error {
 	rows := make([][]string, 0, len(s.Items))
 	for _, i := range s.Items {
+		if i.reusesID() {
+			i.Same = []string{"id"}
+		}
 		rows = append(rows, []string{
 			cmp.Or(i.Name, i.VM), i.VM, i.Gone, strings.Join(i.Blocks, ", "), i.Owner, strings.Join(i.Same, ", "),
 			text.Time(i.Since), i.State, strings.Join(i.Settings, ", "),

@@ -50,6 +50,9 @@ const maxFormerAddresses = 64
 func newFormer(previous, vm *fsm.VM) former {
 	f := former{Gone: vm.GoneAt, State: stateAlone}
 	if previous == nil {
+		for _, mac := range vm.MACs() {
+			f.MACs = append(f.MACs, mac.String())
+		}
 		return f
 	}
 	f.MACs, f.Addresses = cards(previous)

@@ -74,11 +74,15 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 	}
 }
 
-// note compares a VM with what it was before, nil if it was not known. It reports whether the VM came or went.
+// note compares a VM with what it was before, nil if it was not known. It reports whether the leader has to look at it.
 func (m *memory) note(previous, current *fsm.VM, at time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
+	case isThere(current) && previous != nil && (previous.Archived() || previous.Life != current.Life):
+		m.arrived[current.ID] = at
+	case current.OriginalID != "" && previous == nil:
+		m.departed[current.ID] = departure{at: at}
 	case isThere(current) && !isThere(previous):
 		if sameCard(m.departed[current.ID].vm, current) {
 			return true // it has come back, for example on another node
@@ -89,8 +93,8 @@ func (m *memory) note(previous, current *fsm.VM, at time.Time) bool {
 	case current.State == fsm.VMGone && previous != nil && previous.State != fsm.VMGone:
 		delete(m.arrived, current.ID)
 		m.departed[current.ID] = departure{previous, at}
-	default:
-		return false
+	default: // a question or a sale may have to be reported
+		return previous != nil && (previous.Predecessor != current.Predecessor || previous.Owner != current.Owner)
 	}
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // A VM can get a new id while the registry still has the old one: "qm remote-migrate" leaves the source stopped, and a VM that was lost
@@ -38,15 +39,16 @@ func runs(vm *fsm.VM) bool { return vm.State == fsm.VMRunning || vm.State == fsm
 // escapes reports whether a new VM is certainly a blocked one under another id. same is what both have in common. A clone or a
 // reinstalled VM has another fingerprint, and VMs that were made from one backup have other MAC addresses.
 func (p *planner) escapes(old, heir *fsm.VM, same []string) bool {
-	if old.Fingerprint == "" || old.Fingerprint != heir.Fingerprint || !slices.Contains(same, byMAC) {
-		return false
-	}
-	for _, target := range []fsm.Target{{VM: old.ID}, {Account: old.Owner}} {
-		for range p.view.OpenOn(target) {
-			return true
-		}
-	}
-	return false
+	sameFingerprint := old.Fingerprint != "" && old.Fingerprint == heir.Fingerprint
+	return sameFingerprint && slices.Contains(same, byMAC) && retention.Blocked(p.view, old)
+}
+
+// restored reports whether a new VM is a deleted one that has returned from a backup under another id. A container has no fingerprint,
+// so its owner must be known.
+func (p *planner) restored(old, heir *fsm.VM, same []string) bool {
+	sameOwner := old.Owner != "" && old.Owner == heir.ConfirmedOwner()
+	deleted := old.Archived() || retention.Deleted(p.view, old, p.now)
+	return deleted && slices.Contains(same, byMAC) && old.Fingerprint == heir.Fingerprint && (old.Fingerprint != "" || sameOwner)
 }
 
 // noteSources returns the steps that record existing VMs whose place a new one seems to take.

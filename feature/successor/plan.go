@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // maxFormers is how many VMs that are gone are remembered. If there are more, the oldest ones without a successor are forgotten.
@@ -31,8 +32,8 @@ func plan(b *belongings, arrived map[string]time.Time, departed map[string]depar
 	p := planner{belongings: b, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
 	for o, f := range kindFormer.All(view) {
 		vm, known := view.VM(o.ID)
-		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() {
-			steps = append(steps, step{ops: []fsm.Op{kindFormer.Delete(o.ID, o.Revision)}})
+		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() || vm.Life > o.Revision {
+			steps = append(steps, step{ops: append(p.followEarlierLife(o.ID, f), kindFormer.Delete(o.ID, o.Revision))})
 			continue
 		}
 		p.known[o.ID] = f
@@ -82,13 +83,27 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	there := known && isThere(heir)
 	put := func(f former) fsm.Op { return kindFormer.Put(o.ID, f, o) }
 	switch {
+	case known && heir.Life > o.Revision: // another customer has got the successor's id
+		if f.State == stateFollowed || f.State == stateDeclined {
+			f.close()
+		} else {
+			f.State, f.VM = stateAlone, ""
+		}
+		return &step{ops: []fsm.Op{put(f)}}
+	case f.State == stateAsked && there && !f.Gone.IsZero() && otherCustomer(gone, heir): // the owner has arrived
+		f.State, f.VM = stateAlone, ""
+		return &step{ops: []fsm.Op{put(f)}}
+	case f.State == stateAsked && there && f.Why == "" && p.restored(gone, heir, f.Same):
+		f.State = stateFollows
+		return &step{ops: []fsm.Op{put(f)}}
 	case f.State == stateAlone, f.State == stateAsked && !there:
 		vm, same := p.heir(gone, f)
 		if vm == nil {
 			return nil
 		}
 		f.State, f.VM, f.Same, f.Since, f.Why = stateAsked, vm.ID, same, p.now.UTC(), ""
-		if p.escapes(gone, vm, same) || slices.ContainsFunc(same, func(kind string) bool { return slices.Contains(p.follow, kind) }) {
+		bySetting := slices.ContainsFunc(same, func(kind string) bool { return slices.Contains(p.follow, kind) })
+		if bySetting || p.escapes(gone, vm, same) || p.restored(gone, vm, same) {
 			f.State = stateFollows
 		}
 		return &step{ops: []fsm.Op{put(f)}}
@@ -159,7 +174,10 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 			}
 		}
 	}
-	maps.DeleteFunc(same, func(vm *fsm.VM, _ []string) bool {
+	maps.DeleteFunc(same, func(vm *fsm.VM, kinds []string) bool {
+		if !p.plausible(gone, vm, kinds) {
+			return true
+		}
 		lacks := p.missing(gone, vm)
 		return !lacks.any()
 	})
@@ -167,7 +185,7 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 		return nil, nil
 	}
 	follows := func(vm *fsm.VM) int {
-		if p.escapes(gone, vm, same[vm]) {
+		if p.escapes(gone, vm, same[vm]) || p.restored(gone, vm, same[vm]) {
 			return len(p.follow) + 1
 		}
 		return len(slices.DeleteFunc(slices.Clone(same[vm]), func(kind string) bool { return !slices.Contains(p.follow, kind) }))
@@ -176,6 +194,20 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 		return cmp.Or(follows(b)-follows(a), len(same[b])-len(same[a]), p.arrived[a.ID].Compare(p.arrived[b.ID]), cmp.Compare(a.ID, b.ID))
 	})
 	return best, same[best]
+}
+
+// plausible reports whether two VMs have enough in common for a question. Names and addresses pass to other customers all the time.
+func (p *planner) plausible(gone, vm *fsm.VM, same []string) bool {
+	settings := p.view.Settings()
+	switch {
+	case gone.OriginalID == vm.ID && !p.arrived[vm.ID].After(gone.ArchivedAt): // they were just found to differ
+		return false
+	case gone.Archived() && p.now.Sub(gone.GoneAt) > settings.KeepsGoneVMs():
+		return p.restored(gone, vm, same)
+	case slices.Equal(same, []string{byAddress}):
+		return retention.Blocked(p.view, gone) || slices.Contains(p.follow, byAddress)
+	}
+	return true
 }
 
 // forgetSurplus removes the oldest VMs without a successor from known if there are too many. It returns the ops that delete the objects of

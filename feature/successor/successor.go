@@ -22,6 +22,10 @@ func New() feature.Feature {
 				Code: "vm_successor", Severity: fsm.Warning,
 				Advice: "If both VMs belong to the same customer, run palisade successor accept VM to transfer the blocks, owner and settings. Otherwise run palisade successor decline VM.",
 				Look:   func(time.Time) string { text, _ := w.open.Load().(string); return text },
+			}, {
+				Code: "vm_sold_blocked", Severity: fsm.Warning, After: time.Minute, // quotas and abuse cases lift their own blocks
+				Advice: "Lift the blocks that were meant for the seller. To keep one, give it a note with palisade block edit.",
+				Look:   func(time.Time) string { text, _ := w.sold.Load().(string); return text },
 			}},
 			Routes: w.routes(),
 			// An entry can delete old objects and add new ones. The leader counts the new ones while the old ones still exist, so there must be room

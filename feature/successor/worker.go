@@ -26,6 +26,7 @@ type worker struct {
 	node   feature.Node
 	memory *memory
 	open   atomic.Value // the text of the problem, a string
+	sold   atomic.Value // the result of soldWhileBlocked
 }
 
 func (w *worker) belongings(view *fsm.View) *belongings {
@@ -34,6 +35,7 @@ func (w *worker) belongings(view *fsm.View) *belongings {
 
 func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
+	defer w.sold.Store("")
 	w.memory.read(w.node.View())
 	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Reconcile: w.reconcile}.Run(ctx)
 }
@@ -46,7 +48,9 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 	}
 	message, undecided := problem(w.belongings(w.node.View()), w.node.Now())
 	w.open.Store(message)
-	if undecided {
+	sold := soldWhileBlocked(w.node.View())
+	w.sold.Store(sold)
+	if undecided || sold != "" {
 		return lookEvery, err
 	}
 	return reconcile.Idle, err
@@ -81,7 +85,7 @@ func problem(b *belongings, now time.Time) (message string, asked bool) {
 			asked = asked || s.State == stateFollows // it becomes a question if its source keeps running
 			continue
 		}
-		if asked = true; len(s.Blocks) > 0 || now.Sub(s.Since) > ownerPatience {
+		if asked = true; len(s.Blocks) > 0 || s.reusesID() || now.Sub(s.Since) > ownerPatience {
 			texts = append(texts, s.text())
 		}
 	}

@@ -1,0 +1,118 @@
+package successor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// A new VM can also have the id of the old one. The state machine then compares the owners (fsm.Reuse), because a block must neither open
+// nor hit the next customer while the leader thinks. Only the undecided cases are left for this file.
+
+// reusedIDs returns the open questions about VMs that have the id of an earlier one.
+func reusedIDs(view *fsm.View) (out []Successor) {
+	for vm := range view.VMs("") {
+		p := vm.Predecessor
+		if p == nil || !isThere(vm) {
+			continue
+		}
+		s := Successor{
+			VM: vm.ID, Name: vm.Name, Gone: vm.ID, Same: []string{}, Since: p.Since, State: stateAsked, Owner: p.Owner, Blocks: []string{},
+		}
+		for _, b := range slices.AppendSeq(blocksUpTo(view, vm, p.LastBlock), view.OpenOn(fsm.Target{Account: p.Owner})) {
+			s.Blocks = append(s.Blocks, b.ID)
+		}
+		if len(p.Declared) > 0 {
+			s.Settings = append(s.Settings, "declared addresses")
+		}
+		for _, ref := range p.Settings {
+			if isSetting(ref.Kind) && !slices.Contains(s.Settings, ref.Kind) {
+				s.Settings = append(s.Settings, ref.Kind)
+			}
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+func isSetting(kind string) bool {
+	k, declared := objects.Lookup(kind)
+	return declared && k.Lifecycle.FollowsReinstall
+}
+
+// blocksUpTo returns the open blocks on a VM whose number is at most last.
+func blocksUpTo(view *fsm.View, vm *fsm.VM, last uint64) []*fsm.Block {
+	return slices.DeleteFunc(slices.Collect(view.OpenOn(fsm.Target{VM: vm.ID})), func(b *fsm.Block) bool {
+		number, _ := fsm.ParseBlockID(b.ID)
+		return number > last
+	})
+}
+
+func (s *Successor) reusesID() bool { return s.VM == s.Gone }
+
+func (s *Successor) reuseText(name string) string {
+	earlier := "an earlier VM"
+	if s.Owner != "" {
+		earlier += " of " + s.Owner
+	}
+	message := fmt.Sprintf("VM %s has the id of %s, and may belong to another customer", name, earlier)
+	if len(s.Blocks) > 0 {
+		message += " (still blocked by " + strings.Join(s.Blocks, ", ") + ")"
+	}
+	return message
+}
+
+// decideReuse returns the op that answers the question about a reused id.
+func decideReuse(vm *fsm.VM, state string) fsm.Op {
+	if state == stateDeclined {
+		return fsm.ReplaceVM{ID: vm.ID, IfRevision: vm.Revision}
+	}
+	return fsm.ConfirmVM{ID: vm.ID, IfRevision: vm.Revision}
+}
+
+// followEarlierLife returns the op that moves the record of a gone VM to its id in the archive, if another customer has got the old id.
+func (p *planner) followEarlierLife(id string, f former) []fsm.Op {
+	for earlier := range p.view.VMs(id + ":") {
+		if !strings.HasPrefix(earlier.ID, id+":") {
+			break
+		}
+		if earlier.OriginalID == id && earlier.GoneAt.Equal(f.Gone) {
+			if f.State == stateFollowed {
+				f.close()
+			}
+			p.known[earlier.ID] = f
+			return []fsm.Op{kindFormer.Put(earlier.ID, f, nil)}
+		}
+	}
+	return nil
+}
+
+// close detaches a gone VM from its successor. It gets no other one, so blocks that were lifted there stay lifted.
+func (f *former) close() { f.State, f.VM, f.By = stateDeclined, "", "" }
+
+// soldWhileBlocked names the VMs that still have blocks from before a sale, "" if there are none. A sale lifts nothing: the buyer gets the
+// same disk, and the seller may own both accounts. A block that somebody has edited since counts as reviewed.
+func soldWhileBlocked(view *fsm.View) string {
+	var texts []string
+	for vm := range view.VMs("") {
+		if vm.Sale == nil || !isThere(vm) {
+			continue
+		}
+		var ids []string
+		for _, b := range blocksUpTo(view, vm, vm.Sale.LastBlock) {
+			if edited := b.Revision > vm.Sale.Index && b.Revision != b.Index; !edited {
+				ids = append(ids, b.ID)
+			}
+		}
+		if len(ids) > 0 {
+			texts = append(texts, fmt.Sprintf("VM %s went from %s to %s, and is still blocked by %s",
+				vm.ID, vm.Sale.Seller, cmp.Or(vm.Owner, vm.LastOwner), strings.Join(ids, ", ")))
+		}
+	}
+	return text.FirstFew(texts, 3, "; ")
+}
