@@ -47,7 +47,8 @@ type Observer struct {
 	claims      map[string]bool      // VMs that arrived here and that the state does not show here yet
 	dirty       map[string]struct{}  // VMs to compare with the state; nil: all
 	missing     map[string]time.Time // since when the hypervisor does not have these VMs any more
-	reused      map[string]uint64    // log index at which a VM came back with other network cards
+	deleted     map[string]bool      // VMs that the hypervisor has deleted, until the state knows that
+	reused      map[string]uint64    // log index at which a VM came back with other network cards, until the upgrade is final
 	removedNICs map[string][]fsm.NIC // network cards of VMs that this node reported as removed; the state does not keep them
 	review      addressReview        // of vms
 	hints
@@ -101,7 +102,7 @@ func New(o Options) *Observer {
 			return slices.ContainsFunc(o.Fleet.Members(), func(m fsm.Member) bool { return !m.Alive })
 		},
 		wake: make(chan struct{}, 1), missed: make(chan struct{}, 1), removedAfter: removedAfter,
-		claims: map[string]bool{}, missing: map[string]time.Time{}, reused: map[string]uint64{},
+		claims: map[string]bool{}, missing: map[string]time.Time{}, reused: map[string]uint64{}, deleted: map[string]bool{},
 		arrivals: newArrivals(&gate{kernel: o.Kernel, caughtUp: o.CaughtUp, readIndex: o.Fleet.ReadIndex}, listenFor),
 	}
 	o.Links.Subscribe(func(changes []links.Change) { // a tap loses its carrier when its guest ends; settle can see that at once
@@ -147,6 +148,11 @@ func (o *Observer) onReport(r inventory.Report) {
 func (o *Observer) take(r inventory.Report) {
 	o.mu.Lock()
 	o.touch(r.Arrived...)
+	o.touch(r.Deleted...)
+	for _, id := range r.Deleted {
+		o.deleted[id] = true
+	}
+	r.Deleted = nil // the stored report may be processed again
 	o.known, o.report = true, r
 	o.ask(r.VMs)
 	for _, id := range r.Arrived {

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
@@ -35,12 +36,20 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 			if op, due := o.decideGone(view, known); due {
 				ops = append(ops, op)
 			}
+			if op, due := o.decideArchive(view, id); due {
+				ops = append(ops, op)
+			}
 			continue
 		}
 		op, due := o.decideOn(view, known, vm, now)
 		if due {
 			ops = append(ops, op)
 		}
+		if due && op.Reuse != nil {
+			o.touch(id) // if the observation is refused, a separate change of the owner would look like a sale
+			continue
+		}
+		delete(o.deleted, id)
 		reports := due && op.Phase != fsm.PhaseGone // a copied VM runs here, but is reported as gone, see overTwice
 		if own := (fsm.DeclareVM{ID: id, Owner: vm.Owner, OwnerOnly: true}); o.ownerDiffers(known, vm, reports) && view.Readable(own) == nil {
 			ops = append(ops, own)
@@ -64,7 +73,7 @@ func (o *Observer) ownerDiffers(known *fsm.VM, vm inventory.VM, reports bool) bo
 	case platform.Of(vm.Owner) != "" && known.Owner != "" && platform.Of(known.Owner) == "":
 		return false // a platform's metadata does not replace an owner that a person or a billing system has set
 	}
-	return known.Owner != vm.Owner && (reports || known.Node == o.node && known.State != fsm.VMMigrating)
+	return known.ConfirmedOwner() != vm.Owner && (reports || known.Node == o.node && known.State != fsm.VMMigrating)
 }
 
 // all returns the VMs on this node and those that the state has here. The caller holds mu.
@@ -105,6 +114,8 @@ func (o *Observer) decideGone(view *fsm.View, known *fsm.VM) (op fsm.ObserveVM, 
 	case view.Readable(removed) != nil: // nodes with state format 1 don't know PhaseRemoved, so the VM counts as stopped
 	case !o.missedLongEnough(view, known):
 		o.touch(known.ID) // compare it again with the next check
+	case view.Format() >= retention.ArchiveFormat:
+		return removed, true
 	default:
 		if o.removedNICs == nil {
 			o.removedNICs = make(map[string][]fsm.NIC)
@@ -135,7 +146,7 @@ func (o *Observer) missedLongEnough(view *fsm.View, vm *fsm.VM) bool {
 	}
 	since, missed := o.missing[vm.ID]
 	switch {
-	case after == 0, missed && time.Since(since) >= after:
+	case after == 0, o.deleted[vm.ID], missed && time.Since(since) >= after:
 		delete(o.missing, vm.ID)
 		return true
 	case !missed:
@@ -171,13 +182,14 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 		op.Epoch = known.Epoch + 1 // its destination has died, and it continues here
 		return op, true
 	}
-	if known != nil && o.reused[vm.ID] == 0 && (otherCards(known.NICs, cards) || known.State == fsm.VMGone &&
-		otherCards(o.removedNICs[vm.ID], cards)) {
+	o.addIdentity(view, known, vm, &op)
+	if known != nil && o.reused[vm.ID] == 0 && view.Format() < retention.ArchiveFormat &&
+		(otherCards(known.NICs, cards) || known.State == fsm.VMGone && otherCards(o.removedNICs[vm.ID], cards)) {
 		o.reused[vm.ID] = view.Index()
 	}
 	delete(o.removedNICs, vm.ID)
 	confirms := op.Migration != "" && known != nil && known.Migration != nil && known.Migration.Phase == fsm.MigrationArming
-	addsDetails := op.Fingerprint != "" || op.Label != "" || op.OwnerLabel != "" || hintsUnmarked(view, known, vm)
+	addsDetails := op.Reuse != nil || op.Fingerprint != "" || op.Label != "" || op.OwnerLabel != "" || hintsUnmarked(view, known, vm)
 	switch {
 	case known != nil && shows(known, vm, o.node) && !confirms && !addsDetails:
 		delete(o.claims, vm.ID)
@@ -189,6 +201,7 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 		op.Epoch = nextEpoch(view, vm.ID, o.node)
 	case o.overTwice(known, &vm, now):
 		op.Phase, op.Migration, op.Epoch, op.NICs = fsm.PhaseGone, fsm.MigrationSettled, known.Epoch, nil
+		op.Reuse, op.GivenAway = nil, nil
 	default:
 		return op, false // another node has reported it later than this one
 	}
@@ -256,7 +269,7 @@ func findVM(vms []inventory.VM, id string) (inventory.VM, bool) {
 }
 
 // ReusedIDs describes VMs that may have got the id of a deleted VM and are blocked because of it. Proxmox VE gives a new guest the lowest
-// free number.
+// free number. Once the upgrade to retention.ArchiveFormat is final, feature/successor asks instead.
 func (o *Observer) ReusedIDs() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -132,6 +132,7 @@ func (o *Observer) proposeOnce(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		o.forgetDeletions(chunk, res)
 		for _, r := range append(slices.Clone(res.Items), res) {
 			// A stale observation was overtaken by a newer one, which will wake settle again.
 			if r.Err != nil && r.Err.Code != fsm.CodeStale {

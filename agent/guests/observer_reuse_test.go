@@ -1,0 +1,156 @@
+package guests
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/inventory"
+)
+
+const reusedID = "pve-100"
+
+var annsAddress = []netip.Prefix{netip.MustParsePrefix("203.0.113.21/32")}
+
+// blockedVMOfAnn starts a VM with an active and a scheduled block, a quota, a declared address, and anti-spoofing off.
+func (h *hosting) blockedVMOfAnn(vm inventory.VM) {
+	h.start(vm)
+	h.Apply(fsm.DeclareVM{ID: reusedID, Owner: "ann", Addresses: annsAddress, SourceGuard: fsm.SourceOff})
+	h.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":1}`})
+	h.Apply(fsm.AddBlock{Target: fsm.Target{VM: reusedID}})
+	h.Apply(fsm.AddBlock{Target: fsm.Target{VM: reusedID}, StartsAt: time.Now().Add(time.Hour)})
+}
+
+func (h *hosting) wantInherited(id, owner string, inherited bool) {
+	h.t.Helper()
+	h.report()
+	vm := h.vm(id)
+	got := []bool{h.cutOff(id), len(slices.Collect(h.View().OpenOn(fsm.Target{VM: id}))) > 0, h.setting(fsm.ObjectQuota, id) != "",
+		len(vm.Declared) > 0, vm.SourceGuard == fsm.SourceOff}
+	if slices.Contains(got, !inherited) || vm.ConfirmedOwner() != owner || h.problems() != "" {
+		h.t.Fatalf("cut off, blocks, quota, address, anti-spoofing off: %v; owner %q; problems %q", got, vm.ConfirmedOwner(), h.problems())
+	}
+}
+
+func TestTheOwnerDecidesAboutAReusedID(t *testing.T) {
+	for how, replace := range map[string]func(h *hosting, next inventory.VM){
+		"deleted":           func(h *hosting, next inventory.VM) { h.destroy(reusedID); h.start(next) },
+		"missing":           func(h *hosting, next inventory.VM) { clear(h.listed); h.report(); h.start(next) },
+		"between two polls": func(h *hosting, next inventory.VM) { h.listed[reusedID] = next; h.report(reusedID) },
+		"agent was down":    (*hosting).start,
+	} {
+		for _, kind := range []string{"kvm", "lxc"} {
+			build := func(owner string, serial int) inventory.VM {
+				vm := machine(reusedID, owner, serial)
+				if kind == "lxc" {
+					vm.Fingerprint = ""
+				}
+				return vm
+			}
+			for _, owner := range []string{"ann", "bob"} {
+				t.Run(how+"/"+kind+"/"+owner, func(t *testing.T) {
+					withHosting(t, func(h *hosting) {
+						h.blockedVMOfAnn(build("ann", 1))
+						replace(h, build(owner, 2))
+						h.wantInherited(reusedID, owner, owner == "ann")
+					})
+					withHosting(t, func(h *hosting) {
+						h.blockedVMOfAnn(build("ann", 1))
+						replace(h, build("", 2))
+						if !h.cutOff(reusedID) || !strings.Contains(h.problems(), "still blocked by b1, b2") || len(h.vm(reusedID).AllAddresses()) > 0 {
+							h.t.Fatalf("without an owner: problems %q, VM %+v", h.problems(), h.vm(reusedID))
+						}
+						h.start(build(owner, 2))
+						h.wantInherited(reusedID, owner, owner == "ann")
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestBillingNamesTheNextOwnerBeforeTheVMExists(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.blockedVMOfAnn(machine(reusedID, "", 1))
+		h.destroy(reusedID)
+		h.Apply(fsm.DeclareVM{ID: reusedID, Owner: "bob", OwnerOnly: true})
+		h.start(machine(reusedID, "", 2))
+		h.wantInherited(reusedID, "bob", false)
+	})
+}
+
+func TestWhatWasSetForTheNewVMStaysWithIt(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.blockedVMOfAnn(machine(reusedID, "", 1))
+		h.start(machine(reusedID, "", 2))
+		own := h.Apply(fsm.AddBlock{Target: fsm.Target{VM: reusedID}}).Block
+		quota := fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":2}`}
+		if _, err := h.Propose(h.t.Context(), fsm.Command{Actor: "token:billing", Op: quota}); err != nil {
+			h.t.Fatal(err)
+		}
+		h.start(machine(reusedID, "bob", 2))
+		open := slices.Collect(h.View().OpenOn(fsm.Target{VM: reusedID}))
+		if len(open) != 1 || open[0].ID != own.ID || h.setting(fsm.ObjectQuota, reusedID) != `{"bytes":2}` {
+			h.t.Errorf("it has the blocks %v and the quota %q", open, h.setting(fsm.ObjectQuota, reusedID))
+		}
+	})
+}
+
+func TestAnEarlierLifeReturnsFromABackup(t *testing.T) {
+	for _, id := range []string{reusedID, "pve-105"} {
+		withHosting(t, func(h *hosting) {
+			h.blockedVMOfAnn(machine(reusedID, "ann", 1))
+			h.destroy(reusedID)
+			h.start(machine(reusedID, "bob", 2))
+			h.destroy(reusedID)
+			h.start(machine(id, "ann", 1))
+			h.wantInherited(id, "ann", true)
+		})
+	}
+}
+
+func TestAReturningVMLeavesAnAddressToItsNextHolder(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.blockedVMOfAnn(machine(reusedID, "ann", 1))
+		h.destroy(reusedID)
+		h.Apply(fsm.DeclareVM{ID: "pve-101", Owner: "bob", Addresses: annsAddress})
+		h.start(machine(reusedID, "ann", 1))
+		if vm := h.vm(reusedID); len(vm.Declared) > 0 || vm.Archived() || !h.cutOff(reusedID) {
+			h.t.Errorf("it came back as %+v", vm)
+		}
+	})
+}
+
+func TestBlocksOfARemovedVMRaiseAQuestion(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.blockedVMOfAnn(machine(reusedID, "ann", 1))
+		h.destroy(reusedID)
+		h.Apply(fsm.ForgetVM{ID: reusedID})
+		h.report()
+		h.start(machine(reusedID, "bob", 2))
+		if !h.cutOff(reusedID) || !strings.Contains(h.problems(), "b1") {
+			h.t.Errorf("problems: %q", h.problems())
+		}
+		h.Apply(fsm.ReplaceVM{ID: reusedID})
+		h.wantInherited(reusedID, "bob", false)
+	})
+}
+
+func TestASaleKeepsBlocksAndReportsThem(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.blockedVMOfAnn(machine(reusedID, "ann", 1))
+		h.start(machine(reusedID, "bob", 1))
+		if !h.cutOff(reusedID) || !strings.Contains(h.problems(), "from ann to bob, and is still blocked by b1, b2") {
+			h.t.Errorf("problems: %q", h.problems())
+		}
+		h.Apply(fsm.PatchBlock{ID: "b1", Note: new("the disk is still infected")})
+		h.Apply(fsm.LiftBlock{ID: "b2"})
+		time.Sleep(time.Minute) // virtual
+		if h.problems() != "" {
+			h.t.Errorf("after the review: %q", h.problems())
+		}
+	})
+}
