@@ -103,6 +103,9 @@ func (a *api) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*featur
 	sums := addUp(answers.Of)
 	view, now, out := f.View(), a.now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
 	for _, q := range loadAll(view) {
+		if view.IsArchived(q.vm) {
+			continue
+		}
 		if p := q.periodAt(now); feature.Successor(view, q.vm) == q.vm && (in.Account == "" || q.owner == in.Account) {
 			out.Items = append(out.Items, q.show(f.Caller(ctx), quotaPeriod{
 				Start: p.start, End: p.end, Used: q.used(sums, now), Allowed: q.allowed(p), Incomplete: []string{},

@@ -52,7 +52,10 @@ func (m *meter) withFirstOwners(rows []row) []row {
 func firstOwner(view *fsm.View, periods []tenancy.Period, key rowKey) string {
 	owned := false
 	for i, p := range periods {
-		if i > 0 && !periods[i-1].Until.Equal(p.At) { // the VM was deleted, and its id is used again
+		if p.Unconfirmed && p.Includes(key.from()) {
+			return p.Owner
+		}
+		if i > 0 && (!periods[i-1].Until.Equal(p.At) || periods[i-1].Life != p.Life) { // the VM was deleted, and its id is used again
 			if periods[i-1].Until.After(key.from()) {
 				return ""
 			}

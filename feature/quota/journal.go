@@ -11,13 +11,14 @@ import (
 const (
 	eventBegin, eventTerms, eventPurchase, eventReset = "begin", "terms", "purchase", "reset"
 	eventInherit, eventAdopt, eventHandOver           = "inherit", "adopt", "hand_over"
+	eventQuestioned, eventConfirmed                   = "questioned", "confirmed"
 	eventSold, eventRemoved, eventReplaced            = "sold", "removed", "replaced"
 )
 
 // journalEntry is one change in the history of a quota. Entries are only ever appended.
 type journalEntry struct {
 	At       time.Time        `json:"at"`
-	Event    string           `json:"event" doc:"begin, terms, purchase, reset, inherit, adopt, hand_over, sold, removed or replaced"`
+	Event    string           `json:"event" doc:"begin, terms, purchase, reset, inherit, adopt, hand_over, sold, removed, replaced, questioned or confirmed"`
 	Account  string           `json:"account,omitempty"`
 	Name     string           `json:"name,omitempty" doc:"Of the VM"`
 	Since    time.Time        `json:"since,omitzero" doc:"From when the change counts for bills"`
@@ -50,6 +51,7 @@ type contract struct {
 	began, ended time.Time // when the owner got and lost the quota. Periods outside of this time have a line only if they have traffic
 	countsFrom   time.Time // since, or later if the VM's earlier traffic was on a line that had ended
 	sources      []trafficSource
+	questioned   time.Time // since when the VM may be another customer's, see fsm.Predecessor; else zero
 }
 
 func (c *contract) covers(t time.Time) bool {
@@ -173,6 +175,11 @@ func (c *contract) apply(e *journalEntry) {
 		c.resets = append(c.resets, e.Since)
 	case eventInherit:
 		c.since = earlier(c.since, e.Since)
+		c.addSources(e)
+	case eventQuestioned:
+		c.questioned = e.Since
+	case eventConfirmed:
+		c.questioned = time.Time{}
 		c.addSources(e)
 	case eventAdopt:
 		if !c.since.IsZero() { // releases before format 8 did not store when a quota was set

@@ -71,6 +71,21 @@ func (js *journals) followOwner(j *journal, owner string, at time.Time) {
 	}
 }
 
+// followQuestion records the time in which a VM's traffic is booked without an owner, because it may be another customer's VM. If it was
+// the same customer after all, the contract takes that traffic on.
+func (js *journals) followQuestion(vm *fsm.VM, at time.Time) {
+	j := js.recorded(feature.OfVM + vm.ID)
+	c, open := j.current(), vm.ConfirmedOwner() != vm.Owner
+	switch {
+	case c == nil:
+	case open && c.questioned.IsZero():
+		j.append(journalEntry{At: at, Event: eventQuestioned, Account: c.owner, Since: earlier(vm.Predecessor.Since, at)})
+	case !open && !c.questioned.IsZero():
+		from := later(later(c.questioned, c.startAt(at)), js.unbilledSince(j, "", at))
+		j.append(journalEntry{At: at, Event: eventConfirmed, Account: c.owner, Sources: sourcesBetween([]trafficSource{{VM: vm.ID}}, from, at)})
+	}
+}
+
 func (js *journals) followPurchases(j *journal, q *quota, at time.Time) {
 	unmatched := slices.Clone(j.purchases) // two purchases can be equal
 	for _, a := range q.Additions {

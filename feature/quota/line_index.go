@@ -186,7 +186,10 @@ func (s *lineIndex) contractLines(yield func(lineKey) bool) {
 func rowOf(view *fsm.View, id string, now time.Time) rowKey {
 	key, from := rowKey{VM: id}, now.UTC().Truncate(24*time.Hour)
 	if vm, known := view.VM(id); known {
-		key.Owner = vm.Owner
+		key.Owner = vm.ConfirmedOwner() // nobody pays for a VM that may be another customer's
+		if p := vm.Predecessor; p != nil && p.Since.Before(now) {
+			from = later(from, p.Since.Add(time.Millisecond))
+		}
 	}
 	for _, q := range quotasOf(view, id, key.Owner) {
 		year, month, day := now.In(q.location()).Date()

@@ -136,6 +136,7 @@ func (js *journals) replay(events []*fsm.Event) {
 			owners[e.VM.ID] = e.VM.Owner
 			js.followOwner(js.recorded(feature.OfVM+e.VM.ID), e.VM.Owner, at)
 			followVM(e.VM.ID, e, at)
+			js.followQuestion(e.VM, at)
 		case kindQuota.ChangedBy(e) && e.Type == fsm.EventObjectRemoved:
 			js.end(js.recorded(e.Object.ID), eventRemoved, at, at)
 		case kindQuota.ChangedBy(e):

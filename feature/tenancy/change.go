@@ -39,6 +39,9 @@ type Change struct {
 	Addresses []netip.Prefix `json:"addresses,omitempty"`
 	Gone      bool           `json:"gone,omitempty"` // there is no such VM any more
 	Account   bool           `json:"account,omitempty"`
+	// Life is fsm.VM.Life. Unconfirmed says that Owner is only the owner of an earlier VM with this id.
+	Life        uint64 `json:"life,omitempty"`
+	Unconfirmed bool   `json:"unconfirmed,omitempty"`
 	// Assigned has the source and use of those Addresses that a platform has assigned.
 	Assigned []Assigned `json:"assigned,omitempty"`
 }
@@ -65,6 +68,7 @@ func Of(vm *fsm.VM) Change {
 		return c
 	}
 	c.Name, c.Owner = vm.Name, vm.Owner
+	c.Life, c.Unconfirmed = vm.Life, vm.ConfirmedOwner() != vm.Owner
 	c.Addresses = slices.DeleteFunc(vm.HeldAddresses(), func(p netip.Prefix) bool { return p.Addr().IsLinkLocalUnicast() })
 	c.Addresses = c.Addresses[:min(len(c.Addresses), maxAddresses)]
 	for _, a := range vm.Assignments[:min(len(vm.Assignments), maxAssigned)] { // sorted by source and use
@@ -82,7 +86,8 @@ func Of(vm *fsm.VM) Change {
 
 // Same reports whether two changes leave a VM with the same name, owner and addresses. Their sources are not compared.
 func (c *Change) Same(o *Change) bool {
-	return c.Gone == o.Gone && c.Name == o.Name && c.Owner == o.Owner && slices.Equal(c.Addresses, o.Addresses)
+	return c.Gone == o.Gone && c.Name == o.Name && c.Owner == o.Owner && slices.Equal(c.Addresses, o.Addresses) &&
+		c.Life == o.Life && c.Unconfirmed == o.Unconfirmed
 }
 
 // Changes returns the changes in an object, or none if this build can't read it.

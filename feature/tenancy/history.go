@@ -46,7 +46,7 @@ func (h *History) All() iter.Seq2[string, []Change] { return maps.All(h.of) }
 
 // Periods returns the periods of a VM, the oldest first. There are none for the times in which it did not exist.
 func (h *History) Periods(vm string) (out []Period) {
-	changes := withFirstOwners(h.of[vm])
+	changes := withFirstOwners(withDecidedOwners(h.of[vm]))
 	for i, c := range changes {
 		p := Period{Change: c}
 		if i+1 < len(changes) {
@@ -63,6 +63,20 @@ func (h *History) Periods(vm string) (out []Period) {
 	return out
 }
 
+// withDecidedOwners returns changes in which the answer to a question about a reused id counts from the time when it was asked.
+func withDecidedOwners(changes []Change) []Change {
+	if !slices.ContainsFunc(changes, func(c Change) bool { return c.Unconfirmed }) {
+		return changes
+	}
+	out := slices.Clone(changes)
+	for i := len(out) - 2; i >= 0; i-- {
+		if next := out[i+1]; out[i].Unconfirmed && !next.Gone {
+			out[i].Owner, out[i].Life = next.Owner, next.Life
+		}
+	}
+	return out
+}
+
 // ownerless is how long a new VM may have no owner. A hypervisor reports it before a billing system says whose it is.
 const ownerless = time.Hour
 
@@ -70,6 +84,9 @@ const ownerless = time.Hour
 func withFirstOwners(changes []Change) []Change {
 	out, begin := changes, 0
 	for i, c := range changes {
+		if i > 0 && c.Life != changes[i-1].Life {
+			begin = i
+		}
 		switch {
 		case c.Gone:
 			begin = i + 1
@@ -130,6 +147,7 @@ func (h *History) Had(prefix netip.Prefix) (out []Period) {
 		var last *Period
 		for _, p := range h.Periods(vm) {
 			p.Addresses = slices.DeleteFunc(slices.Clone(p.Addresses), func(a netip.Prefix) bool { return !overlaps(a) })
+			p.Unconfirmed = false
 			if last != nil && last.Until.Equal(p.At) && last.Same(&p.Change) {
 				last.Until = p.Until
 				continue
