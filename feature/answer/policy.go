@@ -175,10 +175,10 @@ func find(all []NamedPolicy, name string) *NamedPolicy {
 	return nil
 }
 
-// sold reports whether a case is about a VM that has another owner now.
+// sold reports whether a case is about a VM that has another owner now, or any incident about an earlier VM with the same id.
 func sold(view *fsm.View, found *incident.Incident) bool {
 	vm, known := view.VM(found.VM)
-	return found.Case != nil && known && vm.Owner != found.Owner
+	return known && (found.Case != nil && vm.Owner != found.Owner || found.Began.Before(vm.IDReusedAt) && found.Owner != vm.Owner)
 }
 
 // choose returns the policy for an incident, or nil. The most specific one counts: one for the VM before one for its account before one for

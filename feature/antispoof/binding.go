@@ -36,6 +36,9 @@ func decide(s *restrict.State) (measures []measure) {
 
 func termsOf(vm *fsm.VM) terms {
 	t := terms{Prefixes: slices.Concat(vm.DeclaredInUse(), addressesOf(vm.NICs))}
+	if vm.Predecessor != nil { // it may be the same customer, who must stay online
+		t.Prefixes = append(t.Prefixes, vm.Predecessor.Declared...)
+	}
 	for _, a := range vm.Assignments {
 		switch {
 		case a.Use == fsm.UseTranslated: // the VM never sends from it

@@ -73,6 +73,9 @@ type visit struct {
 func (v *visit) page(ctx context.Context) *accountPage {
 	v.out = accountPage{Account: v.account, At: stamp(v.now)}
 	for vm := range v.view.VMsOf(v.account) {
+		if vm.ConfirmedOwner() != v.account {
+			continue
+		}
 		// An absent VM may well be deleted, so it is shown only if a block awaits its return.
 		if vm.State != fsm.VMGone || retention.Absent(v.view, vm, v.now) && len(v.blocksOn(vm)) > 0 {
 			v.vms = append(v.vms, vm)

@@ -116,7 +116,7 @@ func updates(node string, view *fsm.View, all []state.StoredLink, now time.Time)
 			continue
 		}
 		u := update{move: move, stored: o}
-		vm, known := view.VM(move.VM)
+		vm, known := move.Subject(view)
 		if known {
 			if vm.State != fsm.VMRunning {
 				continue

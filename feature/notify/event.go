@@ -112,14 +112,14 @@ func line(s string, limit int) string {
 
 // setVM fills in what is known of a VM.
 func (e *Occurrence) setVM(vm *fsm.VM) {
-	e.VM, e.Name, e.Owner, e.Node = vm.ID, line(vm.Name, maxName), line(vm.Owner, maxName), vm.Node
+	e.VM, e.Name, e.Owner, e.Node = vm.ID, line(vm.Name, maxName), line(vm.ConfirmedOwner(), maxName), vm.Node
 }
 
 // setOwner fills in the name and the owner that the VM had when the event happened, and whether the owner still has it.
 func (e *Occurrence) setOwner(view *fsm.View, name, owner string) {
 	e.Name, e.Owner = line(name, maxName), line(owner, maxName)
 	now, known := view.VM(e.VM)
-	e.Former = owner != "" && e.VM != "" && (!known || now.Owner != owner)
+	e.Former = owner != "" && e.VM != "" && (!known || now.ConfirmedOwner() != owner)
 }
 
 // finder finds the events that people may be told of, in the change feed or in the state.

@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // FleetState is the state of the fleet for an hourly or daily message.
@@ -75,7 +76,8 @@ func midnight(t time.Time) time.Time {
 // state returns the state of the fleet. Its traffic is that since midnight in the time zone of now. In the first minute of a day it is that
 // of the day before, because the new day has no traffic yet.
 func (c condition) state(view *fsm.View, now time.Time) *FleetState {
-	s := &FleetState{Since: midnight(now.Add(-time.Minute)), VMs: view.CountVMs(), Blocks: view.CountActive()}
+	active, _ := retention.CountBlocks(view)
+	s := &FleetState{Since: midnight(now.Add(-time.Minute)), VMs: view.CountVMs() - view.CountArchived(), Blocks: active}
 	for n := range view.Members() {
 		s.Nodes++
 		answer := c[n.ID]

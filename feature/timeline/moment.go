@@ -186,6 +186,7 @@ func (m *Moment) ofVM(r head, c *change) {
 	after := c.After
 	m.VM, m.Name, m.Node = r.Object, after.Name, after.Node
 	switch {
+	case r.Action == "vm.archive":
 	case c.Before == nil:
 		m.Type = "vm_new"
 	case after.State == string(fsm.VMLost) && c.Before.State != after.State:

@@ -34,9 +34,9 @@ func LinkID(a *App, l VMLink) string { return a.ID + "." + l.Name }
 // Alias returns the address at which the app's containers reach a linked VM.
 func (a *App) Alias(l VMLink) netip.Addr { return HostIn(a.Network, FirstLinkAt+l.Slot) }
 
-// LinkedVM returns the VM of a link, or nil if it does not belong to the app's account any more.
+// LinkedVM returns the VM of a link, or nil unless it certainly belongs to the app's account.
 func LinkedVM(v *fsm.View, a *App, l VMLink) *fsm.VM {
-	if vm, known := v.VM(l.VM); known && a.Account != "" && vm.Owner == a.Account {
+	if vm, known := v.VM(l.VM); known && a.Account != "" && vm.ConfirmedOwner() == a.Account {
 		return vm
 	}
 	return nil
@@ -50,7 +50,8 @@ func (c *Catalog) readLinks(v *fsm.View) {
 	}
 	for _, a := range c.AppsWithTunnels() {
 		for _, l := range a.Links {
-			c.LinkedVMs[l.VM], c.EndedLinks[LinkID(a, l)] = true, LinkedVM(v, a, l) == nil
+			vm, known := v.VM(l.VM)
+			c.LinkedVMs[l.VM], c.EndedLinks[LinkID(a, l)] = true, !known || a.Account == "" || vm.Owner != a.Account
 		}
 	}
 }

@@ -73,9 +73,15 @@ func (m *Move) silenceText() string {
 // KeepMoves is how long the last move of a VM is shown.
 const KeepMoves = 30 * 24 * time.Hour
 
+// Subject returns the VM that was moved, unless it is deleted or another customer has its id.
+func (m *Move) Subject(view *fsm.View) (vm *fsm.VM, exists bool) {
+	vm, known := view.VM(m.VM)
+	return vm, known && !vm.Archived() && (m.Open() || !m.Ended.Before(vm.IDReusedAt))
+}
+
 // obsolete reports whether a move can be deleted.
 func (m *Move) obsolete(view *fsm.View, now time.Time) bool {
-	_, known := view.VM(m.VM)
+	_, known := m.Subject(view)
 	switch {
 	case known && m.Second.IsValid():
 		return false // needed to lead clients back to the VM's own address

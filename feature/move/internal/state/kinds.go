@@ -8,11 +8,13 @@ import (
 // LinkKind has the links. The id of a link is its number.
 var LinkKind = objects.Extend[Link](shared.Links)
 
-// The home of a card outlasts its link. These kinds have what the fleet knows beyond links, by the id of the VM. They have no Lifecycle,
-// because a home follows network cards instead of VMs: package cleanup decides when it ends, and which VM inherits it.
+// The home of a card outlasts its link. These kinds have what the fleet knows beyond links, by the id of the VM. A home follows network
+// cards instead of VMs: package cleanup decides when it ends, and which VM of the same customer inherits it.
 var (
-	NoteKind  = objects.Declare(objects.Spec[HomeNote]{Name: "home", Owner: vmInID[HomeNote]})
-	OfferKind = objects.Declare(objects.Spec[Offers]{Name: "home_offer", Owner: vmInID[Offers]})
+	NoteKind  = objects.Declare(objects.Spec[HomeNote]{Name: "home", Owner: vmInID[HomeNote], Lifecycle: endsWithLife})
+	OfferKind = objects.Declare(objects.Spec[Offers]{Name: "home_offer", Owner: vmInID[Offers], Lifecycle: endsWithLife})
+
+	endsWithLife = objects.Lifecycle{EndsWithLife: true}
 )
 
 func vmInID[T any](id string, _ *T) objects.Owner { return objects.Owner{VM: id} }
