@@ -61,7 +61,8 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 // no later and ends no sooner. A block for another reason, or one that ends sooner, could end although nobody has lifted this one. A block
 // is not lost either if the restored state knows that it was lifted or has ended: then that state is the newer one.
 func Losses(from, to *fsm.View) []Loss {
-	c := comparison{from: from, to: to, guarded: newlyGuarded(from, to)}
+	c := comparison{from: from, to: to, guarded: newlyGuarded(from, to), backupIsStale: from.Index() > to.Index()}
+	c.lives()
 	c.owners()
 	c.vms()
 	c.lists()
@@ -77,6 +78,8 @@ type comparison struct {
 	from, to *fsm.View
 	guarded  []fsm.GuardedPrefix // protected only in the restored state
 	out      []Loss
+	// backupIsStale is true if the old state (from) has log entries after the end of the restored one (to).
+	backupIsStale bool
 }
 
 func (c *comparison) blocks() {

@@ -12,9 +12,6 @@ import (
 	"github.com/palisade/palisade/internal/objects"
 )
 
-// backupIsStale reports whether the old state (from) has log entries after the end of the restored one (to).
-func (c *comparison) backupIsStale() bool { return c.from.Index() > c.to.Index() }
-
 // add records the loss of a customer. overwrites is true if its ops replace or remove something that the backup has. That is safe only
 // within one epoch: a later epoch may have begun with a state that is older than the backup.
 func (c *comparison) add(l Loss, overwrites bool) {
@@ -34,9 +31,31 @@ func epoch(v *fsm.View) uint64 {
 	return 0
 }
 
+// lives finds the ids that have gone to another customer since the backup. All later comparisons see the earlier VMs archived.
+func (c *comparison) lives() {
+	if !c.backupIsStale || c.to.Format() < fsm.FormatOf(fsm.ReplaceVM{}) {
+		return
+	}
+	var all []fsm.Op
+	for vm := range c.from.VMs("") {
+		restored, known := c.to.VM(vm.ID)
+		if !known || vm.IDReusedAt.IsZero() || vm.Life <= restored.Life {
+			continue
+		}
+		c.add(Loss{
+			What:   fmt.Sprintf("VM %s (%s) is new, but the restored state has an earlier customer's VM with this id", vm.ID, vm.Name),
+			Agreed: true, ops: []fsm.Op{fsm.ReplaceVM{ID: vm.ID, Settings: objects.OfLife(c.to, vm.ID)}},
+		}, true)
+		all = append(all, c.out[len(c.out)-1].ops...)
+	}
+	for ops := range slices.Chunk(all, fsm.MaxBatchOps) {
+		c.to = c.to.After(fsm.Command{Time: c.to.Time(), Actor: "restore", Op: fsm.Batch{Ops: ops}})
+	}
+}
+
 // owners finds the VMs whose owner has changed since the backup.
 func (c *comparison) owners() {
-	if !c.backupIsStale() {
+	if !c.backupIsStale {
 		return
 	}
 	protected := c.from.GuardedVMs()
@@ -79,7 +98,7 @@ func (c *comparison) register(id string) []fsm.Op {
 
 // objects finds the objects of customers that were added, changed or removed since the backup.
 func (c *comparison) objects() {
-	if !c.backupIsStale() {
+	if !c.backupIsStale {
 		return
 	}
 	for kind := range objects.Kinds() {

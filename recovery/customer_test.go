@@ -151,3 +151,19 @@ func TestAnExceptionIsLostWithARefusedBlock(t *testing.T) {
 		t.Errorf("losses %q, ops %+v", losses, Keep(losses))
 	}
 }
+
+func TestARestoreKeepsTheLivesOfAnIDApart(t *testing.T) {
+	block, quota := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}}, put("quota", "vm:vm1", `{"bytes":20}`)
+	next := fsm.ReplaceVM{ID: "vm1", Settings: []fsm.ObjectRef{{Kind: "quota", ID: "vm:vm1"}}}
+	now, backup := states(t, []fsm.Op{fsm.FinishUpgrade{Format: fsm.Format}, owned("vm1", "ann"), block, quota},
+		[]fsm.Op{next, owned("vm1", "bob"), block, next, owned("vm1", "eve"), quota})
+	losses := restore(t, now, backup)
+	view := backup.view()
+	vm, _ := view.VM("vm1")
+	if _, hasQuota := view.Object("quota", "vm:vm1"); vm.Owner != "eve" || !hasQuota || len(slices.Collect(view.OpenOn(block.Target))) > 0 {
+		t.Errorf("the VM is %+v, with a quota: %t; losses: %v", vm, hasQuota, losses)
+	}
+	if view.CountArchived() != 2 || view.CountActive() != now.view().CountActive() {
+		t.Errorf("%d VMs are archived and %d blocks active; losses: %v", view.CountArchived(), view.CountActive(), losses)
+	}
+}

@@ -100,6 +100,8 @@ func (c *comparison) declare(vm *fsm.VM) []fsm.Op {
 	}
 	n, listed := c.to.Node(vm.Node)
 	switch {
+	case vm.Archived() && !known && c.to.Format() >= fsm.FormatOf(fsm.ArchiveVM{}):
+		return append([]fsm.Op{d}, archive(vm)...)
 	case vm.Epoch == 0:
 		return []fsm.Op{d}
 	case listed && n.State == fsm.NodeRetired || vm.State == fsm.VMLost,
@@ -112,6 +114,17 @@ func (c *comparison) declare(vm *fsm.VM) []fsm.Op {
 		o.Phase = fsm.PhaseStopped
 	}
 	return []fsm.Op{d, o}
+}
+
+// archive returns the ops that put a declared VM into the archive, with what identifies it if it returns.
+func archive(vm *fsm.VM) []fsm.Op {
+	stopped := fsm.ObserveVM{ID: vm.ID, Kind: vm.Kind, Fingerprint: vm.Fingerprint, Node: "unknown", Phase: fsm.PhaseStopped, Epoch: 1}
+	for _, mac := range vm.MACs() {
+		stopped.NICs = append(stopped.NICs, fsm.NIC{MAC: mac})
+	}
+	removed := stopped
+	removed.Phase = fsm.PhaseRemoved
+	return []fsm.Op{stopped, removed, fsm.ArchiveVM{ID: vm.ID}}
 }
 
 // lists finds lists that are missing in the restored state, lack prefixes or their feed, or are partly protected there.
