@@ -250,10 +250,11 @@ func printWritten(t feature.Terminal, w client.Written, waited bool, done string
 type BlockLsCmd struct {
 	Target string `arg:"" optional:"" names:"target" help:"Only blocks on exactly this VM, address, CIDR, account or list."`
 	Sort
-	Reason string `complete:"unpaid abuse attack maintenance legal manual" help:"Only blocks with this reason."`
-	Actor  string `help:"Only blocks that this caller created, for example token:billing."`
-	Kind   string `enum:",${kinds}" default:"" placeholder:"KIND" help:"Only blocks of this kind: ${kinds}."`
-	State  string `enum:"pending,active,lifted,ended,all" default:"active" help:"pending, active, lifted, ended or all."`
+	Reason   string `complete:"unpaid abuse attack maintenance legal manual" help:"Only blocks with this reason."`
+	Actor    string `help:"Only blocks that this caller created, for example token:billing."`
+	Kind     string `enum:",${kinds}" default:"" placeholder:"KIND" help:"Only blocks of this kind: ${kinds}."`
+	State    string `enum:"pending,active,lifted,ended,all" default:"active" help:"pending, active, lifted, ended or all."`
+	Archived bool   `help:"Only blocks on archived VMs, which the table of active or pending blocks otherwise leaves out."`
 }
 
 func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
@@ -261,6 +262,12 @@ func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 	if c.Target != "" {
 		target := c.target(c.Target)
 		f.VM, f.Prefix, f.Account, f.List = target.VM, target.Prefix, target.Account, target.List
+	}
+	switch open := c.State == "active" || c.State == "pending"; {
+	case c.Archived:
+		f.TargetArchived = "true"
+	case open && c.Target == "" && !t.JSON() && !list.csv: // programs must find their blocks to lift them
+		f.TargetArchived = "false"
 	}
 	blocks := wire.Page[client.Block]{Items: []client.Block{}}
 	for b, err := range api.Blocks(ctx, f) {

@@ -64,7 +64,7 @@ type SettingsSetCmd struct {
 	Voters            *int    `placeholder:"N" help:"How many nodes vote: 1, 3, 5 or 7."`
 	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter must be unreachable before another node replaces it, for example 5m."`
 	SourceGuard       *string `enum:"on,off" placeholder:"on|off" help:"Anti-spoofing: let VMs use only their registered addresses, unless a VM has a setting of its own."`
-	ForgetVMsAfter    *span   `name:"forget-vms-after" placeholder:"TIME" help:"How long a VM stays in the state after its hypervisor no longer has it, for example 30d."`
+	ForgetVMsAfter    *span   `name:"forget-vms-after" placeholder:"TIME" help:"How long a VM can be missing from its hypervisor before it is archived, for example 30d."`
 	SessionIdle       *span   `placeholder:"TIME" help:"How long a session on the web page lasts without use, for example 15m."`
 	SessionLifetime   *span   `placeholder:"TIME" help:"How long a session on the web page lasts at most, for example 8h."`
 	AdminCodes        *string `enum:"on,off" placeholder:"on|off" help:"Require one-time codes (TOTP) of admins who log in with a password."`

@@ -97,8 +97,11 @@ func printStatus(t feature.Terminal, s *client.Status) error {
 	if n.VMsWithoutOwner+n.VMsWithoutAddress > 0 {
 		printf(t, "VMs       %d without an owner, %d without an address\n", n.VMsWithoutOwner, n.VMsWithoutAddress)
 	}
+	if n.VMsArchived > 0 {
+		printf(t, "archive   %s\n", count(n.VMsArchived, "deleted VM"))
+	}
 	if n.VMsGoneKept > 0 {
-		printf(t, "gone      the settings of %s are kept; palisade vm rm removes them\n", count(n.VMsGoneKept, "VM"))
+		printf(t, "gone      the settings of %s are kept in case of a return\n", count(n.VMsGoneKept, "VM"))
 	}
 	if n.VMsGoneExpiring > 0 {
 		printf(t, "gone      the settings of %s will be removed when forget-vms-after has passed\n", count(n.VMsGoneExpiring, "VM"))

@@ -28,11 +28,12 @@ type VMCmd struct {
 
 // VMLsCmd lists VMs.
 type VMLsCmd struct {
-	Node    string `help:"Only VMs on this node, or migrating to it."`
-	Owner   string `help:"Only VMs of this account."`
-	Name    string `help:"Only VMs with exactly this name."`
-	Search  string `help:"Only VMs with this text in their label, name, id, owner or addresses."`
-	Blocked bool   `help:"Only VMs that are blocked."`
+	Node     string `help:"Only VMs on this node, or migrating to it."`
+	Owner    string `help:"Only VMs of this account."`
+	Name     string `help:"Only VMs with exactly this name."`
+	Search   string `help:"Only VMs with this text in their label, name, id, owner or addresses."`
+	Blocked  bool   `help:"Only VMs that are blocked."`
+	Archived bool   `help:"List the archive of deleted VMs."`
 
 	Address string        `help:"Show who has or had this address, or addresses in this prefix, and from when until when (whois)."`
 	At      when.PastFlag `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
@@ -42,7 +43,7 @@ func (c *VMLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Clien
 	if c.Address != "" || !c.At.IsZero() {
 		return c.had(ctx, t, list)
 	}
-	f := client.VMFilter{Node: c.Node, Owner: c.Owner, Name: c.Name, Search: c.Search}
+	f := client.VMFilter{Node: c.Node, Owner: c.Owner, Name: c.Name, Search: c.Search, Archived: c.Archived}
 	if c.Blocked {
 		f.Blocked = &c.Blocked
 	}
@@ -118,6 +119,12 @@ func printVM(t feature.Terminal, v *client.VM) error {
 	}
 	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(text.Labelled(v.Name, v.Label)), v.State, location)
 	printf(t, "  owner      %s\n", cell(text.Labelled(v.Owner, v.OwnerLabel)))
+	if v.Unconfirmed {
+		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor ls\n")
+	}
+	if !v.ArchivedAt.IsZero() {
+		printf(t, "  archived   %s\n", local(v.ArchivedAt))
+	}
 	printf(t, "  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
 	if len(v.Declared) > 0 {
 		printf(t, "  declared   %s\n", cell(strings.Join(v.Declared, ", ")))

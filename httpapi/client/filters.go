@@ -12,11 +12,12 @@ type BlockFilter struct {
 	VM     string // id or unique name
 	Prefix string
 	// Account and List select blocks on the account or list itself.
-	Account, List string
-	Reason        string
-	Actor         string
-	Kind          string
-	State         string // "active" (default), "pending", "lifted", "ended" or "all"
+	Account, List  string
+	Reason         string
+	Actor          string
+	Kind           string
+	State          string // "active" (default), "pending", "lifted", "ended" or "all"
+	TargetArchived string // "true": only blocks on archived VMs; "false": only the others
 }
 
 // Blocks iterates over the blocks that the filter selects, in the order of their creation.
@@ -26,6 +27,7 @@ func (c *Client) Blocks(ctx context.Context, f BlockFilter) iter.Seq2[Block, err
 	set(q, "actor", f.Actor)
 	set(q, "kind", f.Kind)
 	set(q, "state", f.State)
+	set(q, "target_archived", f.TargetArchived)
 	return all[Block](ctx, c, "/v1/blocks", q)
 }
 
@@ -43,6 +45,7 @@ type VMFilter struct {
 	Node, Owner, Name string
 	Search            string // for example a whole address, which finds the VMs that have it
 	Blocked           *bool
+	Archived          bool // only archived VMs
 }
 
 // VMs iterates over the VMs that the filter selects, by id.
@@ -52,6 +55,9 @@ func (c *Client) VMs(ctx context.Context, f VMFilter) iter.Seq2[VM, error] {
 	set(q, "owner", f.Owner)
 	set(q, "name", f.Name)
 	set(q, "search", f.Search)
+	if f.Archived {
+		q.Set("archived", "true")
+	}
 	if f.Blocked != nil {
 		q.Set("blocked", strconv.FormatBool(*f.Blocked))
 	}

@@ -186,6 +186,10 @@ type VM struct {
 	Owner        string            `json:"owner"`
 	State        string            `json:"state" enum:"declared,running,migrating,stopped,lost,gone" doc:"lost: its node was retired. gone: its hypervisor no longer has it, and its addresses are free for others"`
 	GoneAt       time.Time         `json:"gone_at,omitzero" doc:"Since when it is gone"`
+	ArchivedAt   time.Time         `json:"archived_at,omitzero" doc:"Since when it is in the archive of deleted VMs"`
+	Life         uint64            `json:"life,omitempty" doc:"Changes when the id goes to another customer's VM. Missing for VMs that were registered before version 0.7"`
+	OriginalID   string            `json:"original_id,omitempty" doc:"The id that an archived VM had before another customer's VM got it"`
+	Unconfirmed  bool              `json:"unconfirmed,omitempty" doc:"It has the id of an earlier VM, whose blocks and settings apply until an owner or a person decides; see GET /v1/successors"`
 	Absent       bool              `json:"absent,omitempty" doc:"It is gone, but does not count as deleted: it may be shelved or powered off"`
 	Epoch        uint64            `json:"epoch"`
 	Revision     uint64            `json:"revision" doc:"Log index of the last change; the ETag"`
@@ -308,6 +312,7 @@ type Counts struct {
 	PendingBlocks int `json:"pending_blocks" doc:"Blocks that start later"`
 	Guards        int `json:"guards" doc:"Prefixes and VMs that people have protected against blocks"`
 
+	VMsArchived       int `json:"vms_archived,omitempty" doc:"Deleted VMs. They are not in vms, and their blocks are not in active_blocks and pending_blocks"`
 	VMsGoneExpiring   int `json:"vms_gone_expiring,omitempty" doc:"Gone VMs that will be removed with their settings after forget_vms_after"`
 	VMsGoneKept       int `json:"vms_gone_kept,omitempty" doc:"Gone VMs whose settings are kept for their return"`
 	VMsWithoutAddress int `json:"vms_without_address,omitempty" doc:"VMs without a known address, except those that are gone"`

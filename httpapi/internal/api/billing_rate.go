@@ -33,7 +33,9 @@ func BillingRateOf(v *fsm.View) BillingRate {
 	const least, part = 100, 4
 	accounts := map[string]bool{}
 	for vm := range v.VMs("") {
-		accounts[cmp.Or(vm.Owner, "VM "+vm.ID)] = true
+		if !vm.Archived() {
+			accounts[cmp.Or(vm.Owner, "VM "+vm.ID)] = true
+		}
 	}
 	return BillingRate{max(least, len(accounts)/part)}
 }

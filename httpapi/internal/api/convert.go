@@ -95,8 +95,9 @@ func TargetGone(v *fsm.View, b *fsm.Block) bool {
 func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipts.Reply) wire.VM {
 	out := wire.VM{
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
-		Owner: vm.Owner, DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
+		Owner: vm.ConfirmedOwner(), DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
 		State: string(vm.State), GoneAt: vm.GoneAt, Epoch: vm.Epoch, Revision: vm.Revision,
+		ArchivedAt: vm.ArchivedAt, Life: vm.Life, OriginalID: vm.OriginalID, Unconfirmed: vm.Predecessor != nil,
 		NICs:     make([]wire.NIC, 0, len(vm.NICs)),
 		Declared: Each(vm.Declared, PrefixText),
 		Blocks:   []string{},
@@ -182,8 +183,10 @@ func WireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
 		ID: a.ID, DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note, Actor: a.Actor, Revision: a.Revision, Blocks: []string{},
 		Label: AccountLabel(v, a.ID),
 	}
-	for range v.VMsOf(a.ID) {
-		out.VMs++
+	for vm := range v.VMsOf(a.ID) {
+		if !vm.Archived() {
+			out.VMs++
+		}
 	}
 	for b := range v.ActiveOn(fsm.Target{Account: a.ID}) {
 		if MayRead(scope, b) {

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // ListBlocksInput is the request of GET /v1/blocks.
@@ -23,11 +24,12 @@ type ListBlocksInput struct {
 	Reason string `query:"reason" maxLength:"64"`
 	Actor  string `query:"actor" maxLength:"255" doc:"Only blocks that this caller created; me stands for the caller itself" example:"me"`
 	wire.OfKind
-	State  string `query:"state" enum:"pending,active,lifted,ended,all" default:"active"`
-	Search string `query:"search" maxLength:"255" doc:"Only blocks with this text in the id, target, reason, note or actor; blocks that include this address; and blocks on VMs that GET /v1/vms finds by this text"`
-	Gone   string `query:"target_gone" enum:"true,false" doc:"true: only blocks on VMs that no longer exist; false: only the others"`
-	Waits  bool   `query:"waits" doc:"true: only blocks whose last change may be missing in the kernel of a node, see unconfirmed. There, the block may not be in force yet, or not be lifted yet"`
-	Order  string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: the newest first"`
+	State    string `query:"state" enum:"pending,active,lifted,ended,all" default:"active"`
+	Search   string `query:"search" maxLength:"255" doc:"Only blocks with this text in the id, target, reason, note or actor; blocks that include this address; and blocks on VMs that GET /v1/vms finds by this text"`
+	Gone     string `query:"target_gone" enum:"true,false" doc:"true: only blocks on VMs that no longer exist; false: only the others"`
+	Archived string `query:"target_archived" enum:"true,false" doc:"true: only blocks on archived VMs; false: only the others"`
+	Waits    bool   `query:"waits" doc:"true: only blocks whose last change may be missing in the kernel of a node, see unconfirmed. There, the block may not be in force yet, or not be lifted yet"`
+	Order    string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: the newest first"`
 }
 
 // TargetInput names one target in the parameters of a request.
@@ -126,16 +128,21 @@ func (in *ListBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
 // count returns how many blocks a request selects by their state alone. counted is false if the request has other filters, or the state
 // machine has no count for that state.
 func (in *ListBlocksInput) count(v *fsm.View) (n int, counted bool) {
-	if *in != (ListBlocksInput{ReadInput: in.ReadInput, PageInput: in.PageInput, State: in.State, Order: in.Order}) {
+	if *in != (ListBlocksInput{ReadInput: in.ReadInput, PageInput: in.PageInput, State: in.State, Order: in.Order, Archived: in.Archived}) ||
+		in.Archived == "true" {
 		return 0, false
+	}
+	active, pending := v.CountActive(), v.CountPending()
+	if in.Archived == "false" {
+		active, pending = retention.CountBlocks(v)
 	}
 	switch in.State {
 	case string(fsm.BlockActive):
-		return v.CountActive(), true
+		return active, true
 	case string(fsm.BlockPending):
-		return v.CountPending(), true
+		return pending, true
 	case "all":
-		return v.CountBlocks(), true
+		return v.CountBlocks(), in.Archived == ""
 	}
 	return 0, false
 }
@@ -166,6 +173,7 @@ func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
 			(in.Gone == "" || api.TargetGone(v, b) == wantGone) &&
+			(in.Archived == "" || v.IsArchived(b.Target.VM) == (in.Archived == "true")) &&
 			search.Finds(v, b)
 	}
 }

@@ -42,8 +42,10 @@ func (s *Resource) joinNode(v *fsm.View, id string, r *receipts.Reply, needed ma
 	} else {
 		out = s.WireNode(n, &r.Member, r)
 	}
-	for range v.VMsOn(id) {
-		out.VMs++
+	for vm := range v.VMsOn(id) {
+		if !vm.Archived() {
+			out.VMs++
+		}
 	}
 	out.NeededBy = needed[id]
 	if wipe, ok := shared.Wipes.Object(v, id); ok {

@@ -33,7 +33,7 @@ func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOut
 		Node: st.Node, Leader: st.Leader, Quorum: st.Quorum, Term: st.Term,
 		Index: v.Index(), CommitIndex: st.CommitIndex, StateHash: v.Hash(),
 		AgeMS: h.Age, CaughtUp: st.CaughtUp, Version: s.Opts.Version,
-		Counts: wire.Counts{VMs: v.CountVMs(), Blocks: v.CountBlocks(), ActiveBlocks: v.CountActive(), PendingBlocks: v.CountPending()},
+		Counts: wire.Counts{Blocks: v.CountBlocks()},
 	}
 	if u := api.UpgradeOf(v); u.State != wire.UpgradeFinal {
 		body.Upgrade = &u

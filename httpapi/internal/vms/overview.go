@@ -87,7 +87,7 @@ func nameVMs(v *fsm.View) []wire.VMOverview {
 		if vm.State == fsm.VMGone {
 			continue
 		}
-		shown := wire.VMOverview{ID: vm.ID, Name: vm.Name, Label: vm.Label, Node: vm.Node, Owner: vm.Owner, State: string(vm.State)}
+		shown := wire.VMOverview{ID: vm.ID, Name: vm.Name, Label: vm.Label, Node: vm.Node, Owner: vm.ConfirmedOwner(), State: string(vm.State)}
 		if held[vm.ID] > 0 {
 			if r := v.Restriction(vm); r.Level != fsm.Unrestricted {
 				shown.Level = string(r.Level)

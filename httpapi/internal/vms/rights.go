@@ -81,7 +81,7 @@ func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.Decla
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
 	}
-	for _, account := range []string{vm.Owner, op.Owner} {
+	for _, account := range []string{vm.ConfirmedOwner(), op.Owner} {
 		if account == "" || vm.Owner == op.Owner {
 			continue
 		}
@@ -93,7 +93,7 @@ func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.Decla
 					api.TooNarrow(c, "to give it a VM or take one from it", api.Covering(api.ScopeOperator)))
 			}
 		}
-		if hasPolicy(v, account) && hadOwner(v, past, vm) {
+		if hasPolicy(v, account) && hadOwner(v, past, vm) && vm.Predecessor == nil {
 			field := wire.FieldError{Location: "body.owner", Message: "is or was an account with a policy of its own", Value: op.Owner}
 			return api.ProblemAt(wire.CodeForbidden, field, "account %s has a policy of its own, which says what follows an incident; %s",
 				account, api.TooNarrow(c, "to choose for which VMs it counts", api.Covering(api.ScopeOperator)))

@@ -18,14 +18,15 @@ import (
 type ListVMsInput struct {
 	api.ReadInput
 	api.PageInput
-	Search  string `query:"search" maxLength:"255" doc:"Only VMs that match each word: in the id, name, owner or MAC, or at the beginning of an address. A complete address or CIDR finds the VMs that have it" example:"192.0.2.7"`
-	Node    string `query:"node" maxLength:"255" doc:"Only VMs on this node, or migrating to it"`
-	Owner   string `query:"owner" maxLength:"255"`
-	Name    string `query:"name" maxLength:"255" doc:"Only VMs with exactly this name"`
-	State   string `query:"state" enum:"declared,running,migrating,stopped,lost,gone"`
-	Blocked string `query:"blocked" enum:"true,false" doc:"true: only VMs to which an active block applies; false: only the others"`
-	Sort    string `query:"sort" enum:"id,name,node,owner,state,holds" default:"id" doc:"holds: by the number of active blocks that apply to the VM"`
-	Order   string `query:"order" enum:"asc,desc" default:"asc"`
+	Search   string `query:"search" maxLength:"255" doc:"Only VMs that match each word: in the id, name, owner or MAC, or at the beginning of an address. A complete address or CIDR finds the VMs that have it" example:"192.0.2.7"`
+	Node     string `query:"node" maxLength:"255" doc:"Only VMs on this node, or migrating to it"`
+	Owner    string `query:"owner" maxLength:"255"`
+	Name     string `query:"name" maxLength:"255" doc:"Only VMs with exactly this name"`
+	State    string `query:"state" enum:"declared,running,migrating,stopped,lost,gone"`
+	Blocked  string `query:"blocked" enum:"true,false" doc:"true: only VMs to which an active block applies; false: only the others"`
+	Archived string `query:"archived" enum:"true,false" doc:"true: only archived VMs; false: only the others. By default, only search, name and state=gone find archived VMs"`
+	Sort     string `query:"sort" enum:"id,name,node,owner,state,holds" default:"id" doc:"holds: by the number of active blocks that apply to the VM"`
+	Order    string `query:"order" enum:"asc,desc" default:"asc"`
 }
 
 // ListVMs answers GET /v1/vms.
@@ -42,11 +43,14 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 	}
 	if in.all() {
 		for vm := range v.VMs(p.from.id) {
+			if vm.Archived() {
+				continue
+			}
 			if p.add(vm); p.after > p.limit {
 				break
 			}
 		}
-		p.total = v.CountVMs()
+		p.total = v.CountVMs() - v.CountArchived()
 	} else {
 		candidates := in.candidates(v)
 		if in.Search != "" || candidates == nil {
@@ -77,7 +81,7 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 // all reports whether every VM is requested, by id. That is the order in which they are stored, so only one page is read.
 func (in *ListVMsInput) all() bool {
 	return in.Search == "" && in.Node == "" && in.Owner == "" && in.Name == "" && in.State == "" && in.Blocked == "" &&
-		in.Sort == "id" && in.Order == "asc"
+		in.Archived != "true" && in.Sort == "id" && in.Order == "asc"
 }
 
 // candidates iterates over the VMs on the requested node or, without one, those of the requested owner. It returns nil if neither is given.
@@ -92,7 +96,11 @@ func (in *ListVMsInput) candidates(v *fsm.View) iter.Seq[*fsm.VM] {
 }
 
 func (in *ListVMsInput) keeps(vm *fsm.VM) bool {
-	return (in.Node == "" || vm.Node == in.Node || vm.Destination == in.Node) && (in.Owner == "" || vm.Owner == in.Owner) &&
+	either := in.Archived == "" && (in.Search != "" || in.Name != "" || in.State == string(fsm.VMGone))
+	if !either && vm.Archived() != (in.Archived == "true") {
+		return false
+	}
+	return (in.Node == "" || vm.Node == in.Node || vm.Destination == in.Node) && (in.Owner == "" || vm.ConfirmedOwner() == in.Owner) &&
 		(in.Name == "" || vm.Name == in.Name) && (in.State == "" || string(vm.State) == in.State)
 }
 
