@@ -33,8 +33,12 @@
 
 <Need icon="vms" kind="successor">
   <a href={href('vms', of.vm)}><strong><Name text={name} /></strong></a>
-  {texts.asks(visible(of.gone, 40), of.same.map((s) => texts.same[s]).join(', '))}
-  {texts.gets(gets.join(', '))}
+  {#if of.gone === of.vm}
+    {texts.reused(gets.join(', ') || texts.settings)}
+  {:else}
+    {texts.asks(visible(of.gone, 40), of.same.map((s) => texts.same[s]).join(', '))}
+    {texts.gets(gets.join(', '))}
+  {/if}
   {#if of.why}<span class="small"><Name text={of.why} max={200} /></span>{/if}
   {#snippet buttons()}
     <Do look="main" {busy} label={`${texts.accept}: ${name}`} onclick={() => void decide('accept')}>{texts.accept}</Do>

@@ -270,7 +270,7 @@ class FleetStore {
       const newest = new Map(vms.items.map((v) => [v.id, v]));
       for (const e of meanwhile) {
         if (!e.vm || e.index <= index) continue;
-        if (e.type === 'vm.forgotten') newest.delete(e.vm.id);
+        if (e.type === 'vm.forgotten' || e.vm.archived_at) newest.delete(e.vm.id);
         else newest.set(e.vm.id, e.vm);
       }
       this.vms = newest;
@@ -337,7 +337,7 @@ class FleetStore {
         this.meanwhile?.push(e);
         if (this.drawn) {
           vms ??= new Map(this.vms);
-          if (e.type === 'vm.forgotten') vms.delete(e.vm.id);
+          if (e.type === 'vm.forgotten' || e.vm.archived_at) vms.delete(e.vm.id);
           else vms.set(e.vm.id, e.vm);
         } else this.picture.want(e.index);
       }

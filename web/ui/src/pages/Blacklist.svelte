@@ -39,6 +39,7 @@
   const state = $derived(q.get('state') ?? 'active');
   const query = $derived({
     state, order: 'desc', search: q.get('search') ?? undefined, reason: q.get('reason') ?? undefined, actor: q.get('actor') ?? undefined, kind: q.get('kind') ?? undefined, target_gone: q.get('target_gone') ?? undefined,
+    target_archived: ['active', 'pending'].includes(state) && !q.get('search') && !q.get('target_gone') ? 'false' : undefined,
   });
   $effect(() => {
     chosen.clear();

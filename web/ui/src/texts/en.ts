@@ -91,7 +91,7 @@ export const en = {
     range: 'Time in sight', earlier: 'Earlier', later: 'Later', closer: 'Zoom in', wider: 'Zoom out', back: 'Back to all', cursor: 'values at a time',
   },
   events: {
-    'vm.declared': 'account and addresses set', 'vm.observed': 'started on', 'vm.migrating': 'migrates', 'vm.moved': 'is now on', 'vm.migration': 'migrates', 'vm.lost': 'is lost with', 'vm.forgotten': 'is forgotten',
+    'vm.declared': 'account and addresses set', 'vm.observed': 'started on', 'vm.migrating': 'migrates', 'vm.moved': 'is now on', 'vm.migration': 'migrates', 'vm.lost': 'is lost with', 'vm.archived': 'is archived', 'vm.forgotten': 'is forgotten',
   } as Record<string, string>,
   migration: {
     title: 'Migration', since: 'since', cold: 'switched off', nowhere: 'elsewhere',
@@ -462,6 +462,8 @@ export const en = {
     otherReason: (reason: string) => `for the reason “${reason}”`,
   },
   successors: {
+    reused: (what: string) => `has the id of an earlier VM. Accept if it is the same customer. It then keeps: ${what}.`,
+    unconfirmed: 'This VM has the id of an earlier one, whose blocks and settings still apply. Set its account, or decide on the start page.',
     asks: (gone: string, same: string) => `may be a reinstallation of ${gone}: both have the same ${same}.`,
     gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (n: number) => `${n} ${plural(n, 'block', 'blocks')}`, settings: 'the settings',
     same: { mac: 'MAC address', name: 'name', address: 'IP address' }, accept: 'Accept', decline: 'It is another VM',

@@ -93,7 +93,7 @@ export const ru: Texts = {
     range: 'Показанное время', earlier: 'Раньше', later: 'Позже', closer: 'Ближе', wider: 'Дальше', back: 'Показать всё', cursor: 'значения в момент',
   },
   events: {
-    'vm.declared': 'заданы клиент и адреса', 'vm.observed': 'запущена на', 'vm.migrating': 'переезжает', 'vm.moved': 'теперь на', 'vm.migration': 'переезжает', 'vm.lost': 'потеряна вместе с', 'vm.forgotten': 'забыта',
+    'vm.declared': 'заданы клиент и адреса', 'vm.observed': 'запущена на', 'vm.migrating': 'переезжает', 'vm.moved': 'теперь на', 'vm.migration': 'переезжает', 'vm.lost': 'потеряна вместе с', 'vm.archived': 'перенесена в архив', 'vm.forgotten': 'забыта',
   },
   migration: {
     title: 'Миграция', since: 'с', cold: 'выключенной', nowhere: 'откуда-то',
@@ -462,6 +462,8 @@ export const ru: Texts = {
     otherReason: (reason) => `по причине «${reason}»`,
   },
   successors: {
+    reused: (what) => `получила id прежней машины. Примите, если клиент тот же. Тогда у неё останутся: ${what}.`,
+    unconfirmed: 'Машина получила id прежней, чьи блокировки и настройки пока действуют. Укажите клиента или примите решение на главной странице.',
     asks: (gone, same) => `может быть переустановкой ${gone}; совпадают: ${same}.`,
     gets: (what) => `Если так, к ней перейдут: ${what}.`, owner: (account) => `клиент ${account}`, blocks: (n) => `${n} ${plural(n, 'блокировка', 'блокировки', 'блокировок')}`, settings: 'настройки',
     same: { mac: 'MAC-адрес', name: 'имя', address: 'IP-адрес' }, accept: 'Принять', decline: 'Это другая машина',
