@@ -43,6 +43,7 @@ type Cluster struct {
 	env       environment
 
 	rpc    peer.Caller
+	prober leaderProber
 	gossip gossiper // nil without gossip
 
 	forwardMu  sync.Mutex
@@ -130,6 +131,7 @@ func newCluster(o Options, w environment) (*Cluster, error) {
 		started: time.Now(), forwarders: map[string]*forwarder{},
 	}
 	c.load = sync.OnceValues(c.openStore)
+	c.prober.c = c
 	c.members = apply.NewMembership()
 	c.relocation.address, c.relocation.gossip = o.Advertise, cmp.Or(o.GossipAdvertise, o.GossipBind)
 	c.applier = apply.New(o.Store, c.members)

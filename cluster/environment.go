@@ -43,7 +43,7 @@ func (w *realEnvironment) connect(c *Cluster) error {
 	c.contacts = w.port.Contacts
 	c.relocation.whoIsAt = w.port.WhoIsAt
 	c.identity.SetWasOff(c.wasOff)
-	c.rpc = w.port.Caller()
+	c.rpc, c.prober.caller = w.port.Caller(), w.port.FreshCaller()
 	if c.opts.GossipBind != "" {
 		c.gossip = gossip.New(gossip.Options{
 			ID: c.id, Version: c.opts.Version, Bind: c.opts.GossipBind, Advertise: c.opts.GossipAdvertise,

@@ -51,7 +51,11 @@ func (c *Cluster) forwarder(id string) *forwarder {
 	f := c.forwarders[id]
 	if f == nil {
 		propose := func(ctx context.Context, id string, req *peerpb.ProposeRequest) (*peerpb.ProposeResponse, error) {
-			return peer.Propose.Call(ctx, c.rpc, id, req)
+			resp, err := peer.Propose.Call(ctx, c.rpc, id, req)
+			if err != nil {
+				c.prober.requested.Store(true)
+			}
+			return resp, err
 		}
 		f = &forwarder{peer: id, propose: propose, ctx: c.callCtx, running: &c.calls}
 		c.forwarders[id] = f

@@ -22,6 +22,7 @@ type memNet struct {
 	worlds map[string]*memEnvironment // environments of the running nodes
 	cuts   map[[2]string]bool         // cut directions: from, to
 	silent string                     // a node that has lost its power: calls to it are neither refused nor answered
+	filter callFilter
 	measures
 }
 
@@ -57,7 +58,7 @@ var (
 func (w *memEnvironment) connect(c *Cluster) error {
 	w.c = c
 	w.begin()
-	c.rpc, c.gossip = w, w
+	c.rpc, c.prober.caller, c.gossip = w, w, w
 	return nil
 }
 
@@ -195,6 +196,9 @@ func (w *memEnvironment) Call(ctx context.Context, id, verb string, req, resp pr
 	if err != nil {
 		return err
 	}
+	if err := w.net.pass(ctx, w.id, id, len(body)); err != nil {
+		return err
+	}
 	w.net.traffic(w.id).calls.Add(1)
 	w.net.traffic(id).calls.Add(1)
 	type answer struct {
@@ -222,6 +226,9 @@ func (w *memEnvironment) Call(ctx context.Context, id, verb string, req, resp pr
 		}
 		if a.err != nil {
 			return a.err
+		}
+		if err := w.net.pass(ctx, id, w.id, len(a.body)); err != nil {
+			return err
 		}
 		return proto.Unmarshal(a.body, resp)
 	case <-ctx.Done():

@@ -157,6 +157,7 @@ func (c *Cluster) Run(ctx context.Context) (err error) {
 		return err
 	}
 	spawn(func(ctx context.Context) error { c.awaitReady(ctx); return nil })
+	spawn(func(ctx context.Context) error { c.prober.run(ctx); return nil })
 	for {
 		if mode.nonVoter {
 			err = c.runNonVoter(ctx, d, failed)

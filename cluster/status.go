@@ -211,6 +211,8 @@ type Health struct {
 	// CommitStall is how long this node has led without being able to commit; 0 if it can, or does not lead. At Timing.StuckLead the
 	// process ends.
 	CommitStall time.Duration
+	// UnreachableLeader is the id of the leader if this node hears it but can't connect to it, otherwise "".
+	UnreachableLeader string
 	// Gossip is memberlist's measure of how late this node answers: 0 is good, 8 is the worst.
 	Gossip int
 }
@@ -218,6 +220,9 @@ type Health struct {
 // Health returns the present measurements. It never blocks on the network or the disk.
 func (c *Cluster) Health() Health {
 	var h Health
+	if id := c.prober.unreachableLeader(); id == c.leader() {
+		h.UnreachableLeader = id
+	}
 	if d := c.opened.Load(); d != nil {
 		h.StoreSlowest = d.Slowest()
 	}

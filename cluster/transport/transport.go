@@ -28,6 +28,8 @@ type Transport struct {
 	Gated atomic.Bool               // this node must not vote
 	Raft  atomic.Pointer[raft.Raft] // set once raft runs
 
+	refusing atomic.Pointer[string] // see Refuse
+
 	out  chan raft.RPC
 	done chan struct{}
 	once sync.Once
@@ -103,6 +105,9 @@ func (t *Transport) relay() {
 
 // incoming inspects a message on its way to raft. It returns false if the message was answered here.
 func (t *Transport) incoming(rpc raft.RPC) (raft.RPC, bool) {
+	if t.refused(rpc) {
+		return rpc, false
+	}
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		if t.Gated.Load() {
@@ -166,6 +171,9 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.out }
 // SetHeartbeatHandler keeps raft's fast path for heartbeats, which bypasses its main loop.
 func (t *Transport) SetHeartbeatHandler(cb func(raft.RPC)) {
 	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		if t.refused(rpc) {
+			return
+		}
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		if !ok {
 			cb(rpc)

@@ -87,6 +87,7 @@ type HelloRequest struct {
 	Verify        bool            `protobuf:"varint,2,opt,name=verify,proto3" json:"verify,omitempty"`
 	Membership    *Membership     `protobuf:"bytes,5,opt,name=membership,proto3" json:"membership,omitempty"`       // what the caller knows to be committed
 	Announcements []*Announcement `protobuf:"bytes,6,rep,name=announcements,proto3" json:"announcements,omitempty"` // that the caller knows of
+	Padding       []byte          `protobuf:"bytes,85,opt,name=padding,proto3" json:"padding,omitempty"`            // comes back in the response, to test the path with full-sized packets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -145,6 +146,13 @@ func (x *HelloRequest) GetMembership() *Membership {
 func (x *HelloRequest) GetAnnouncements() []*Announcement {
 	if x != nil {
 		return x.Announcements
+	}
+	return nil
+}
+
+func (x *HelloRequest) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
 	}
 	return nil
 }
@@ -297,19 +305,21 @@ func (x *Membership) GetProof() []byte {
 }
 
 type HelloResponse struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Node         string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	LastIndex    uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the log, committed or not
-	Term         uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	Leader       string                 `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`    // node id, empty if none is known
-	Leading      bool                   `protobuf:"varint,6,opt,name=leading,proto3" json:"leading,omitempty"` // this peer leads; proven if verify was asked
-	Version      string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	Gated        bool                   `protobuf:"varint,8,opt,name=gated,proto3" json:"gated,omitempty"`                                    // this peer does not vote: it may lack what it once acknowledged
-	Sealed       bool                   `protobuf:"varint,9,opt,name=sealed,proto3" json:"sealed,omitempty"`                                  // this peer has the seal key
-	KeysRevision uint64                 `protobuf:"varint,10,opt,name=keys_revision,json=keysRevision,proto3" json:"keys_revision,omitempty"` // of the fleet, whose gossip keys this peer has taken
-	Membership   *Membership            `protobuf:"bytes,12,opt,name=membership,proto3" json:"membership,omitempty"`                          // what the peer knows to be committed
-	Follows      bool                   `protobuf:"varint,13,opt,name=follows,proto3" json:"follows,omitempty"`                               // it takes the log as a stream and runs no raft
-	CaughtUp     bool                   `protobuf:"varint,14,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`             // as far as it knows, and its state applies what it is given
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Node              string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	LastIndex         uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the log, committed or not
+	Term              uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
+	Leader            string                 `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`    // node id, empty if none is known
+	Leading           bool                   `protobuf:"varint,6,opt,name=leading,proto3" json:"leading,omitempty"` // this peer leads; proven if verify was asked
+	Version           string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
+	Gated             bool                   `protobuf:"varint,8,opt,name=gated,proto3" json:"gated,omitempty"`   // this peer does not vote: it may lack what it once acknowledged
+	Sealed            bool                   `protobuf:"varint,9,opt,name=sealed,proto3" json:"sealed,omitempty"` // this peer has the seal key
+	Padding           []byte                 `protobuf:"bytes,85,opt,name=padding,proto3" json:"padding,omitempty"`
+	UnreachableLeader string                 `protobuf:"bytes,86,opt,name=unreachable_leader,json=unreachableLeader,proto3" json:"unreachable_leader,omitempty"` // the present or last leader, if this peer can't connect to it
+	KeysRevision      uint64                 `protobuf:"varint,10,opt,name=keys_revision,json=keysRevision,proto3" json:"keys_revision,omitempty"`               // of the fleet, whose gossip keys this peer has taken
+	Membership        *Membership            `protobuf:"bytes,12,opt,name=membership,proto3" json:"membership,omitempty"`                                        // what the peer knows to be committed
+	Follows           bool                   `protobuf:"varint,13,opt,name=follows,proto3" json:"follows,omitempty"`                                             // it takes the log as a stream and runs no raft
+	CaughtUp          bool                   `protobuf:"varint,14,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`                           // as far as it knows, and its state applies what it is given
 	// room is how many levels below it the nearest place for another follower is; 0: it has one itself.
 	Room           uint32          `protobuf:"varint,15,opt,name=room,proto3" json:"room,omitempty"`
 	Announcements  []*Announcement `protobuf:"bytes,16,rep,name=announcements,proto3" json:"announcements,omitempty"`                          // that the peer knows of
@@ -402,6 +412,20 @@ func (x *HelloResponse) GetSealed() bool {
 		return x.Sealed
 	}
 	return false
+}
+
+func (x *HelloResponse) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
+func (x *HelloResponse) GetUnreachableLeader() string {
+	if x != nil {
+		return x.UnreachableLeader
+	}
+	return ""
 }
 
 func (x *HelloResponse) GetKeysRevision() uint64 {
@@ -3045,14 +3069,15 @@ var File_peer_proto protoreflect.FileDescriptor
 const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"peer.proto\x12\x10palisade.peer.v1\"\xbe\x01\n" +
+	"peer.proto\x12\x10palisade.peer.v1\"\xd8\x01\n" +
 	"\fHelloRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06verify\x18\x02 \x01(\bR\x06verify\x12<\n" +
 	"\n" +
 	"membership\x18\x05 \x01(\v2\x1c.palisade.peer.v1.MembershipR\n" +
 	"membership\x12D\n" +
-	"\rannouncements\x18\x06 \x03(\v2\x1e.palisade.peer.v1.AnnouncementR\rannouncements\"\xa4\x01\n" +
+	"\rannouncements\x18\x06 \x03(\v2\x1e.palisade.peer.v1.AnnouncementR\rannouncements\x12\x18\n" +
+	"\apadding\x18U \x01(\fR\apadding\"\xa4\x01\n" +
 	"\fAnnouncement\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1e\n" +
 	"\n" +
@@ -3066,7 +3091,7 @@ const file_peer_proto_rawDesc = "" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\x12\x14\n" +
-	"\x05proof\x18\x03 \x01(\fR\x05proof\"\xf3\x03\n" +
+	"\x05proof\x18\x03 \x01(\fR\x05proof\"\xbc\x04\n" +
 	"\rHelloResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1d\n" +
 	"\n" +
@@ -3076,7 +3101,9 @@ const file_peer_proto_rawDesc = "" +
 	"\aleading\x18\x06 \x01(\bR\aleading\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x14\n" +
 	"\x05gated\x18\b \x01(\bR\x05gated\x12\x16\n" +
-	"\x06sealed\x18\t \x01(\bR\x06sealed\x12#\n" +
+	"\x06sealed\x18\t \x01(\bR\x06sealed\x12\x18\n" +
+	"\apadding\x18U \x01(\fR\apadding\x12-\n" +
+	"\x12unreachable_leader\x18V \x01(\tR\x11unreachableLeader\x12#\n" +
 	"\rkeys_revision\x18\n" +
 	" \x01(\x04R\fkeysRevision\x12<\n" +
 	"\n" +
