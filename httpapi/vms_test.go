@@ -346,7 +346,8 @@ func TestReadyz(t *testing.T) {
 		"hypervisor down": {func(f *apitest.Fleet) {
 			f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}, {Code: fleet.CodeInventoryFailing, Text: "no /run/libvirt"}}
 		}, "inventory"},
-		"another problem": {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
+		"leader unreachable": {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "leader_unreachable"}} }, "leader"},
+		"another problem":    {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFleet(t)

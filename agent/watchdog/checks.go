@@ -84,6 +84,8 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 	return []feature.Problem{
 		{Code: "no_quorum", Severity: fsm.Critical, After: quorumPatience, Look: v.noQuorum,
 			Advice: "Nothing can be changed; blocks stay in force. Start nodes or repair the network until a majority of the voters can reach each other."},
+		{Code: "leader_unreachable", Severity: fsm.Critical, Look: v.leaderUnreachable,
+			Advice: "Changes sent to this node fail. Look at the firewalls and the MTU between the two nodes. If most voters can't connect to the leader either, they elect another."},
 		{Code: "cannot_commit", Severity: fsm.Critical, Look: v.cannotCommit,
 			Advice: "The leader exits after 10 s so that another can lead. Look at the disks and the network of the other voters."},
 		{Code: "state_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.stateBehind(now, l) },

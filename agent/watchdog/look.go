@@ -40,6 +40,13 @@ func (v *Vitals) lonely() bool {
 	return others > 0
 }
 
+func (v *Vitals) leaderUnreachable(time.Time) string {
+	if id := v.Health().UnreachableLeader; id != "" {
+		return "this node hears the leader " + id + ", but can't connect to it"
+	}
+	return ""
+}
+
 func (v *Vitals) cannotCommit(time.Time) string {
 	if d := v.Health().CommitStall; d > 0 {
 		return "this node leads and has committed nothing for " + short(d)

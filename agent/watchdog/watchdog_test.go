@@ -120,8 +120,9 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 		text   string
 	}
 	table := map[string]illness{
-		"no_quorum":     {ill: func(p *patient) { p.st.Quorum = false }, within: quorumPatience, text: "heard no leader for"},
-		"cannot_commit": {ill: func(p *patient) { p.health.CommitStall = 6 * time.Second }, within: 0, text: "for 6s"},
+		"no_quorum":          {ill: func(p *patient) { p.st.Quorum = false }, within: quorumPatience, text: "heard no leader for"},
+		"leader_unreachable": {ill: func(p *patient) { p.health.UnreachableLeader = "n2" }, within: 0, text: "leader n2"},
+		"cannot_commit":      {ill: func(p *patient) { p.health.CommitStall = 6 * time.Second }, within: 0, text: "for 6s"},
 		"state_behind": {ill: func(p *patient) { p.st.CaughtUp, p.st.CommitIndex = false, 1007 }, within: lagMost,
 			text: "by 1000 entries"},
 		"state_halted":  {ill: func(p *patient) { p.Halted = func() error { return errors.New("entry 9") } }, within: 0, text: "entry 9"},

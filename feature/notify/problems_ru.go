@@ -19,6 +19,7 @@ func russianProblems() map[string]string {
 		"boot_ruleset_failing":  "правила для следующей загрузки не сохраняются",
 		"canary_failing":        "проверка блокировок пакетами не удаётся",
 		"canary_passes":         "пакет, который должен быть отброшен, прошёл",
+		"leader_unreachable":    "узел не может подключиться к лидеру",
 		"cannot_commit":         "лидер не может записывать изменения",
 		"certificate_expiring":  "сертификат узла скоро истечёт",
 		"clock_offset":          "часы идут неверно",

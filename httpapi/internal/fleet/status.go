@@ -81,6 +81,9 @@ const CodePeersSilent = "peers_silent"
 // CodeInventoryFailing is the problem of a node that can't find out which VMs it runs.
 const CodeInventoryFailing = "inventory_failing"
 
+// codeLeaderUnreachable is the problem of a node that can't forward writes.
+const codeLeaderUnreachable = "leader_unreachable"
+
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
 func problems(replies map[string]*receipts.Reply, quorum bool) []wire.NodeProblem {
@@ -174,6 +177,9 @@ func (s *Resource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, erro
 		not("enforced", "the kernel is behind the state")
 	default:
 		for _, p := range r.Problems {
+			if p.Code == codeLeaderUnreachable {
+				not("leader", "this node can't connect to the leader")
+			}
 			if p.Code == CodeInventoryFailing {
 				not("inventory", "this node can't read which VMs it runs") // the reason is not public, and this route needs no token
 			}
