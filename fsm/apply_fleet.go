@@ -22,7 +22,7 @@ func (op FormFleet) apply(a *applier) Result {
 	f := a.putFleet(&Fleet{
 		ID: op.ID, Epoch: 1, CAs: []CA{op.CA}, GossipKeys: []GossipKey{op.GossipKey}, FormedAt: a.Time(),
 	}, EventFleetFormed)
-	a.admit(&op.Node, FirstSerial)
+	a.admit(&op.Node, FirstSerial, false)
 	return Result{Fleet: f}
 }
 

@@ -43,7 +43,7 @@ func (op CreateJoinToken) apply(a *applier) Result {
 		a.emit(Event{Type: EventJoinTokenForgotten, JoinToken: t.public()})
 	}
 	t := &JoinToken{
-		ID: op.ID, Hash: op.Hash, Node: op.Node, Zone: op.Zone, Again: op.Again,
+		ID: op.ID, Hash: op.Hash, Node: op.Node, Zone: op.Zone, Again: op.Again, Remote: op.Remote,
 		CreatedAt: now, ExpiresAt: utc(now.Add(op.TTL)), Actor: a.actor, Revision: a.index,
 	}
 	return Result{JoinToken: a.putJoinToken(nil, t, EventJoinTokenCreated)}
@@ -56,6 +56,8 @@ func (a *applier) checkTokenNode(op *CreateJoinToken) *Error {
 		return &Error{CodeInvalid, "node", "is missing; a token for a node that comes back names it"}
 	case op.Again && op.Zone != "":
 		return &Error{CodeInvalid, "zone", "can't be given for a node that comes back; it keeps its zone"}
+	case op.Again && op.Remote:
+		return &Error{CodeInvalid, "remote", "can't be given for a node that comes back; use palisade node set"}
 	case op.Again:
 		_, refused := a.member(op.Node)
 		if refused != nil {
@@ -102,7 +104,7 @@ func (op AdmitNode) apply(a *applier) Result {
 	if token.Again {
 		n = a.readmit(&op.Node)
 	} else {
-		n = a.admit(&op.Node, a.index)
+		n = a.admit(&op.Node, a.index, token.Remote)
 	}
 	used := *token
 	used.UsedBy, used.UsedAt, used.Revision = n.ID, a.Time(), a.index
@@ -228,14 +230,14 @@ func (s *state) checkNewID(field, id string) *Error {
 }
 
 // admit adds a member after all checks.
-func (a *applier) admit(m *Admission, serial uint64) *Node {
+func (a *applier) admit(m *Admission, serial uint64, remote bool) *Node {
 	old, _ := a.nodes.get([]byte(m.ID))
 	n := *cmp.Or(old, &Node{})
 	n.ID, n.Name, n.Format = m.ID, m.Name, m.Format
 	n.Membership = Membership{
 		Address: m.Address, Gossip: m.Gossip, API: m.API, Zone: m.Zone, Generation: n.Generation,
 		KeyHash: m.KeyHash, Serial: serial, Confirmed: serial, NotAfter: utc(m.NotAfter),
-		State: NodeActive, JoinedAt: a.Time(),
+		State: NodeActive, JoinedAt: a.Time(), Remote: remote,
 	}
 	return a.changeNode(old, &n, EventNodeAdmitted)
 }

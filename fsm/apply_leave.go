@@ -27,9 +27,10 @@ func (op DrainNode) apply(a *applier) Result {
 	return Result{Node: a.changeNode(old, &node, event)}
 }
 
+// otherActive reports whether another node can vote.
 func (s *state) otherActive(id string) bool {
 	for n := range s.Members() {
-		if n.ID != id && n.State == NodeActive {
+		if n.ID != id && n.State == NodeActive && !n.Remote {
 			return true
 		}
 	}
@@ -119,7 +120,7 @@ func (op BeginEpoch) apply(a *applier) Result {
 	}
 	shown := a.putFleet(f, event)
 	if op.Admit != nil {
-		a.admit(op.Admit, a.index)
+		a.admit(op.Admit, a.index, false)
 	}
 	a.serve(&op)
 	for _, id := range op.Retire {
@@ -168,7 +169,7 @@ func (a *applier) checkEpoch(f *Fleet, op *BeginEpoch) *Error {
 func (a *applier) serve(op *BeginEpoch) {
 	old, _ := a.nodes.get([]byte(op.Node))
 	node := *old
-	node.State = NodeActive
+	node.State, node.Remote = NodeActive, false // it is the only voter now
 	node.Address, node.Gossip, node.API = cmp.Or(op.Address, old.Address), cmp.Or(op.Gossip, old.Gossip), cmp.Or(op.API, old.API)
 	if !equalNodes(old, &node) {
 		a.changeNode(old, &node, EventNodeChanged)

@@ -67,6 +67,8 @@ func askedFor(op Op) (action, name string, asked any) {
 			return "node.undrain", op.ID, nil
 		}
 		return "node.drain", op.ID, nil
+	case MarkRemote:
+		return "node.set", op.ID, &op
 	case RetireNode:
 		return "node.retire", op.ID, &op
 	case BeginEpoch:

@@ -110,6 +110,7 @@ const (
 
 	EventNodeDrained    EventType = "node.drained"
 	EventNodeUndrained  EventType = "node.undrained"
+	EventNodeMarked     EventType = "node.marked"
 	EventNodeRetired    EventType = "node.retired"
 	EventVMLost         EventType = "vm.lost"         // its node was retired
 	EventVMForgotten    EventType = "vm.forgotten"    // removed from the registry; the event has its last version
@@ -169,6 +170,7 @@ var eventActions = []struct { //nolint:gochecknoglobals // a table that never ch
 	{EventNodeRenewed, "node.renew"},
 	{EventNodeDrained, "node.drain"},
 	{EventNodeUndrained, "node.undrain"},
+	{EventNodeMarked, "node.set"},
 	{EventNodeRetired, "node.retire"},
 	{EventVMLost, "vm.lose"},
 	{EventVMForgotten, "vm.forget"},

@@ -75,7 +75,8 @@ type JoinToken struct {
 	Actor     string    `pb:"7,intern" audit:"actor"`   // who created it
 	UsedBy    string    `pb:"8,intern" audit:"used_by"` // id of the node that it admitted
 	UsedAt    time.Time `pb:"9" audit:"used_at"`
-	Revision  uint64    `pb:"10" audit:"revision"` // log index of the last change
+	Remote    bool      `pb:"85,since=12" audit:"remote"` // its node gets Membership.Remote
+	Revision  uint64    `pb:"10" audit:"revision"`        // log index of the last change
 }
 
 // Limits on the addresses, zones, certificates, keys and join tokens in the state.
@@ -115,12 +116,13 @@ type Admission struct {
 // CreateJoinToken creates a token that expires after TTL, counted from the state time. With Again, Node is a member whose certificate may
 // have ended. If it is not a member, the token is refused with CodeNotFound or CodeNodeRetired.
 type CreateJoinToken struct {
-	ID    string        `pb:"1"`
-	Hash  [32]byte      `pb:"2"`
-	Node  string        `pb:"3" audit:"node"`
-	Zone  string        `pb:"4" audit:"zone"`
-	Again bool          `pb:"6" audit:"again"`
-	TTL   time.Duration `pb:"5" audit:"ttl"`
+	ID     string        `pb:"1"`
+	Hash   [32]byte      `pb:"2"`
+	Node   string        `pb:"3" audit:"node"`
+	Zone   string        `pb:"4" audit:"zone"`
+	Again  bool          `pb:"6" audit:"again"`
+	TTL    time.Duration `pb:"5" audit:"ttl"`
+	Remote bool          `pb:"85,since=12" audit:"remote"`
 }
 
 // DeleteJoinToken deletes a token, used or not.

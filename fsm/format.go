@@ -44,6 +44,8 @@ func newOp(op Op) uint32 {
 		if op.Kind == Gate {
 			return max(6, codec().Since(op))
 		}
+	case MarkRemote:
+		return 12
 	case FinishUpgrade:
 		return max(5, op.Format)
 	case CreateToken:

@@ -44,6 +44,8 @@ type Membership struct {
 	State      NodeState `pb:"17" audit:"state"`
 	JoinedAt   time.Time `pb:"18" audit:"joined_at"`
 	RetiredAt  time.Time `pb:"20" audit:"retired_at"` // zero while it is a member
+	// Remote is set for a node that never votes, and holds no replicas of other nodes' files. It is trusted like any other member.
+	Remote bool `pb:"85,since=12" audit:"remote"`
 }
 
 // FirstSerial is the serial of the first node's certificate, which was signed before there was a log.
