@@ -145,7 +145,8 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 		known[id] = true
 		c := quorum.Candidate{ID: id, Role: role, Leader: id == t.c.id, Barred: true}
 		if n, ok := view.Node(id); ok {
-			c.Zone, c.Version, c.Barred = n.Zone, n.Version, n.State == fsm.NodeDrained
+			c.Zone, c.Version, c.Remote = n.Zone, n.Version, n.Remote
+			c.Barred = n.State == fsm.NodeDrained || n.Remote
 		}
 		if _, member := list.Peer(id); !member {
 			c.Barred, c.Retired = true, true

@@ -185,6 +185,36 @@ func TestDrainedNodesDontVote(t *testing.T) {
 	})
 }
 
+func TestRemoteNodesNeverVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := treeFleet(t, 3, 1)
+		defer f.stopVirtual()
+		f.start().voting(3, anyNode)
+		mark := func(n *node, remote bool) {
+			f.leader().propose(fsm.Command{Actor: "test", Op: fsm.MarkRemote{ID: n.id, Remote: remote}})
+		}
+		first := f.leader()
+		mark(first, true)
+		f.voting(3, other(first))
+
+		f.set(func(s *fsm.Settings) { s.ReplaceVoterAfter = time.Minute })
+		dead := f.followingVoters()[0]
+		dead.crash()
+		time.Sleep(3 * time.Minute)
+		if f.leader().c.voters()[first.id] {
+			t.Fatal("the remote node has replaced a dead voter")
+		}
+		dead.start()
+
+		second := f.ready().leader()
+		mark(second, true) // unlike a drained node, it leaves without a replacement
+		f.voting(1, func(n *node) bool { return n != first && n != second })
+		mark(first, false)
+		f.voting(3, other(second))
+		f.agree(second.propose(declare("vm", "one")).Index)
+	})
+}
+
 // TestNoStepWithoutNeed: in a quiet fleet, the members of raft stay the same.
 func TestNoStepWithoutNeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -14,13 +14,13 @@ func choose(all []Candidate, want int, patience time.Duration) map[string]bool {
 	free := selected(all, func(c Candidate) bool {
 		return !c.Barred && c.Role != Voter && c.Alive && (c.Role == Staged || c.Current)
 	})
-	size := min(want, len(selected(all, func(c Candidate) bool { return !c.Retired })))
+	size := min(want, len(selected(all, func(c Candidate) bool { return !c.Retired && !c.Remote })))
 	if size%2 == 0 {
 		size--
 	}
 	// A barred voter stays until another node can take its place: a fleet of three must not depend on a single disk while one node is
-	// drained. A retired node can't stay.
-	stay := slices.Concat(gone, selected(all, func(c Candidate) bool { return c.Barred && !c.Retired && c.Role == Voter }))
+	// drained. A retired or remote node can't stay.
+	stay := slices.Concat(gone, selected(all, func(c Candidate) bool { return c.Barred && !c.Retired && !c.Remote && c.Role == Voter }))
 
 	chosen := slices.Clone(fit)
 	for len(chosen) > max(size, 1) {

@@ -27,6 +27,7 @@ type Candidate struct {
 	Leader  bool          // the node leads; it is alive and votes
 	Barred  bool          // the node is drained, retired, or failed to become a voter: others should vote instead
 	Retired bool          // the node was removed from the fleet; Barred is set, too
+	Remote  bool          // the node must never vote; Barred is set, too
 	Alive   bool          // raft, or for a non-voter gossip, reaches the node
 	Dead    time.Duration // for how long raft has not reached the node
 	// Current reports whether the node has, or had a moment ago, everything that the leader has committed.
@@ -121,6 +122,8 @@ func mayLead(c Candidate) bool { return c.Role == Voter && c.Alive && !c.Barred 
 
 func whyRemoved(c Candidate, patience time.Duration) string {
 	switch {
+	case c.Remote:
+		return "it is remote"
 	case c.Barred:
 		return "it is drained, or it is not a member of the fleet"
 	case !c.Alive && c.Dead >= patience:
