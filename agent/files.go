@@ -43,6 +43,7 @@ func (m *member) peers() (peers []filestore.Peer) {
 		p := filestore.Peer{ID: known.ID, Alive: known.Alive || known.Awaited}
 		if n, found := view.Node(known.ID); found {
 			p.Zone, p.Drained, p.Old = n.Zone, n.State == fsm.NodeDrained, n.Format < filesFormat
+			p.Remote = n.Remote
 		}
 		peers = append(peers, p)
 	}

@@ -15,6 +15,7 @@ type Peer struct {
 	ID, Zone string
 	Alive    bool
 	Drained  bool
+	Remote   bool // it keeps only its own files
 	Old      bool // its release keeps no copies
 }
 
@@ -25,9 +26,9 @@ func Rank(key, node string) string {
 }
 
 // candidates returns the nodes that can keep the files of an origin, or a blob, in the order in which they should: the origin, one node of
-// each other zone, the other nodes, and at last those that are drained.
+// each other zone, the other nodes, and at last those that are drained. A remote node is a candidate only for its own files.
 func candidates(key string, peers []Peer) []string {
-	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Alive || p.Old })
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Alive || p.Old || p.Remote && p.ID != key })
 	ranks := make(map[string]string, len(peers))
 	for _, p := range peers {
 		ranks[p.ID] = Rank(key, p.ID)
@@ -48,6 +49,23 @@ func candidates(key string, peers []Peer) []string {
 		}
 	}
 	return slices.Concat(firstOfZone, others, drained)
+}
+
+// remoteMayDelete reports whether a node is remote, and enough candidates are alive to take over its copy of a shard: three, or all that
+// the fleet has.
+func remoteMayDelete(node, key string, peers []Peer) bool {
+	remote, eligible, alive := false, 0, 0
+	for _, p := range peers {
+		if p.Remote && p.ID != key {
+			remote = remote || p.ID == node
+			continue
+		}
+		eligible++
+		if p.Alive {
+			alive++
+		}
+	}
+	return remote && alive > 0 && alive >= min(holders, eligible)
 }
 
 // maxPlacements limits a placementCache, because the keys of deleted blobs would stay in it.

@@ -171,7 +171,7 @@ func (r *Replicator) round(ctx context.Context, name string, peers func() []Peer
 	failed := map[string]error{} // by node, so that one that hangs costs only one timeout
 	for key, digest := range digests {
 		o := offer{shard: shard{Store: name, Key: key}, From: r.opts.Node, Digest: digest}
-		if tooFew := r.replicateShard(ctx, o, r.placements.candidates(key, peers()), failed); tooFew != nil {
+		if tooFew := r.replicateShard(ctx, o, peers(), failed); tooFew != nil {
 			err = tooFew
 		}
 	}
@@ -186,10 +186,11 @@ func (r *Replicator) round(ctx context.Context, name string, peers func() []Peer
 
 // replicateShard offers a shard to one node after the other, until enough have it. If these are all ahead of this node, it deletes the
 // copy here.
-func (r *Replicator) replicateShard(ctx context.Context, o offer, nodes []string, failed map[string]error) error {
+func (r *Replicator) replicateShard(ctx context.Context, o offer, peers []Peer, failed map[string]error) error {
+	nodes := r.placements.candidates(o.Key, peers)
 	store := r.stores[o.Store]
 	place := slices.Index(nodes, r.opts.Node)
-	surplus := store != nil && o.Key != r.opts.Node && place >= holders
+	surplus := store != nil && o.Key != r.opts.Node && (place >= holders || remoteMayDelete(r.opts.Node, o.Key, peers))
 	isHolder := store != nil && place > 0 && !surplus
 	var whole, copying []string
 	var why error
