@@ -41,7 +41,7 @@ func mayUse() map[string]string {
 		"put-ban": write + "k", "delete-ban": write + "k",
 		"get-settings": read, "put-settings": "a",
 		"list-audit": "au", "export-audit": "au", "verify-audit": "au", "debug-bundle": "a", "backup": "a",
-		"drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",
+		"patch-node": "a", "drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",
 		"login": "aobuvmrk-", "login-methods": "aobuvmrk-", "login-oidc": "aobuvmrk-", "login-oidc-callback": "aobuvmrk-",
 		"logout": "aobuvmrk", "whoami": "aobuvmrk", "list-sessions": "aobuvmrk", "end-session": "aobuvmrk", "change-password": "aobuvmrk",
 		"new-codes": "aobuvmrk", "put-codes": "aobuvmrk", "reset-codes": "a",

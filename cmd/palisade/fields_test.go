@@ -42,7 +42,7 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 		"list put feed " + file, "list patch feed", "list rm feed", "list source feed https://lists.example/feed.txt",
 		"guard add 203.0.113.8", "guard rm 203.0.113.7",
 		"settings set --voters 3", "token create billing --scope billing", "join-token create", "node drain n2",
-		"node undrain n2", "node retire n2",
+		"node undrain n2", "node set n2 --remote", "node retire n2",
 		"policy set mail --mode tell", "notify gateways set mail smtp://mail.example", "notify recipients set bob --email bob@mail.example",
 		"notify recipients set eve --time-zone UTC",
 		"notify rules set all --events problem --to ann",

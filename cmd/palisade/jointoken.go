@@ -35,15 +35,16 @@ func (c *JoinTokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 
 // JoinTokenCreateCmd creates a join token. Only the token goes to standard output, so that it can be written to a file without being shown.
 type JoinTokenCreateCmd struct {
-	Node  string        `help:"The only node id that it admits; without it, any."`
-	Zone  string        `help:"Zone of the node that it admits; without it, the node chooses."`
-	Again bool          `help:"Not for a new node, but for the member --node, whose certificate has expired: it gets a new one for the key that it has."`
-	Uses  int           `placeholder:"N" help:"How many nodes it admits, at most 200; 1 by default."`
-	TTL   time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
+	Node   string        `help:"The only node id that it admits; without it, any."`
+	Zone   string        `help:"Zone of the node that it admits; without it, the node chooses."`
+	Remote bool          `help:"The node that it admits never votes, and holds no replicas of other nodes' files."`
+	Again  bool          `help:"Not for a new node, but for the member --node, whose certificate has expired: it gets a new one for the key that it has."`
+	Uses   int           `placeholder:"N" help:"How many nodes it admits, at most 200; 1 by default."`
+	TTL    time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
 }
 
 func (c *JoinTokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
-	request := client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()}
+	request := client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Remote: c.Remote, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()}
 	token, err := api.CreateJoinToken(ctx, request)
 	return show(t, token, err, func(token *client.NewJoinToken) error {
 		printf(t, "%s\n", cell(token.Token))

@@ -20,6 +20,7 @@ import (
 type NodeCmd struct {
 	Ls      NodeLsCmd      `cmd:"" aliases:"list" list:"" help:"List the nodes: the members of the cluster."`
 	Show    NodeShowCmd    `cmd:"" several:"" help:"Show a node."`
+	Set     NodeSetCmd     `cmd:"" several:"" help:"Mark a node as remote, or clear the mark."`
 	Drain   NodeDrainCmd   `cmd:"" several:"" help:"Take a node out of the voters, and show its VMs."`
 	Undrain NodeUndrainCmd `cmd:"" several:"" help:"Let a node be a voter again."`
 	Bypass  NodeBypassCmd  `cmd:"" help:"In an emergency: take Palisade out of this node's packet path, also without agent or quorum."`
@@ -42,6 +43,9 @@ func (c *NodeLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cli
 	}
 	return printList(t, api.Nodes(ctx), head, func(n client.Node) []string {
 		role, clock, certificate := n.Role, clockText(n.ClockOffsetMS), certificateText(&n)
+		if n.Remote {
+			role += ",remote"
+		}
 		if n.State == "retired" {
 			role, clock, certificate = "-", "-", "-"
 		}
@@ -74,6 +78,9 @@ func printNode(t feature.Terminal, n *client.Node) error {
 	}
 	if n.State == "retired" {
 		printf(t, "  data       %s\n", wipeText(n))
+	}
+	if n.Remote {
+		printf(t, "  remote     it never votes, and holds no replicas of other nodes' files\n")
 	}
 	if len(n.NeededBy) > 0 {
 		printf(t, "  needed by  %s\n", neededText(n.NeededBy))

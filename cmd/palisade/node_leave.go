@@ -50,6 +50,10 @@ type NodeUndrainCmd struct {
 func (c *NodeUndrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, true, client.Write{Key: c.Key})
 	return show(t, n, err, func(n *client.Node) error {
+		if n.Remote {
+			printf(t, "%s is back in service; it is remote, so it does not vote\n", cell(n.ID))
+			return nil
+		}
 		printf(t, "%s may vote again\n", cell(n.ID))
 		return nil
 	})

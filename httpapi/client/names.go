@@ -62,6 +62,7 @@ type (
 	JoinToken         = wire.JoinToken
 	NewJoinToken      = wire.NewJoinToken
 	JoinTokenRequest  = wire.JoinTokenRequest
+	NodePatch         = wire.NodePatch
 	Fleet             = wire.Fleet
 	AuditRecord       = wire.AuditRecord
 	AuditCheck        = wire.AuditCheck
@@ -240,6 +241,11 @@ func (c *Client) DrainNode(ctx context.Context, id string, undo bool, w Write) (
 		verb = "undrain"
 	}
 	return result[Node](ctx, c, w.call(http.MethodPost, path("nodes", id, verb), nil, nil))
+}
+
+// PatchNode changes a node.
+func (c *Client) PatchNode(ctx context.Context, id string, p NodePatch, w Write) (Node, error) {
+	return result[Node](ctx, c, w.call(http.MethodPatch, path("nodes", id), p, nil))
 }
 
 // RetireNode ends a node's membership for ever.

@@ -7,6 +7,7 @@ type JoinToken struct {
 	ID        string    `json:"id" example:"6f1c0a9e2b7d4853"`
 	Node      string    `json:"node,omitempty" doc:"The only node that it admits; without it, any"`
 	Zone      string    `json:"zone,omitempty" doc:"Zone of the node that it admits"`
+	Remote    bool      `json:"remote,omitempty" doc:"The node that it admits is remote"`
 	Again     bool      `json:"again,omitempty" doc:"The node is a member already and gets a new certificate"`
 	State     string    `json:"state" enum:"open,used,expired"`
 	CreatedAt time.Time `json:"created_at"`
@@ -33,6 +34,8 @@ type JoinTokenRequest struct {
 	// Again is for a member whose certificate has expired.
 	Again bool   `json:"again,omitempty" doc:"Gives the member node a new certificate for the key that it has, instead of admitting a new one"`
 	TTL   string `json:"ttl,omitempty" example:"15m" maxLength:"32" doc:"How long it can be used, at most 7 days; 15 minutes without it"`
+
+	Remote bool `json:"remote,omitempty" doc:"The node that it admits never votes, and holds no replicas of other nodes' files"`
 }
 
 // Fleet has the identity of the fleet, its certificate authorities and its gossip keys.
@@ -75,6 +78,7 @@ type Membership struct {
 	Gossip      string       `json:"gossip,omitempty" doc:"Where its gossip is reached"`
 	API         string       `json:"api,omitempty" doc:"Where its API is reached from other machines; absent if it is not"`
 	Zone        string       `json:"zone,omitempty"`
+	Remote      bool         `json:"remote,omitempty" doc:"It never votes, and holds no replicas of other nodes' files"`
 	State       string       `json:"state,omitempty" enum:"active,drained,retired"`
 	JoinedAt    time.Time    `json:"joined_at,omitzero"`
 	WipedAt     time.Time    `json:"wiped_at,omitzero" doc:"When the retired node reported that it had deleted its keys and customer data"`
@@ -86,6 +90,11 @@ type Certificate struct {
 	Serial    uint64    `json:"serial"`
 	NotAfter  time.Time `json:"not_after"`
 	Confirmed bool      `json:"confirmed" doc:"The node has said that it has it"`
+}
+
+// NodePatch changes a node.
+type NodePatch struct {
+	Remote bool `json:"remote" doc:"The node never votes, and holds no replicas of other nodes' files"`
 }
 
 // RetireRequest ends a node's membership.

@@ -209,7 +209,7 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.No
 			out.IDScopes = append(out.IDScopes, wire.IDScope(scope))
 		}
 		out.Membership = wire.Membership{
-			Address: n.Address, Gossip: n.Gossip, API: n.API, Zone: n.Zone, State: string(n.State), JoinedAt: n.JoinedAt,
+			Address: n.Address, Gossip: n.Gossip, API: n.API, Zone: n.Zone, Remote: n.Remote, State: string(n.State), JoinedAt: n.JoinedAt,
 		}
 		if n.Serial != 0 {
 			out.Certificate = &wire.Certificate{Serial: n.Serial, NotAfter: n.NotAfter, Confirmed: n.Confirmed == n.Serial}
@@ -311,7 +311,7 @@ func WireJoinToken(t *fsm.JoinToken, now time.Time) wire.JoinToken {
 	}
 	return wire.JoinToken{
 		ID: t.ID, Node: t.Node, Zone: t.Zone, Again: t.Again, State: state, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt,
-		Actor: t.Actor, UsedBy: t.UsedBy, UsedAt: t.UsedAt,
+		Actor: t.Actor, UsedBy: t.UsedBy, UsedAt: t.UsedAt, Remote: t.Remote,
 	}
 }
 

@@ -43,7 +43,10 @@ func (s *Resource) createJoinToken(ctx context.Context, in *createJoinTokenInput
 	if err != nil {
 		return nil, err
 	}
-	op := fsm.CreateJoinToken{ID: token.ID(), Hash: token.SecretHash(), Node: in.Body.Node, Zone: in.Body.Zone, TTL: ttl, Again: in.Body.Again}
+	op := fsm.CreateJoinToken{
+		ID: token.ID(), Hash: token.SecretHash(), TTL: ttl,
+		Node: in.Body.Node, Zone: in.Body.Zone, Again: in.Body.Again, Remote: in.Body.Remote,
+	}
 	res, err := s.storeJoinToken(ctx, op, &in.Body)
 	if err != nil {
 		return nil, err
@@ -101,7 +104,10 @@ func (s *Resource) deleteJoinToken(ctx context.Context, in *idInput) (*api.Delet
 
 // storeJoinToken stores all parts of a token, and returns the result of the first.
 func (s *Resource) storeJoinToken(ctx context.Context, op fsm.CreateJoinToken, in *wire.JoinTokenRequest) (fsm.Result, error) {
-	fields := api.Fields{"node": api.At("body.node", in.Node), "zone": api.At("body.zone", in.Zone), "ttl": api.At("body.ttl", in.TTL)}
+	fields := api.Fields{
+		"node": api.At("body.node", in.Node), "zone": api.At("body.zone", in.Zone), "ttl": api.At("body.ttl", in.TTL),
+		"remote": api.At("body.remote", in.Remote),
+	}
 	if in.Uses <= 1 {
 		return s.Propose(ctx, api.WriteInput{}, op, fields)
 	}

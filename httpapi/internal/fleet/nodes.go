@@ -92,14 +92,24 @@ type idInput struct {
 }
 
 func (s *Resource) drainNode(ctx context.Context, in *idInput) (*api.ObjectOutput[wire.Node], error) {
-	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID})
+	return s.changeNode(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID})
 }
 
 func (s *Resource) undrainNode(ctx context.Context, in *idInput) (*api.ObjectOutput[wire.Node], error) {
-	return s.leave(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID, Undo: true})
+	return s.changeNode(ctx, in.WriteInput, in.ID, fsm.DrainNode{ID: in.ID, Undo: true})
 }
 
-func (s *Resource) leave(ctx context.Context, in api.WriteInput, id string, op fsm.Op) (*api.ObjectOutput[wire.Node], error) {
+type patchNodeInput struct {
+	api.WriteInput
+	ID   string `path:"id" maxLength:"255"`
+	Body wire.NodePatch
+}
+
+func (s *Resource) patchNode(ctx context.Context, in *patchNodeInput) (*api.ObjectOutput[wire.Node], error) {
+	return s.changeNode(ctx, in.WriteInput, in.ID, fsm.MarkRemote{ID: in.ID, Remote: in.Body.Remote})
+}
+
+func (s *Resource) changeNode(ctx context.Context, in api.WriteInput, id string, op fsm.Op) (*api.ObjectOutput[wire.Node], error) {
 	res, err := s.Propose(ctx, in, op, api.Fields{"id": api.At("path.id", id)})
 	if err != nil {
 		return nil, err
@@ -128,7 +138,7 @@ func (s *Resource) retireNode(ctx context.Context, in *retireInput) (*api.Object
 				"or use force and risk losing traffic totals, abuse reports and images", in.ID, err)
 		}
 	}
-	return s.leave(ctx, in.WriteInput, in.ID, fsm.RetireNode{ID: in.ID, Force: in.Body.Force})
+	return s.changeNode(ctx, in.WriteInput, in.ID, fsm.RetireNode{ID: in.ID, Force: in.Body.Force})
 }
 
 type settleInput struct {

@@ -56,6 +56,7 @@
           <dt>{t().vms.id}</dt><dd class="mono"><Name text={n.id} max={100} /></dd>
           <dt>{t().nodes.addresses}</dt><dd class="mono">{n.addresses.join(', ') || '–'}</dd>
           {#if n.api}<dt>{t().nodes.page}</dt><dd>{#if n.id === fleet.status?.node}{t().nodes.here}{:else}<a href="https://{n.api}/" target="_blank" rel="noopener noreferrer"><Name text={n.api} /></a>{/if}</dd>{/if}
+          {#if n.remote}<dt>{t().nodes.remote}</dt><dd>{t().nodes.remoteMeans}</dd>{/if}
           {#if n.zone}<dt>{t().nodes.zone}</dt><dd><Name text={n.zone} /></dd>{/if}
           <dt>{t().nodes.kernel}</dt><dd><UpToDate node={n} /></dd>
           <dt>{t().nodes.heard}</dt><dd><Time at={n.last_heard} relative /></dd>

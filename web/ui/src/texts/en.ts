@@ -375,6 +375,7 @@ export const en = {
     joins: 'Join tokens', joinStates: { open: 'open', used: 'used', expired: 'expired' }, fleet: 'Fleet', fleetId: 'Fleet id', epoch: 'Epoch', since: { recover: 'since a recovery at', restore: 'since a restore at' }, formed: 'Formed', ca: 'Certificate authorities',
     unsettled: 'Since the recovery, kernels keep blocks that the fleet does not know any more. Check them, then let the nodes remove them:', about: 'Node', addresses: 'Addresses', page: 'Its page', applied: 'Its state', heard: 'Last contact', joined: 'Joined', vmsHere: 'VMs here',
     drain: 'Drain', drainTitle: (n: string) => `Drain ${n}?`, drainAsk: 'It gives up its vote, so that it can be shut down without harm. Its VMs stay and stay protected; move them away yourself.', undrain: 'Back to service', undrainAsk: 'It may vote again.', stillThere: (n: number) => `${n} ${plural(n, 'VM is', 'VMs are')} still there. Migrate them before you shut the node down.`,
+    remote: 'Remote node', remoteMeans: 'never votes, holds no file replicas',
     retire: 'Retire', retireTitle: (n: string) => `Retire ${n} permanently?`, retireAsk: (n: number) => `Its certificate is refused everywhere from now on, and its id is never used again.${n ? ` The ${n} ${plural(n, 'VM', 'VMs')} last seen there will be marked lost.` : ''} To take part again it must join under a new id.`, retireForce: 'It is permanently gone: retire it although it was not drained, or VMs elsewhere need it',
   },
   join: {

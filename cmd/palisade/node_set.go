@@ -1,0 +1,42 @@
+package main
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+// NodeSetCmd changes a node.
+type NodeSetCmd struct {
+	ID     string `arg:"" help:"Id of the node."`
+	Remote bool   `required:"" negatable:"" help:"The node never votes, and holds no replicas of other nodes' files."`
+}
+
+func (c *NodeSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	n, err := api.PatchNode(ctx, c.ID, client.NodePatch{Remote: c.Remote}, client.Write{})
+	return show(t, n, err, func(n *client.Node) error {
+		if !n.Remote {
+			printf(t, "%s is not remote\n", cell(n.ID))
+			return nil
+		}
+		printf(t, "%s is remote: it keeps enforcing, and leaves voting and file replicas to the other nodes\n", cell(n.ID))
+		return warnOfSingleVoter(ctx, t, api)
+	})
+}
+
+func warnOfSingleVoter(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	eligible := 0
+	for n, err := range api.Nodes(ctx) {
+		if err != nil {
+			return err
+		}
+		if !n.Remote && n.State != "retired" {
+			eligible++
+		}
+	}
+	if eligible < 3 {
+		t.Note("Only %s can vote, so the fleet has a single voter. While that node is down, nothing can be changed.\n", count(eligible, "node"))
+	}
+	return nil
+}
