@@ -1,11 +1,13 @@
 package test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
@@ -22,20 +24,21 @@ const (
 type soakFault struct {
 	name        string
 	nodes       []string                        // to which it can happen
-	suffer      func(t *testing.T, node string) // returns when the cause is gone
+	role        string                          // that the node is given first; "" for any
+	suffer      func(t *testing.T, node string) // checks progress, and returns when the cause is gone
 	stopsGuests bool
 }
 
 func (s *soakRun) faults() []soakFault {
 	all, restartable := s.but(), s.but(steadyNode)
-	return []soakFault{
+	return append([]soakFault{
 		{name: "is killed", nodes: restartable, suffer: s.killOne},
 		{name: "loses all other nodes", nodes: []string{steadyNode}, suffer: s.killOthers},
 		{name: "pauses", nodes: all, suffer: s.pause},
 		{name: "is cut off", nodes: all, suffer: s.cut},
 		{name: "has a full disk", nodes: []string{smallDiskNode}, suffer: s.fillDisk},
 		{name: "reboots", nodes: restartable, suffer: s.reboot, stopsGuests: true},
-	}
+	}, s.partialFaults()...)
 }
 
 func (s *soakRun) signal(t *testing.T, node string, signal syscall.Signal) {
@@ -54,6 +57,10 @@ func (s *soakRun) killOne(t *testing.T, node string) {
 func (s *soakRun) killOthers(t *testing.T, node string) {
 	others := s.but(node)
 	s.kill(t, others...)
+	since := time.Now()
+	for _, other := range others { // no block can be made without a quorum
+		s.inTime(t, since, "a problem names "+other, func(ctx context.Context) error { return s.problemNames(ctx, t, node, other) })
+	}
 	s.bill.transfer(t)
 	s.Eventually(t, "the quorum is lost", func() error {
 		status, err := s.Clients[node].Status(t.Context())
@@ -82,8 +89,8 @@ func (s *soakRun) cut(t *testing.T, node string) {
 func (s *soakRun) goOnWithout(t *testing.T, node string) {
 	t.Helper()
 	other := s.but(node)[0]
+	s.checkProgress(t, node, time.Now())
 	s.bill.transfer(t)
-	s.blockAndLift(t, other)
 	s.Eventually(t, other+" misses "+node, func() error {
 		status, err := s.Clients[other].Status(t.Context())
 		return errors.Join(err, errorUnless(status.Counts.Alive < len(s.Nodes()), "it is said to be alive"))
@@ -113,6 +120,7 @@ func (s *soakRun) reboot(t *testing.T, node string) {
 			m.links = append(m.links, card.Tap)
 		}
 	}
+	since := time.Now()
 	s.signal(t, node, syscall.SIGTERM)
 	for _, link := range m.links {
 		m.exec(t, "ip", "link", "set", link, "down")
@@ -124,7 +132,7 @@ func (s *soakRun) reboot(t *testing.T, node string) {
 	}
 	m.boot(t)
 	m.on(t)
-	s.blockAndLift(t, steadyNode)
+	s.checkProgress(t, node, since)
 	s.start(t, node)
 }
 
@@ -142,7 +150,7 @@ func (s *soakRun) keepSmallDisk(t *testing.T) {
 	}
 }
 
-// fillDisk keeps the disk full until the agent has failed to write. An agent that has ended is started again, as systemd would do.
+// fillDisk keeps the disk full until the agent has failed to write.
 func (s *soakRun) fillDisk(t *testing.T, node string) {
 	m := s.machine(t, node)
 	filler, logged := m.dir("data", "filler"), len(s.log(t, node))
@@ -151,9 +159,7 @@ func (s *soakRun) fillDisk(t *testing.T, node string) {
 		s.blockAndLift(t, steadyNode)
 		return errorUnless(strings.Contains(s.log(t, node)[logged:], "no space left"), "its log does not say so")
 	})
+	s.checkProgress(t, node, time.Now())
 	s.bill.transfer(t)
 	m.exec(t, "rm", filler)
-	if n, err := s.Node(node); err == nil && !n.Agent.Alive() {
-		s.start(t, node)
-	}
 }

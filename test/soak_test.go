@@ -57,6 +57,7 @@ func TestReleaseSoak(t *testing.T) {
 	checkLevelling(t, usage)
 	s.bill.check(t)
 	l.messagesAreTheirOwn(t)
+	l.awaitThreeVoters(t)
 	s.whileBlocked(t, "a node is retired", s.retire)
 	s.bill.check(t)
 }
@@ -72,15 +73,21 @@ func (s *soakRun) draw(seed uint64, step int) (deed, fleet.Guest) {
 	if fault.stopsGuests {
 		d.nodeDown = node
 	}
+	do := d.do
+	d.do = func(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
+		l.awaitThreeVoters(t)
+		if fault.role != "" {
+			l.assignRole(t, node, fault.role)
+		}
+		return do(t, l, g)
+	}
 	first := d.then
 	d.then = func(t *testing.T, l *lab, g fleet.Guest) {
 		if first != nil {
 			first(t, l, g)
 		}
 		fault.suffer(t, node)
-		l.start(t)
-		l.awaitEqualHashes(t)
-		l.AwaitApplied(t)
+		l.awaitRecovery(t)
 	}
 	return d, g
 }

@@ -182,9 +182,9 @@ browser_half() { # 1 or 2
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian) -skip=^TestReleaseTheDemo; }
 release_demo() { for_release ./test/readme; }
-release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak)'; }
+release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
-release_soak() { previous 1p && isolated -run=^TestReleaseSoak ./test; }
+release_soak() { previous 1p && isolated -run='^TestRelease(Soak|PartialFaults)' ./test; }
 
 with_race_agents() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated "$@"; }
 moves() { with_race_agents -timeout=3h -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
