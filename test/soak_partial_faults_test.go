@@ -155,6 +155,10 @@ func (l *lab) impairNetwork(t *testing.T, node string, fault networkFault) {
 		l.uploadBacklog(t, l.but(node)[0])
 	}
 	l.checkProgress(t, node, since)
+	// The first block may have slipped through a connection that had not timed out yet.
+	const connectionTimeout = 10 * time.Second
+	rest(connectionTimeout - time.Since(since))
+	l.checkProgress(t, node, time.Now())
 	l.Eventually(t, "the fault has dropped packets", func() error {
 		_, _ = l.Clients[steadyNode].Status(t.Context()) // nothing else may connect to a non-voter
 		counter := m.exec(t, "nft", "list counter inet fault dropped")
