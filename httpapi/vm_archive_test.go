@@ -36,4 +36,8 @@ func TestArchivedVMsLeaveListsAndCounts(t *testing.T) {
 	if lifted := decode[wire.Page[wire.Block]](t, s.do(t, lift), 200).Items; len(lifted) != 1 {
 		t.Errorf("after the id was reused, a payment lifts %+v", lifted)
 	}
+	f.Apply(fsm.ForgetVM{ID: "pve-100"})
+	if found := decode[wire.CountedPage[wire.VM]](t, s.do(t, get("/v1/vms?search=pve-100")), 200).Items; len(found) != 1 {
+		t.Errorf("the search should find only the earlier life, but finds %+v", found)
+	}
 }

@@ -126,9 +126,12 @@ func (x *Index) refresh(ctx context.Context) {
 		if events[i].VM == nil {
 			continue
 		}
-		if vm, ok := v.VM(events[i].VM.ID); ok {
-			x.put(vm)
+		vm, known := v.VM(events[i].VM.ID)
+		if !known { // slots can't be freed one by one
+			x.rebuild()
+			return
 		}
+		x.put(vm)
 	}
 	if x.old > len(x.text)/2 {
 		x.rebuild()
