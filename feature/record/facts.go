@@ -105,9 +105,15 @@ type finder struct{ past tenancy.Reader }
 // changes returns the rows of everything that events have changed.
 func (s *finder) changes(view *fsm.View, events []*fsm.Event) (f facts) {
 	var tenancies []*fsm.Object
+	latest := map[string]*fsm.Event{} // one log entry can change a VM twice, and the database keeps the first row of each version
+	for _, e := range events {
+		if e.VM != nil {
+			latest[e.VM.ID] = e
+		}
+	}
 	for _, e := range events {
 		switch {
-		case e.VM != nil:
+		case e.VM != nil && latest[e.VM.ID] == e:
 			f.addVM(e.VM, e.Type == fsm.EventVMForgotten, e.Index)
 		case e.Block != nil:
 			f.addBlock(e.Block)
@@ -177,7 +183,7 @@ func (f *facts) addOwners(view *fsm.View, objects []*fsm.Object, past *tenancy.R
 }
 
 func (f *facts) addVM(vm *fsm.VM, forgotten bool, index uint64) {
-	row := vmRow{ID: vm.ID, Name: vm.Name, Owner: vm.Owner, Kind: vm.Kind, Node: vm.Node, State: string(vm.State), Version: index}
+	row := vmRow{ID: vm.ID, Name: vm.Name, Owner: vm.ConfirmedOwner(), Kind: vm.Kind, Node: vm.Node, State: string(vm.State), Version: index}
 	if forgotten {
 		row.State = "forgotten"
 	}
