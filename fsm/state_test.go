@@ -29,7 +29,7 @@ func TestAgainstModel(t *testing.T) {
 				f.propose(t, Batch{Ops: rapid.SliceOfN(genOp(f.blocks), 1, 12).Draw(t, "ops"), Atomic: rapid.Bool().Draw(t, "atomic")})
 			},
 			"try": func(t *rapid.T) {
-				f.probe = &Command{Time: time.Unix(f.clock, 0), Actor: "token:try", Op: genOp(f.blocks).Draw(t, "op")}
+				f.probe = &Command{Time: time.Unix(f.clock, 0), Actor: "token:try", Op: genOp(f.blocks).Draw(t, "op"), Format: Format}
 			},
 			"gap":     func(*rapid.T) { f.index += 3 },
 			"flush":   func(t *rapid.T) { f.flush(t) },

@@ -24,6 +24,9 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 		}
 		return
 	}
+	if known.State != fsm.VMGone && idscope.Foreign(view, known, o.node) {
+		return // the other VM still exists and must stay blocked; the problem vm_prefix_conflict reports this
+	}
 	deletedHere := o.deleted[vm.ID] && known.Node == o.node
 	if mayBeAnother(view, known, vm, deletedHere || known.Archived()) {
 		op.Reuse = &fsm.Reuse{Owner: vm.Owner, Settings: objects.OfLife(view, vm.ID), Revision: known.Revision}

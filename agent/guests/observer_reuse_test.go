@@ -154,3 +154,20 @@ func TestASaleKeepsBlocksAndReportsThem(t *testing.T) {
 		}
 	})
 }
+
+func TestAVMOfAnotherClusterIsNotArchived(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.Admit("n2")
+		for _, id := range []string{"n1", "n2"} {
+			scope := fsm.IDScope{Driver: "proxmox", Prefix: "pve-", Scope: "cluster-" + id}
+			h.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format, IDScopes: []fsm.IDScope{scope}}})
+		}
+		h.Apply(fsm.ObserveVM{ID: reusedID, Node: "n2", Phase: fsm.PhaseStopped, Epoch: 1, Fingerprint: "f1"})
+		h.Apply(fsm.DeclareVM{ID: reusedID, Owner: "ann"})
+		h.Apply(fsm.AddBlock{Target: fsm.Target{VM: reusedID}})
+		h.start(machine(reusedID, "bob", 2))
+		if b, _ := h.View().Block("b1"); b.Target.VM != reusedID {
+			h.t.Errorf("the block has moved to %s", b.Target)
+		}
+	})
+}

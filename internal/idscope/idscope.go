@@ -55,6 +55,13 @@ func Numbered(view *fsm.View, vm *fsm.VM) bool {
 	return numbered
 }
 
+// Foreign reports whether a VM is on a node of another Proxmox VE cluster than the given node. The same id then names two VMs at once.
+func Foreign(view *fsm.View, vm *fsm.VM, node string) bool {
+	there, _ := scopeOf(view, vm)
+	here, _ := scopeOf(view, &fsm.VM{ID: vm.ID, Node: node})
+	return there.Scope != "" && here.Scope != "" && there.Scope != here.Scope
+}
+
 // scopeOf returns the scope of a numbered VM. The default prefixes count also on nodes that have reported no scope.
 func scopeOf(view *fsm.View, vm *fsm.VM) (_ fsm.IDScope, numbered bool) {
 	scopes := []fsm.IDScope{{Driver: "proxmox", Prefix: "pve-"}, {Driver: "openvz", Prefix: "ct-"}}
