@@ -87,7 +87,9 @@ func (b *bed) give(vm, owner, address string) {
 }
 
 func (b *bed) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {
-	return featuretest.Answer(ctx, b.answers, q), nil
+	report := featuretest.Answer(ctx, b.answers, q)
+	report.Enforced = b.View().Index()
+	return report, nil
 }
 
 func (b *bed) call(method, path, body string) *httptest.ResponseRecorder {
