@@ -69,6 +69,8 @@ class FleetStore {
   private meanwhile: FleetEvent[] | null = null;
   /** The pages must read their data again, too. */
   private pagesToo = false;
+  /** Ids of the nodes whose kernels were behind at their last report. */
+  private lagging: string[] = [];
   private readonly picture = new Reader({
     read: () => this.readPicture(),
     current: () => {
@@ -304,7 +306,18 @@ class FleetStore {
     });
     const known = new Set(this.nodes.map((n) => n.id));
     if (s.nodes.some((n) => !known.has(n.id))) void this.readStanding();
+    this.rereadAfterCatchUp();
     this.landed();
+  }
+
+  /** No event says that a node has caught up, and until then the blocks of its VMs are shown as not in force. */
+  private rereadAfterCatchUp(): void {
+    const lagging = new Set(this.nodes.filter((n) => this.late(n) > 0).map((n) => n.id));
+    const caughtUp = this.lagging.some((id) => !lagging.has(id));
+    this.lagging = [...lagging];
+    if (!caughtUp) return;
+    this.rev.vms++;
+    if ([...this.vms.values()].some((v) => v.restriction.not_in_force)) this.picture.anew(this.picture.wanted);
   }
 
   /** Shows changes in the next animation frame, but at most every 250 ms. */
