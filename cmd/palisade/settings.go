@@ -62,7 +62,7 @@ type SettingsSetCmd struct {
 	RedirectText      *string `clear:"" placeholder:"TEXT" help:"Text of the page."`
 	RedirectLink      *string `clear:"" placeholder:"URL" help:"Link on the page, for example to pay; empty for none."`
 	Voters            *int    `placeholder:"N" help:"How many nodes vote: 1, 3, 5 or 7."`
-	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter must be unreachable before another node replaces it, for example 5m."`
+	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter must be unreachable or behind before another node replaces it, for example 5m."`
 	SourceGuard       *string `enum:"on,off" placeholder:"on|off" help:"Anti-spoofing: let VMs use only their registered addresses, unless a VM has a setting of its own."`
 	ForgetVMsAfter    *span   `name:"forget-vms-after" placeholder:"TIME" help:"How long a VM can be missing from its hypervisor before it is archived, for example 30d."`
 	SessionIdle       *span   `placeholder:"TIME" help:"How long a session on the web page lasts without use, for example 15m."`
