@@ -130,7 +130,8 @@ func (e Epoch) write(dir string, logger *slog.Logger) error {
 		return err
 	}
 	_, encoder := raft.NewInmemTransport("")
-	sink, err := snaps.Create(raft.SnapshotVersionMax, e.View.Index(), e.Term, onlyVoter(e.Node), e.View.Index(), encoder)
+	synced := &syncedSnapshots{snaps, dir}
+	sink, err := synced.Create(raft.SnapshotVersionMax, e.View.Index(), e.Term, onlyVoter(e.Node), e.View.Index(), encoder)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -91,7 +90,20 @@ func checkBolt(path string) (in span, err error) {
 			return in.add(k)
 		})
 	})
+	if err == nil {
+		err = loadFreelist(path)
+	}
 	return in, damageOr(err)
+}
+
+// loadFreelist reads the list of free pages, as opening the file for writing will. It panics if the list is damaged. The other pages must
+// have been checked first, because bbolt may walk them in a goroutine of its own.
+func loadFreelist(path string) error {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: lockTime, PreLoadFreelist: true})
+	if err != nil {
+		return err
+	}
+	return db.Close()
 }
 
 // add records the next key of the log.
@@ -125,8 +137,8 @@ func readWhole(path string) error {
 	return err
 }
 
-// checkSnapshots removes unfinished snapshots. It returns an error if there are snapshots but no log file, or if the description of a
-// snapshot is unreadable: raft would silently skip that snapshot.
+// checkSnapshots removes unfinished snapshots. It returns an error if there are snapshots but no log file, or if the metadata of the newest
+// snapshot is damaged.
 func checkSnapshots(dir string) error {
 	root := filepath.Join(dir, snapshotsDir)
 	entries, err := os.ReadDir(root)
@@ -141,14 +153,11 @@ func checkSnapshots(dir string) error {
 		path := filepath.Join(root, e.Name())
 		switch {
 		case !e.IsDir():
-		case strings.HasSuffix(e.Name(), ".tmp"):
+		case strings.HasSuffix(e.Name(), unfinishedMark):
 			if err := os.RemoveAll(path); err != nil {
 				return fmt.Errorf("remove an unfinished snapshot: %w", err)
 			}
 		default:
-			if err := checkMeta(path); err != nil {
-				return fmt.Errorf("the snapshot %s: %w", path, err)
-			}
 			finished++
 		}
 	}
@@ -159,26 +168,13 @@ func checkSnapshots(dir string) error {
 	case finished > 0 && (err != nil || st.Size() == 0):
 		return damagef("%s holds snapshots but its log %s is gone, and with it the votes this node gave", dir, logFile)
 	}
-	return nil
-}
-
-func checkMeta(snapshot string) error {
-	meta, err := os.ReadFile(filepath.Join(snapshot, "meta.json"))
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return damagef("meta.json is gone")
-	case err != nil:
-		return err
-	case !json.Valid(meta):
-		return damagef("meta.json is not JSON")
-	}
-	return nil
+	return pruneSnapshots(dir)
 }
 
 // checkEntries reads every entry of the log, which verifies its checksum, and returns an error if entries are missing. The log itself can't
 // tell whether an entry at its end was lost or never synced, so its end is compared with Committed. If the log ends before the newest
 // snapshot, its entries are deleted, because the log accepts only the entry that follows its last one. Such entries remain if raft crashed
-// before it could delete them.
+// before it could delete them. The same is true of a longer log that contradicts the snapshot, which a deposed leader can have.
 func (s *Store) checkEntries() error {
 	first, err := s.Logs.FirstIndex()
 	if err != nil {
@@ -211,6 +207,11 @@ func (s *Store) checkEntries() error {
 	case max(last, snap) < committed:
 		return fmt.Errorf("the store %s: %w", s.Where(), damagef("it ends at entry %d, and had entry %d", max(last, snap), committed))
 	case last > 0 && last < snap:
+		return s.Logs.DeleteRange(first, last)
+	case committed < snap && first <= snap && snap <= last:
+		if err := s.Logs.GetLog(snap, &entry); err != nil || entry.Term == meta.Term {
+			return err
+		}
 		return s.Logs.DeleteRange(first, last)
 	}
 	return nil

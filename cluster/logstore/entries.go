@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -37,7 +36,7 @@ type logFiles struct {
 	dir  string
 }
 
-func openFiles(dir string, logger *slog.Logger) (*logFiles, error) {
+func openFiles(dir string, o Options) (*logFiles, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -45,9 +44,13 @@ func openFiles(dir string, logger *slog.Logger) (*logFiles, error) {
 		return nil, err
 	}
 	meta := &metadb.BoltMetaDB{}
-	log, err := wal.Open(dir, wal.WithMetaStore(meta), wal.WithSegmentFiler(segment.NewFiler(dir, ownerOnly{walfs.New()})),
-		wal.WithSegmentSize(segmentBytes),
-		wal.WithLogger(hclogslog.New(logger, nil)))
+	tail, err := recoverTail(dir, meta)
+	if err != nil {
+		return nil, errors.Join(damageOr(err), meta.Close())
+	}
+	log, err := wal.Open(dir, wal.WithMetaStore(meta), wal.WithSegmentFiler(segment.NewFiler(dir, segmentFS{walfs.New(), tail})),
+		wal.WithSegmentSize(cmp.Or(o.segmentSize, segmentBytes)),
+		wal.WithLogger(hclogslog.New(o.Logger, nil)))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 		err = damagedError{err} // a file with entries is missing, or the one that lists these files
 	}
@@ -68,21 +71,28 @@ func (e *logFiles) GetLog(index uint64, entry *raft.Log) error {
 	return e.WAL.GetLog(index, entry)
 }
 
-// ownerOnly makes files that only their owner can read.
-type ownerOnly struct{ *walfs.FS }
+// segmentFS makes files that only their owner can read, and hides a torn write in the tail.
+type segmentFS struct {
+	*walfs.FS
+	tail tailScan
+}
 
-func (o ownerOnly) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (o segmentFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	f, err := o.FS.Create(dir, name, size)
 	if err != nil {
 		return nil, err
 	}
-	return f, os.Chmod(filepath.Join(dir, name), 0o600)
+	// The WAL syncs the file's name with the first append, but not if it was reopened in between.
+	return f, errors.Join(os.Chmod(filepath.Join(dir, name), 0o600), files.SyncDir(dir))
 }
 
-func (o ownerOnly) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (o segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := o.FS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
+	}
+	if o.tail.tornBytes > 0 { // the WAL opens no other file for writing
+		f = &tornFile{WritableFile: f, scan: o.tail}
 	}
 	return readAhead(f), nil
 }
@@ -98,8 +108,8 @@ func (e *logFiles) Close() error {
 // Builds up to format 3 know only the log in bolt. If such a build runs after the move, it finds no entries, and takes the value of
 // keyRejoin for a shut gate, so it does not vote before a leader has brought it up to date. The entries that it then writes to bolt are
 // newer than those in the files.
-func openLog(dir string, bolt *raftboltdb.BoltStore, in span, logger *slog.Logger) (raft.LogStore, error) {
-	path := filepath.Join(dir, entriesDir)
+func openLog(o Options, bolt *raftboltdb.BoltStore, in span) (raft.LogStore, error) {
+	path := filepath.Join(o.Dir, entriesDir)
 	gate, err1 := number(bolt, keyRejoin)
 	own, err2 := number(bolt, keyGate)
 	_, err3 := os.Stat(path)
@@ -116,7 +126,7 @@ func openLog(dir string, bolt *raftboltdb.BoltStore, in span, logger *slog.Logge
 			return nil, err
 		}
 	}
-	log, err := openFiles(path, logger)
+	log, err := openFiles(path, o)
 	if err != nil {
 		return nil, fmt.Errorf("the log %s: %w", path, err)
 	}
@@ -165,7 +175,7 @@ func (s *Store) moveEntries() (*logFiles, error) {
 	if err := errors.Join(err1, err2, os.RemoveAll(moving)); err != nil {
 		return nil, err
 	}
-	to, err := openFiles(moving, s.opts.Logger)
+	to, err := openFiles(moving, s.opts)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +185,7 @@ func (s *Store) moveEntries() (*logFiles, error) {
 	if err := errors.Join(os.Rename(moving, path), files.SyncDir(s.opts.Dir)); err != nil {
 		return nil, err
 	}
-	log, err := openFiles(path, s.opts.Logger)
+	log, err := openFiles(path, s.opts)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -44,6 +45,8 @@ type Options struct {
 	// Appended is called with the time that it took to sync entries of the log; it may be nil.
 	Appended func(took time.Duration)
 	Logger   *slog.Logger
+
+	segmentSize int // replaces segmentBytes in tests
 }
 
 // Backend stores the data of a Store.
@@ -122,6 +125,9 @@ func open(o Options) (*Store, error) {
 		return nil, fmt.Errorf("make the store directory: %w", err)
 	}
 	path := filepath.Join(o.Dir, logFile)
+	if err := syncTree(o.Dir); err != nil {
+		return nil, fmt.Errorf("sync the store: %w", err)
+	}
 	if err := checkSnapshots(o.Dir); err != nil {
 		return nil, err
 	}
@@ -141,15 +147,15 @@ func open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store %s (is another agent running?): %w", path, err)
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, keptSnapshots, hclogslog.New(o.Logger, nil))
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, keptSnapshots, hclogslog.New(o.Logger, nil))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open the snapshots in %s: %w", o.Dir, err), bolt.Close())
 	}
-	log, err := openLog(o.Dir, bolt, in, o.Logger)
+	log, err := openLog(o, bolt, in)
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	s := New(o, Backend{Logs: log, Stable: bolt, Snapshots: &syncedSnapshots{files, o.Dir}})
+	s := New(o, Backend{Logs: log, Stable: bolt, Snapshots: &syncedSnapshots{snaps, o.Dir}})
 	s.bolt = bolt
 	s.Backend.Close = func() error {
 		if files, moved := s.log.inner.(*logFiles); moved {
@@ -157,10 +163,25 @@ func open(o Options) (*Store, error) {
 		}
 		return bolt.Close()
 	}
-	if err := errors.Join(s.checkNewest(), s.checkEntries()); err != nil {
+	if err := errors.Join(s.checkNewest(), s.checkEntries(), files.SyncDir(o.Dir)); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
+}
+
+// syncTree syncs a directory with its name and all its content. The last writes of a killed agent may be only in the page cache. The next
+// agent reads and acknowledges them, so they must survive a power cut from then on.
+func syncTree(dir string) error {
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err == nil {
+			err = files.SyncDir(filepath.Join(dir, name)) // works for files, too
+		}
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
+			return nil // such as lost+found; if the store needs the file, opening it fails later
+		}
+		return err
+	})
+	return errors.Join(err, files.SyncDir(filepath.Dir(dir)))
 }
 
 // Where returns the directory of the store, for messages.
@@ -195,12 +216,20 @@ type syncedSnapshots struct {
 
 func (s *syncedSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64,
 	t raft.Transport) (raft.SnapshotSink, error) {
+	if err := pruneSnapshots(s.dir); err != nil {
+		return nil, err
+	}
 	sink, err := s.FileSnapshotStore.Create(v, index, term, c, ci, t)
 	if err != nil {
 		return nil, err
 	}
+	path := filepath.Join(s.dir, snapshotsDir, sink.ID()+unfinishedMark)
+	checksum := metaChecksum(&raft.SnapshotMeta{Index: index, Term: term, Configuration: c, ConfigurationIndex: ci})
+	if err := files.ReplaceBytes(filepath.Join(path, checksumFile), checksum); err != nil { // also syncs the names of raft's files
+		return nil, errors.Join(err, sink.Cancel())
+	}
 	// Raft does not give access to its file. Syncing through another descriptor has the same effect.
-	f, err := os.Open(filepath.Join(s.dir, snapshotsDir, sink.ID()+".tmp", "state.bin"))
+	f, err := os.Open(filepath.Join(path, contentFile))
 	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
@@ -228,7 +257,7 @@ func (s *syncedSink) Cancel() error {
 
 // SnapshotBytes returns the size of the largest snapshot in the directory of a store, 0 if there is none.
 func SnapshotBytes(dir string) (largest int64) {
-	paths, _ := filepath.Glob(filepath.Join(dir, snapshotsDir, "*", "state.bin")) // the only error is that of a wrong pattern
+	paths, _ := filepath.Glob(filepath.Join(dir, snapshotsDir, "*", contentFile)) // the only error is that of a wrong pattern
 	for _, p := range paths {
 		if st, err := os.Stat(p); err == nil {
 			largest = max(largest, st.Size())

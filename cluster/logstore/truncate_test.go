@@ -14,7 +14,7 @@ import (
 func TestLeadersThatAreCutOffDoNotFillTheDisk(t *testing.T) {
 	const cuts = 5
 	dir, quiet := t.TempDir(), slog.New(slog.DiscardHandler)
-	log, err := openFiles(dir, quiet)
+	log, err := openFiles(dir, Options{Logger: quiet})
 	for i := uint64(1); i <= cuts && err == nil; i++ {
 		err = errors.Join(log.StoreLogs([]*raft.Log{entry(i), entry(i + 1)}), log.DeleteRange(i+1, i+1))
 	}
@@ -33,7 +33,7 @@ func TestLeadersThatAreCutOffDoNotFillTheDisk(t *testing.T) {
 	if used == 0 || used > 2*segmentBytes {
 		t.Errorf("%d entries take %d MiB", cuts, used>>20)
 	}
-	if log, err = openFiles(dir, quiet); err != nil {
+	if log, err = openFiles(dir, Options{Logger: quiet}); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = log.Close() }()
