@@ -4,9 +4,11 @@ import (
 	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // ErrEpoch is the error of VerifyEpoch for a proof that no trusted authority has signed.
@@ -40,6 +42,17 @@ func (t Trust) VerifyEpoch(p *EpochProof) error {
 		}
 	}
 	return ErrEpoch
+}
+
+// WithNext returns t with one more authority, if cross is a cross certificate in DER that a trusted authority has signed. Otherwise it
+// returns t. A node that has missed a rotation needs it for VerifyEpoch.
+func (t Trust) WithNext(cross []byte) Trust {
+	next, err := x509.ParseCertificate(cross)
+	signed := func(c *x509.Certificate) bool { return next.CheckSignatureFrom(c) == nil }
+	if err == nil && next.IsCA && slices.ContainsFunc(t.Authorities, signed) {
+		t.Authorities = append(slices.Clone(t.Authorities), next)
+	}
+	return t
 }
 
 // Digest returns the hash of a statement that is to be signed. A signature of a statement can't be used as that of a certificate, because a

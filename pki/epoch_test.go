@@ -47,3 +47,39 @@ func TestOnlyTheAuthorityBeginsAnEpoch(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEpochOfTheNextAuthority(t *testing.T) {
+	valid := func(a *Authority, err error) *Authority {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}
+	now := time.Now()
+	first := valid(NewAuthority("f1", now))
+	second := valid(first.Next("f1", now))
+	third := valid(second.Next("f1", now))
+	key, _ := NewKey()
+	leaf, err := sign(&x509.Certificate{}, first.cert, &key.PublicKey, first.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	trust := Trust{Fleet: "f1", Authorities: []*x509.Certificate{first.cert}}
+	for name, c := range map[string]struct {
+		signer *Authority
+		cross  []byte
+		want   error
+	}{
+		"the next authority":        {second, second.Cross(), nil},
+		"no cross certificate":      {second, nil, ErrEpoch},
+		"a self-signed certificate": {second, second.Certificate(), ErrEpoch},
+		"two rotations later":       {third, third.Cross(), ErrEpoch},
+		"the key of a node":         {&Authority{key: key}, leaf.Raw, ErrEpoch},
+	} {
+		proof, _ := c.signer.SignEpoch("f1", 2, "n1")
+		if err := trust.WithNext(c.cross).VerifyEpoch(proof); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

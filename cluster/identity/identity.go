@@ -134,6 +134,14 @@ func (i *Identity) Key() *ecdsa.PrivateKey { return i.cur.Load().Key }
 // Certificate describes this node's present certificate.
 func (i *Identity) Certificate() pki.Member { return i.cur.Load().Member }
 
+// Cross returns the cross certificate in this node's chain in DER, nil if the fleet's first authority has signed the node's certificate.
+func (i *Identity) Cross() []byte {
+	if chain := i.cur.Load().Chain; len(chain) > 2 { // see pki.Authority.Chain
+		return chain[1]
+	}
+	return nil
+}
+
 // Expired reports whether the present certificate has ended.
 func (i *Identity) Expired() bool { return !time.Now().Before(i.Certificate().NotAfter) }
 

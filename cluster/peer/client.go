@@ -133,7 +133,8 @@ func (h *httpPeers) Call(ctx context.Context, id, verb string, req, resp proto.M
 	}
 	h.port.Contacts.noteAnswer(id, res.Header, strings.TrimSpace(string(data)))
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s of peer %s: %w", verb, id, errorOf(res.StatusCode, strings.TrimSpace(string(data))))
+		err := h.port.Contacts.diagnoseRefusal(id, res.Header, errorOf(res.StatusCode, strings.TrimSpace(string(data))))
+		return fmt.Errorf("%s of peer %s: %w", verb, id, err)
 	}
 	if err := proto.Unmarshal(data, resp); err != nil {
 		return fmt.Errorf("%s of peer %s: decode the answer: %w", verb, id, err)

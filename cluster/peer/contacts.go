@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +24,7 @@ const Witnesses = 2
 const (
 	selfHeader    = "Palisade-Self"        // epoch, generation and instance
 	proofHeader   = "Palisade-Epoch-Proof" // node and signature; absent in the first epoch
+	crossHeader   = "Palisade-Cross"       // the CA's cross certificate, with which a node that has missed a rotation verifies the proof
 	addressHeader = "Palisade-Address"     // where the caller is reached
 	refusalHeader = "Palisade-Refusal"     // why the caller is refused: one of the values below
 )
@@ -96,11 +98,11 @@ func (c *Contacts) Self() Greeting {
 }
 
 // meet decides whether to accept a node that contacts this one. The error is a *refusal. meet may call the node's address, so it can block
-// until ctx ends.
-func (c *Contacts) meet(ctx context.Context, id string, s Greeting, proof *pki.EpochProof, address string) error {
+// until ctx ends. h has the headers of the call, and is nil for a raft connection.
+func (c *Contacts) meet(ctx context.Context, id string, s Greeting, h http.Header) error {
 	switch epoch := c.Self().Epoch; {
 	case s.Epoch > epoch:
-		c.heardOf(id, proof, address)
+		c.heardOf(id, s.Epoch, h)
 		return &refusal{refusedEpoch, fmt.Sprintf("this node is still at epoch %d", epoch)}
 	case s.Epoch < epoch:
 		return &refusal{refusedEpoch, fmt.Sprintf("the fleet continues under epoch %d; epoch %d has ended", epoch, s.Epoch)}
@@ -246,15 +248,17 @@ func copyOf(id, why string) error {
 }
 
 // heardOf handles the claim that a node is in a higher epoch. Without the signature of the authority it is ignored.
-func (c *Contacts) heardOf(id string, proof *pki.EpochProof, address string) {
+func (c *Contacts) heardOf(id string, epoch uint64, h http.Header) {
+	proof := parseProof(epoch, h.Get(proofHeader))
 	if proof == nil || proof.Epoch <= c.Self().Epoch {
 		return
 	}
 	trust := pki.Trust{Fleet: c.opts.Identity.Fleet(), Authorities: c.opts.Members.Now().Trusted}
-	if trust.VerifyEpoch(proof) != nil {
+	cross, _ := base64.StdEncoding.DecodeString(h.Get(crossHeader)) // WithNext ignores what is malformed
+	if trust.WithNext(cross).VerifyEpoch(proof) != nil {
 		return
 	}
-	if err := c.opts.Members.Continue(proof.Epoch, id, address); err != nil {
+	if err := c.opts.Members.Continue(proof.Epoch, id, h.Get(addressHeader)); err != nil {
 		c.opts.End(err)
 		return
 	}
@@ -270,6 +274,9 @@ func (c *Contacts) addHeaders(h http.Header) {
 	h.Set(selfHeader, c.Self().header())
 	if p := c.opts.Identity.EpochProof(); p != nil {
 		h.Set(proofHeader, proofText(p))
+		if cross := c.opts.Identity.Cross(); cross != nil { // the TLS connection may be older than this certificate
+			h.Set(crossHeader, base64.StdEncoding.EncodeToString(cross))
+		}
 	}
 	if me, ok := c.opts.Members.Peer(c.opts.Members.Self); ok {
 		h.Set(addressHeader, me.Address)
@@ -282,7 +289,7 @@ func (c *Contacts) checkCaller(ctx context.Context, from string, h http.Header) 
 	if err != nil {
 		return err
 	}
-	if err := c.meet(ctx, from, s, parseProof(s.Epoch, h.Get(proofHeader)), h.Get(addressHeader)); err != nil {
+	if err := c.meet(ctx, from, s, h); err != nil {
 		return err
 	}
 	if conn, ok := ctx.Value(connKey{}).(*peerConn); ok {
@@ -335,7 +342,7 @@ func (c *Contacts) noteAnswer(from string, h http.Header, text string) {
 		return
 	}
 	if s.Epoch > c.Self().Epoch {
-		c.heardOf(from, parseProof(s.Epoch, h.Get(proofHeader)), h.Get(addressHeader))
+		c.heardOf(from, s.Epoch, h)
 	}
 	if refuses && c.outvoted() {
 		c.opts.End(&RefusedError{Why: text})

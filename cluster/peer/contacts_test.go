@@ -35,7 +35,7 @@ func TestWhoWasCutOffComesBack(t *testing.T) {
 		},
 	}, func() { cuts.Add(1) })
 	c.Introduce(1, identity.Incarnation{})
-	meet := func(l identity.Incarnation) error { return c.meet(t.Context(), "n", Greeting{1, l}, nil, "") }
+	meet := func(l identity.Incarnation) error { return c.meet(t.Context(), "n", Greeting{1, l}, nil) }
 	refused := func(err error) bool { _, ok := errors.AsType[*refusal](err); return ok }
 	there <- original
 	if err := meet(original); err != nil {

@@ -89,7 +89,7 @@ func (p *Port) meet(ctx context.Context, raw *peerConn, conn *tls.Conn, from str
 		return err
 	}
 	s := readGreeting(b)
-	met := p.Contacts.meet(ctx, from, s, nil, "")
+	met := p.Contacts.meet(ctx, from, s, nil)
 	raw.incarnation.Store(&s.Incarnation)
 	answer := []byte{0}
 	if met != nil {
