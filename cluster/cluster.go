@@ -54,6 +54,7 @@ type Cluster struct {
 	stopping   context.Context //nolint:containedctx // ends when the cluster begins to stop
 	stop       context.CancelFunc
 	ran        atomic.Bool
+	diverged   atomic.Bool // see SetDiverged
 	opened     atomic.Pointer[logstore.Store]
 	running    atomic.Pointer[running]
 	hint       atomic.Pointer[string] // the leader that another member has named

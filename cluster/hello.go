@@ -22,7 +22,7 @@ func (c *Cluster) onHello(ctx context.Context, from string, req *peerpb.HelloReq
 	resp := &peerpb.HelloResponse{
 		Announcements: c.dir.Announcements(),
 		Node:          c.id, Version: c.opts.Version, Sealed: c.identity != nil && c.identity.SealKey() != nil,
-		Leader: c.leader(), Membership: c.tellMembers(), CaughtUp: c.Status().CaughtUp, Room: c.streams.Room(),
+		Leader: c.leader(), Membership: c.tellMembers(), CaughtUp: c.Status().CaughtUp && !c.diverged.Load(), Room: c.streams.Room(),
 		Padding: req.GetPadding(), UnreachableLeader: c.prober.unreachableLeader(),
 	}
 	if ring := c.sealKeys(); ring != nil {

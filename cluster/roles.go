@@ -117,6 +117,9 @@ func (c *Cluster) onFollow(ctx context.Context, first *peerpb.FollowUp, conn pee
 
 // mayServe returns the number of non-voters that this node may serve at once.
 func (c *Cluster) mayServe() int {
+	if c.diverged.Load() {
+		return 0
+	}
 	limit := cmp.Or(c.opts.seams.fanOut, stream.FanOut)
 	if r := c.running.Load(); r != nil && r.leadership.current() != nil {
 		return max(limit/3, 1)
