@@ -26,9 +26,11 @@ func New() feature.Feature {
 			Node: &n, Events: func(e *fsm.Event) bool { return e.Fleet != nil }, Reconcile: s.replace,
 			Every: time.Minute, While: rotated, // a feature may store its first key just after the rotation, still under the old seal key
 		}
+		monitor := &rotationMonitor{node: &n}
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "replace", Run: loop.Run}},
-			Answers: map[string]fsm.Answerer{topic: answer},
+			Leading:  []feature.Loop{{Name: "replace", Run: loop.Run}, {Name: "monitor", Run: monitor.run}},
+			Problems: []feature.Problem{monitor.problem()},
+			Answers:  map[string]fsm.Answerer{topic: answer},
 			Routes: []httpapi.Route{
 				httpapi.Get("/v1/keys", "keys", "Show how far a rotation of all keys is, and which secrets must be changed", httpapi.ScopeAdmin, s.show),
 				httpapi.Handle(httpapi.Operation{

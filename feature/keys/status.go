@@ -98,7 +98,7 @@ func waitingFor(view *fsm.View, f *fsm.Fleet, kind sealed.Kind, outdated []strin
 	oldCA := kind.Name == sealed.CAKeys && caPending(f) // it is trusted for a while after its key was deleted
 	switch awaited := view.AwaitingCA(); {
 	case oldCA && len(f.CAs) > 1 && len(awaited) > 0:
-		return fmt.Sprintf("new certificates on %s; start or retire nodes that are down", text.FirstFew(awaited, namesShown, ", "))
+		return newCertificates(awaited)
 	case len(outdated) == 0 && !oldCA:
 		return ""
 	case kind.Name == sealed.GossipKeys:
@@ -127,4 +127,8 @@ func untracked(view *fsm.View) (all []outsideSecret) {
 			"move.dns.key_file", "notify.heartbeat_file", "record.password_file", "upstream.password_file",
 		},
 	})
+}
+
+func newCertificates(nodes []string) string {
+	return fmt.Sprintf("new certificates on %s; start or retire nodes that are down", text.FirstFew(nodes, namesShown, ", "))
 }
