@@ -105,12 +105,13 @@ func TestAFeatureLearnsWhyTheStateMayBeWrong(t *testing.T) {
 		{fsm.Status{CaughtUp: true}, nil, "", "it has no contact with a leader"},
 		{fsm.Status{Quorum: true}, nil, "", "its state is behind the leader's"},
 		{fsm.Status{Quorum: true}, errors.New("entry 7"), "", "its state has halted: the fleet has a newer version"},
-		{good, nil, "at log index 7", "its state differs from the leader's"},
+		{good, nil, "at log index 7", "its state differs from that of other nodes"},
 	} {
 		w := &wiring{}
 		w.vitals.Status = func() fsm.Status { return c.status }
 		w.vitals.Halted = func() error { return c.halted }
 		w.vitals.StateDiffers = func() string { return c.differs }
+		w.vitals.StateDisputed = func() string { return "" }
 		if got := w.doubt(); got != c.want {
 			t.Errorf("%+v: %q, want %q", c, got, c.want)
 		}

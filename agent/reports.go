@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/palisade/palisade/agent/internal/statecheck"
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -34,7 +35,12 @@ func (w *wiring) newExchange() *nodereport.Exchange {
 		}
 	}
 	agreement := &watchdog.Agreement{Node: w.cfg.Node.ID, Store: m.store, Status: m.cluster.Status, Ask: nextReply}
-	w.vitals.StateDiffers = agreement.Warning
+	checker := &statecheck.Checker{
+		Store: m.store, Status: m.cluster.Status, Members: m.cluster.Members, Ask: m.cluster.Ask,
+		LeaderDiffers: agreement.Warning, SetDiverged: m.cluster.SetDiverged,
+	}
+	w.vitals.StateDiffers, w.vitals.StateDisputed = checker.Outvoted, checker.Disputed
+	w.plan.add(stageFleet, "state check", checker.Run)
 	w.plan.add(stageFleet, "agreement", agreement.Run)
 	w.plan.add(stageFleet, "send reports", m.afterLoad(x.Send))
 	w.plan.add(stageFleet, "collect reports", m.asLeader(x.Collect))

@@ -83,8 +83,8 @@ func (w *wiring) doubt() string {
 		return "it has no contact with a leader"
 	case !status.CaughtUp:
 		return "its state is behind the leader's"
-	case w.vitals.StateDiffers() != "":
-		return "its state differs from the leader's"
+	case w.vitals.StateDiffers() != "" || w.vitals.StateDisputed() != "":
+		return "its state differs from that of other nodes"
 	}
 	return ""
 }

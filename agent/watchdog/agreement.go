@@ -16,7 +16,8 @@ const (
 )
 
 // Agreement compares this node's state with the leader's state at the same log index. The states differ only after a bug, a memory error or
-// a manipulation of the log. This node may then enforce the wrong blocks, and no other check would notice.
+// a manipulation of the log. This node may then enforce the wrong blocks, and no other check would notice. A difference
+// does not show which of the two nodes is wrong: the agent asks the voters before it reports one.
 type Agreement struct {
 	Node   string
 	Store  *fsm.Store

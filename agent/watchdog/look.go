@@ -73,6 +73,13 @@ func (v *Vitals) stateHalted(time.Time) string {
 	return ""
 }
 
+func (v *Vitals) stateDisputed(time.Time) string {
+	if v.StateDisputed == nil {
+		return ""
+	}
+	return v.StateDisputed()
+}
+
 func (v *Vitals) kernelBehind(now time.Time, l *lags) string {
 	enforced, problem := v.Blocks()
 	d, entries := l.kernel(now, "kernel", &l.enforced, v.Applied(), enforced)
