@@ -291,11 +291,5 @@ func (w *worker) forget(ctx context.Context, old map[string]Answer) error {
 	for id := range old {
 		ops = append(ops, kindAnswer.Delete(id, 0))
 	}
-	if len(ops) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	_, err := w.node.Propose(ctx, fsm.Command{Actor: "node:" + w.node.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
-	return err
+	return reconcile.WriteEach(ctx, &w.node, ops)
 }

@@ -26,7 +26,6 @@ const (
 	// saveEvery is how often the progress is written while no rule matches the new events. Otherwise the next leader would read all of them
 	// again.
 	saveEvery    = 10 * time.Minute
-	writeTimeout = 5 * time.Second
 	progressID   = "fleet"
 	maxAnnounced = 1200
 )

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // storedPause tells the next leader that a recipient is paused. It lacks the server's answer, because a node with an earlier release does
@@ -23,17 +24,7 @@ func (s *sender) loadPauses() {
 
 // storePauses makes the pauses in the replicated state equal those of the lanes. After a failure, the next call tries again.
 func (s *sender) storePauses(ctx context.Context) error {
-	ops := s.pauseChanges()
-	if len(ops) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	res, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
-	if err != nil {
+	if err := reconcile.WriteEach(ctx, &s.node, s.pauseChanges()); err != nil {
 		return fmt.Errorf("store the pauses of recipients: %w", err)
 	}
 	return nil

@@ -295,12 +295,7 @@ func (s *sender) tidy(ctx context.Context, now time.Time) error {
 	s.mu.Lock()
 	ops := old(s.messages(s.node.View()), now)
 	s.mu.Unlock()
-	if len(ops) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	if _, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops}}); err != nil {
+	if err := reconcile.WriteEach(ctx, &s.node, ops); err != nil {
 		s.tidied = time.Time{} // so that the retry writes again
 		return fmt.Errorf("delete old notifications: %w", err)
 	}

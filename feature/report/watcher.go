@@ -70,9 +70,7 @@ func (w *watcher) round(ctx context.Context) (_ time.Duration, err error) {
 		}
 	}
 	w.active = active
-	if len(ops) > 0 { // not atomic: a case that has changed meanwhile waits for the next round
-		_, err = n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
-	}
+	err = reconcile.WriteEach(ctx, n, ops) // a case that has changed meanwhile waits for the next round
 	if len(all) > 0 {
 		return watchEvery, err
 	}

@@ -73,13 +73,7 @@ func (q *quotas) round(ctx context.Context, now time.Time) error {
 	}
 	ops, unreported := changes(view, ceilings, used, now)
 	q.unreported.Store(unreported)
-	if len(ops) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	_, err := q.node.Propose(ctx, fsm.Command{Actor: "node:" + q.node.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)]}})
-	return err // what was refused is due again in the next round
+	return reconcile.WriteEach(ctx, &q.node, ops)
 }
 
 // usedOf returns the traffic of the present day and month, in GB. Each VM has one count: that of the ledger of public traffic if the ledger

@@ -167,11 +167,8 @@ const (
 
 // tidy runs on the leader until ctx ends. It ends incidents of VMs that no longer run, and deletes the oldest incidents.
 func tidy(ctx context.Context, n feature.Node) error {
-	round := func(ctx context.Context) (_ time.Duration, err error) {
-		if ops := untidy(n.View(), time.Now()); len(ops) > 0 {
-			_, err = n.Propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.Batch{Ops: ops}})
-		}
-		return reconcile.Idle, err
+	round := func(ctx context.Context) (time.Duration, error) {
+		return reconcile.Idle, reconcile.WriteEach(ctx, &n, untidy(n.View(), time.Now()))
 	}
 	inUse := reconcile.HasObjects(kindRecord.Name())
 	return reconcile.Loop{Node: &n, Delay: tidyEvery, Every: tidyEvery, While: inUse, Reconcile: round}.Run(ctx)

@@ -98,13 +98,7 @@ func (s *spread) round(ctx context.Context, now time.Time) error {
 			s.witnesses = append(s.witnesses, nodes[network]...)
 		}
 	}
-	if len(ops) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	_, err := s.node.Propose(ctx, fsm.Command{Actor: "node:" + s.node.ID, Op: fsm.Batch{Ops: ops[:min(len(ops), maxWrites)]}})
-	return err // an op is refused if a node of an earlier release was faster
+	return reconcile.WriteEach(ctx, &s.node, ops[:min(len(ops), maxWrites)])
 }
 
 // spreadOps begins or continues the incident of a network. Nodes of earlier releases do so too, and within a minute choose the same id.
