@@ -27,6 +27,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/allvms"
+	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/apps"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/report"
@@ -183,11 +184,34 @@ func (a releaseAnswers) compareRetained(t *testing.T, api fixtureAPI) {
 		"/v1/app-volumes":             {"items"},
 	})
 	a.compareInvoices(t, api)
+	a.compareExemptionsAndGoneVMs(t, api)
 	for path, want := range a.Originals {
 		if got := fmt.Sprintf("%x", sha256.Sum256(api.get(t, path))); got != want {
 			t.Errorf("%s has the SHA-256 %s, the release had %s", path, got, want)
 		}
 	}
+}
+
+// compareExemptionsAndGoneVMs checks the data that fixtures have from 0.6 on, which also includes statements.
+func (a releaseAnswers) compareExemptionsAndGoneVMs(t *testing.T, api fixtureAPI) {
+	t.Helper()
+	if a.Answers["/v1/traffic-statements"] == nil {
+		return
+	}
+	fields := map[string][]string{
+		"/v1/traffic-statements": {"items"}, "/v1/guards": {"items"}, "/v1/policies": {"items"},
+		"/v1/accounts": {"items.do_not_block_until"}, "/v1/vms": {"items.do_not_block_until"},
+		"/v1/blocks?state=all": {
+			"items.id", "items.state", "items.starts_at", "items.paused", "items.grace_until", "items.exceptions", "items.target_gone",
+		},
+	}
+	for path := range a.Answers {
+		if gone, ok := strings.CutPrefix(path, "/v1/vms/"); ok {
+			fields[path] = []string{"state", "gone_at", "owner", "declared", "source_guard"}
+			fields["/v1/quotas/vm:"+gone] = []string{"terms"}
+		}
+	}
+	a.compare(t, api, fields)
 }
 
 // compareInvoices checks that the invoices have each period in which the release has counted traffic for a quota.
@@ -348,7 +372,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	options := httpapi.Options{Backend: f}
 	for id, dir := range map[string]string{"node-1": data, "node-2": t.TempDir(), "node-3": t.TempDir()} {
 		f.Peers[id].Answers = map[string]fsm.Answerer{}
-		for _, each := range []feature.Feature{allvms.New(), apps.New(), quota.New(), report.New(), sense.New()} {
+		for _, each := range []feature.Feature{allvms.New(), answer.New(), apps.New(), quota.New(), report.New(), sense.New()} {
 			parts := each.New(featuretest.Node(f, feature.Node{ID: id, DataDir: dir}))
 			maps.Copy(f.Peers[id].Answers, parts.Answers)
 			if id == "node-1" {
