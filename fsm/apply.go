@@ -3,6 +3,7 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 )
 
 // limits are the limits on retained objects. Tests make them small.
@@ -23,6 +24,8 @@ type applier struct {
 	replaced object             // the object that was just replaced, until the event about it is recorded
 	held     uint64             // audit lines after this number must be kept
 	listed   map[string]touches // results of countTouched for lists; nil after a change of VMs, guards, lists or settings
+
+	changedHands []netip.Prefix // addresses whose holder the entry being applied may have changed
 }
 
 // entry applies one log entry. An error is always an *UnsupportedError, and then nothing was changed.
@@ -54,7 +57,9 @@ func (a *applier) entry(e Entry) (Result, error) {
 			return known.replay(e.Index, opFingerprint(e.Data)), nil
 		}
 	}
+	a.changedHands = nil
 	result := a.op(cmd.Op)
+	a.followHolders()
 	a.recordRefusals(cmd.Op, &result)
 	if cmd.Key != "" {
 		a.remember(&resultRecord{Actor: cmd.Actor, Key: cmd.Key, Fingerprint: opFingerprint(e.Data), Outcome: &result})

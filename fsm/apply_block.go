@@ -27,6 +27,9 @@ func (op AddBlock) apply(a *applier) Result {
 	if refused = a.checkAllVMs(b); refused != nil {
 		return Result{Err: refused}
 	}
+	if b.Holder, refused = a.holderFor(op); refused != nil {
+		return Result{Err: refused}
+	}
 	start, refused := a.setTimes(b, op)
 	if refused != nil {
 		return Result{Err: refused}

@@ -33,8 +33,10 @@ type Block struct {
 	ConfirmBy time.Time `pb:"32" audit:"confirm_by"`
 	StartedAt time.Time `pb:"33" audit:"started_at"`       // when a delayed block became active, else zero
 	LiftedAt  time.Time `pb:"10" audit:"lifted_at"`        // when it was lifted or ended, else zero
-	LiftedBy  string    `pb:"11,intern" audit:"lifted_by"` // who lifted it; ByDueTime or ByNoConfirmation for one that ended
+	LiftedBy  string    `pb:"11,intern" audit:"lifted_by"` // who lifted it; or why it ended, such as ByDueTime
 	Override  *Override `pb:"36,since=9" audit:"override"` // nil unless somebody has used Unblock on it
+	// Holder is the customer for whom a block on a prefix is meant; the block ends when another one takes over. nil: it is for anybody.
+	Holder *Holder `pb:"70,since=12" audit:"holder"`
 	// Index is the log index at which the state or the exceptions last changed. A node whose kernel has reached it enforces the block if
 	// it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`
@@ -154,7 +156,7 @@ const (
 	BlockPending BlockState = "pending" // agreed, starts at StartsAt
 	BlockActive  BlockState = "active"
 	BlockLifted  BlockState = "lifted" // by the actor in LiftedBy
-	BlockEnded   BlockState = "ended"  // by its due time, or because nobody confirmed it in time
+	BlockEnded   BlockState = "ended"  // by itself; LiftedBy says why
 )
 
 // Over reports whether the block was lifted or has ended.

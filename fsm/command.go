@@ -54,6 +54,9 @@ type AddBlock struct {
 	PublicNote    string        `pb:"12,since=7" audit:"public_note"`
 	// Override is for a copy of a block, which keeps the grace period and the exceptions of its original.
 	Override *Override `pb:"13,since=9" audit:"override"`
+	// WhileHeld makes the only customer who has addresses of Target.Prefix the block's Holder. A copy of a block sets Holder instead.
+	WhileHeld bool    `pb:"70,since=12" audit:"while_held"`
+	Holder    *Holder `pb:"71,since=12" audit:"holder"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

@@ -19,6 +19,8 @@ type Impact struct {
 	Guards []GuardedPrefix
 	// Overlaps are active and pending blocks that also apply to the target or a part of it, at most 1,000.
 	Overlaps []*Block
+	// Holder is the customer to whom AddBlock.WhileHeld would bind the block, nil if that would be refused.
+	Holder *Holder
 }
 
 const mostImpact = 1000 // highest number of VMs, blocks and protected prefixes in an Impact
@@ -45,6 +47,9 @@ func (v *View) Impact(t Target) (Impact, *Error) {
 	i.Guards = v.guardsOf(t)
 	if t.Prefix.IsValid() {
 		i.Addresses = addresses(t.Prefix)
+		if v.Readable(AddBlock{WhileHeld: true}) == nil {
+			i.Holder, _ = v.soleHolder(t.Prefix)
+		}
 	} else {
 		for vm := range v.Targeted(t) {
 			i.Addresses += vm.declared()

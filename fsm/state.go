@@ -132,6 +132,7 @@ func (a *applier) setNode(old, node *Node) {
 
 func (a *applier) setVM(old, vm *VM) {
 	replaceHash(a, old, vm)
+	a.noteHolderChange(old, vm)
 	a.listed = nil
 	if old != nil {
 		a.unindexVM(old, vm)

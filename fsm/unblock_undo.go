@@ -93,6 +93,9 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 	if !old.State.Over() {
 		return nil
 	}
+	if a.reassigned(b) {
+		return conflict("block %s was for %s, and another customer has %s now", b.ID, b.Holder, b.Target)
+	}
 	if b.Target.AllVMs {
 		return conflict("block %s was on all VMs, and its exceptions have ended with it; add it again", b.ID)
 	}

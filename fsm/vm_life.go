@@ -136,7 +136,7 @@ func (a *applier) leavesAnything(old *VM, p *Predecessor) bool {
 	}
 	_, protected := a.guards.get(vmGuardKey(old.ID))
 	return protected || old.Owner != "" || len(p.Declared)+len(p.Settings) > 0 || old.SourceGuard != SourceInherit ||
-		old.DoNotBlockUntil.After(a.Time())
+		old.DoNotBlockUntil.After(a.Time()) || a.isHolder(old)
 }
 
 // compareOwners gives an owner to a VM with a Predecessor, and so decides the question if both have one. vm is the next version of old.

@@ -112,7 +112,8 @@ func hasEnded(v *fsm.View, b *fsm.Block) bool {
 func held(v *fsm.View, b *fsm.Block) bool {
 	for o := range v.OpenOn(b.Target) {
 		sparesMore := slices.ContainsFunc(o.Exceptions(), func(e fsm.BlockException) bool { return !b.Excepts(e.Target) })
-		if b.Target.AllVMs && o.ID != b.ID || sparesMore {
+		endsSooner := o.Holder != nil && (b.Holder == nil || *o.Holder != *b.Holder)
+		if b.Target.AllVMs && o.ID != b.ID || sparesMore || endsSooner {
 			continue
 		}
 		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) && (same(o, b) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
@@ -163,7 +164,7 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	return append(ops, fsm.AddBlock{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
-		PublicNote: b.PublicNote, Override: b.Override,
+		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder,
 	})
 }
 
