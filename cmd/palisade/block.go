@@ -107,6 +107,7 @@ type BlockAddCmd struct {
 	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start, for example 72h or 7d."`
 	Until         moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
 	ConfirmWithin span   `placeholder:"DURATION" help:"End automatically this long after the start, unless it is confirmed before."`
+	WhileHeld     bool   `help:"For a customer's address: end automatically when it goes to another customer."`
 	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the role admin."`
 	Upstream      bool   `help:"Make routers outside of the fleet discard packets to TARGET, too, if an attack fills the uplink."`
 	Waiting
@@ -145,7 +146,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	req := client.BlockRequest{
 		Target: c.target(c.Target), Kind: c.kind(), Direction: c.Direction, RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
-		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
+		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly, WhileHeld: c.WhileHeld,
 	}
 	req.Target.AllVMs = c.AllVMs
 	if c.Rate.given() {

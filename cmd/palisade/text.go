@@ -217,6 +217,9 @@ func printBlock(t feature.Terminal, b *client.Block) {
 	if b.TargetGone && (b.State == "active" || b.State == "pending") {
 		printf(t, "  cuts nobody: the VM is gone\n")
 	}
+	if b.Holder != nil {
+		printf(t, "  only while %s has the address\n", cell(b.Holder.String()))
+	}
 	changed, verb := b.Since, "in force on"
 	switch b.State {
 	case "pending":
@@ -234,8 +237,11 @@ func printBlock(t feature.Terminal, b *client.Block) {
 	case "ended":
 		changed, verb = b.LiftedAt, "lifted on"
 		why := "as agreed"
-		if b.LiftedBy == "schedule:unconfirmed" {
+		switch b.LiftedBy {
+		case "schedule:unconfirmed":
 			why = "because nobody confirmed it"
+		case "schedule:reassigned":
+			why = "because the address went to another customer"
 		}
 		printf(t, "  ended %s, %s\n", local(b.LiftedAt), why)
 	default:

@@ -111,6 +111,9 @@ func wordsOf(language string) words {
 // unconfirmed is the key of the text for a block that ended because nobody confirmed it in time.
 const unconfirmed = "block_ended unconfirmed"
 
+// reassigned is the key of the text for a block that ended because its address went to another customer.
+const reassigned = "block_ended reassigned"
+
 // fill replaces {name} by the value of this name. Braces in values are text.
 func (w words) fill(of string, values map[string]string) string {
 	var pairs []string

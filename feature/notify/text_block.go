@@ -31,6 +31,8 @@ func (w words) ofBlock(e *Occurrence, values map[string]string) string {
 		end = "extended"
 	case e.Type == blockEnded && e.By == fsm.ByNoConfirmation:
 		first = unconfirmed
+	case e.Type == blockEnded && e.By == fsm.ByReassignment:
+		first = reassigned
 	}
 	out := []string{w.fill(first, values)}
 	if e.Type == blockLifted && !e.Starts.IsZero() {

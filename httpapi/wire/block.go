@@ -29,6 +29,8 @@ type BlockRequest struct {
 
 	PublicOnly bool `json:"public_only,omitempty" doc:"For kinds ports and limit on a VM, an account or all VMs: spare traffic between private addresses, multicast and link-local traffic"`
 
+	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer"`
+
 	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the role operator"`
 }
 
@@ -175,6 +177,7 @@ type Impact struct {
 	Services  []AccountService `json:"services,omitempty" doc:"What the account has besides VMs. Blocks that cut off stop them; limit, ports and gate do not"`
 	// ChangedHands is only in dry runs of new blocks.
 	ChangedHands []Tenancy `json:"changed_hands,omitempty" nullable:"false" doc:"Earlier owners of the VM or address, if it changed hands in the last week: a report of abuse may be about them"`
+	Holder       *Target   `json:"holder,omitempty" doc:"The account or VM to which while_held would bind a block on the prefix; absent if that is not possible"`
 }
 
 // Guarded is a prefix that can't be blocked.

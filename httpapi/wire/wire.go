@@ -63,6 +63,7 @@ type Block struct {
 	Rate        *Rate         `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	Ports       []Port        `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
 	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
+	Holder      *Target       `json:"holder,omitempty" doc:"With while_held: the account, or the VM without one, for which the prefix is blocked"`
 	RedirectTo  string        `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`
 	Index       uint64        `json:"index" doc:"Log index at which the state last changed"`
@@ -74,7 +75,7 @@ type Block struct {
 	StartedAt   time.Time     `json:"started_at,omitzero" doc:"When a scheduled block became active"`
 	Since       time.Time     `json:"since,omitzero" doc:"When it became active; absent if it never did"`
 	LiftedAt    time.Time     `json:"lifted_at,omitzero" doc:"When it was lifted or ended"`
-	LiftedBy    string        `json:"lifted_by,omitempty" doc:"Who lifted it; schedule:end or schedule:unconfirmed if it ended by itself"`
+	LiftedBy    string        `json:"lifted_by,omitempty" doc:"Who lifted it; schedule:end, schedule:unconfirmed or schedule:reassigned if it ended by itself"`
 	Counters    *Counters     `json:"counters,omitempty"`
 	Receipts    []Receipt     `json:"receipts,omitzero" nullable:"false" doc:"Nodes whose kernel has the block in its present state"`
 	Unconfirmed []Unconfirmed `json:"unconfirmed,omitzero" nullable:"false" doc:"Nodes that have not confirmed the present state"`

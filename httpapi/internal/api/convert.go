@@ -43,7 +43,7 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 		Kind: string(b.Kind), Direction: string(b.Direction), State: string(b.State),
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
-		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly,
+		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly, Holder: wireHolder(b.Holder),
 	}
 	if b.Override != nil {
 		out.OverriddenAt = b.Override.At
@@ -359,7 +359,7 @@ func WireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
 	out := &wire.Impact{
 		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,
 		Guards:   Each(i.Guards, func(g fsm.GuardedPrefix) wire.Guarded { return wire.Guarded{Prefix: PrefixText(g.Prefix), Why: g.Why} }),
-		Overlaps: []wire.Block{},
+		Overlaps: []wire.Block{}, Holder: wireHolder(i.Holder),
 	}
 	for _, id := range out.VMs {
 		name := id
@@ -374,6 +374,13 @@ func WireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
 		}
 	}
 	return out
+}
+
+func wireHolder(h *fsm.Holder) *wire.Target {
+	if h == nil {
+		return nil
+	}
+	return &wire.Target{Account: h.Account, VM: h.VM}
 }
 
 // ProtocolNames are the IP protocols that a Port can name.

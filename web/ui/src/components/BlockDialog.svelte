@@ -150,18 +150,31 @@
   const missing = $derived(typed.start.problem || typed.end.problem || t().block.incomplete);
   const blocked = $derived(!complete ? missing : refused ? plain(refusal(refused)) : '');
 
+  let whileHeld = $state(true);
+  const offersWhileHeld = $derived(pasted ? [...trials.values()].some((r) => r.impact?.holder) : !!preview?.impact?.holder);
+  /** Adds while_held to the requests for addresses that one customer has. It asks the node if the user was faster than the preview. */
+  async function withHolders(requests: BlockRequest[]): Promise<BlockRequest[]> {
+    if (!whileHeld || !requests.some((r) => r.target.prefix)) return requests;
+    const previewed = pasted ? trial : [{ index: 0, impact: preview?.impact }];
+    const answers = looking || previewError ? await bulk(requests.map((add) => ({ add })), { dryRun: true }) : previewed;
+    const held = new Set(answers.filter((r) => r.impact?.holder).map((r) => r.index));
+    return requests.map((r, i) => (held.has(i) ? { ...r, while_held: true } : r));
+  }
+
   async function block() {
     if (!complete || busy) return;
     busy = true;
     error = null;
-    if (keyOf !== text) {
-      key = newKey();
-      keyOf = text;
-    }
-    began = performance.now();
+    const sent = pasted ? chosen : null;
     try {
-      if (pasted) await blockSeveral(chosen, all as BlockRequest[]);
-      else await blockOne(req!);
+      const requests = await withHolders(all as BlockRequest[]);
+      if (keyOf !== JSON.stringify(requests)) {
+        key = newKey();
+        keyOf = JSON.stringify(requests);
+      }
+      began = performance.now();
+      if (sent) await blockSeveral(sent, requests);
+      else await blockOne(requests[0]!);
     } catch (e) {
       error = e;
       if (e instanceof ApiError && e.status >= 400 && e.status < 500) keyOf = '';
@@ -214,6 +227,7 @@
         </div>
         <Recipes bind:form={f} {billing} {stranger} />
         <BlockTimes bind:form={f} times={typed} />
+        {#if offersWhileHeld}<label class="check"><input id="b-while-held" type="checkbox" bind:checked={whileHeld} />{t().block.whileHeld}</label>{/if}
         <details>
           <summary><span class="label">{t().block.details}</span> <span class="small muted" data-summary>{summaryOf(f)}</span></summary>
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>

@@ -6,6 +6,7 @@ export function who(actor: string): string {
   const [kind = '', ...rest] = actor.split(':');
   const name = rest.join(':');
   if (kind === 'unix') return name === '0' ? 'root' : visible(actor, 30);
+  if (actor === 'schedule:reassigned') return t().block.reassigned;
   if (kind === 'schedule') return t().common.schedule;
   return visible(name || actor, 40);
 }

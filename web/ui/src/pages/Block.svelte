@@ -57,6 +57,7 @@
         <header><h2>{t().blocks.what}</h2></header>
         <dl class="facts body">
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
+          {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
           <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={b.note} max={4096} lines /></dd>{/if}
