@@ -17,8 +17,11 @@ func New() feature.Feature {
 	return feature.Feature{Name: "owners", Describe: describe, New: func(n feature.Node) feature.Parts {
 		rec := &recorder{node: n}
 		p, overrule := &past{}, &overruler{node: &n}
+		inherited := &inheritedBlocks{node: &n, reader: &p.Reader}
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "history", Run: rec.Run}, {Name: "declared addresses", Run: overrule.run}},
+			Leading: []feature.Loop{
+				{Name: "history", Run: rec.Run}, {Name: "declared addresses", Run: overrule.run}, {Name: "inherited blocks", Run: inherited.run},
+			},
 			Problems: []feature.Problem{{
 				Code: "owners_unrecorded", Severity: fsm.Warning, After: time.Minute,
 				Advice: "Ownership changes are not being recorded. Check the leader's log for the cause, and palisade status for a quorum.",
@@ -27,6 +30,10 @@ func New() feature.Feature {
 				Code: "address_conflict", Severity: fsm.Warning,
 				Advice: `The declaration has no effect there. Remove it with "palisade vm set", or correct the platform.`,
 				Look:   overrule.problem,
+			}, {
+				Code: "block_inherited", Severity: fsm.Warning,
+				Advice: "Lift the block. If it is meant for the new holder too, add it again first. If the VM has no owner yet, set it.",
+				Look:   inherited.problem,
 			}},
 			Past:     p,
 			VMDetail: httpapi.Detail(p.detail),
