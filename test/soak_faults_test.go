@@ -139,7 +139,7 @@ func (s *soakRun) reboot(t *testing.T, node string) {
 // mountSmallDisk moves the data of smallDiskNode to a file system that only this node sees. Its agent must not run.
 func (s *soakRun) mountSmallDisk(t *testing.T) {
 	m := s.machine(t, smallDiskNode)
-	m.exec(t, "sh", "-ec", `cd "$0"; mount -t tmpfs -o size=1g none "$0"; tar -c . | tar -x -C "$0"`, m.dir("data"))
+	m.exec(t, "sh", "-ec", `cd "$0"; mount -t tmpfs -o size=4g none "$0"; tar -c . | tar -x -C "$0"`, m.dir("data"))
 }
 
 // keepSmallDisk copies the data of smallDiskNode to where the evidence of a failure is collected.
@@ -154,6 +154,9 @@ func (s *soakRun) keepSmallDisk(t *testing.T) {
 func (s *soakRun) fillDisk(t *testing.T, node string) {
 	m := s.machine(t, node)
 	filler, logged := m.dir("data", "filler"), len(s.log(t, node))
+	// The disk is small only for now, because a node takes replicas of images only while 2 GiB are free.
+	m.exec(t, "mount", "-o", "remount,size=1g", m.dir("data"))
+	defer m.exec(t, "mount", "-o", "remount,size=4g", m.dir("data"))
 	s.Eventually(t, "the agent can't write", func() error {
 		m.exec(t, "sh", "-c", `cat /dev/zero >> "$0" || true`, filler)
 		s.blockAndLift(t, steadyNode)
