@@ -169,7 +169,7 @@ func (l *lab) impairNetwork(t *testing.T, node string, fault networkFault) {
 // uploadBacklog puts about a megabyte into the log, as a list that no block uses. That may fail if the leader has the fault.
 func (l *lab) uploadBacklog(t *testing.T, node string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), progressLimit/3) // real time: the upload need not succeed
+	ctx, cancel := context.WithTimeout(t.Context(), progressLimit/3)
 	defer cancel()
 	var text bytes.Buffer
 	group := func() int { return rand.IntN(1 << 16) }
