@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // portCache has the settings of the node's bridge ports. Nothing reports when they change, and hypervisors set them just after a port has

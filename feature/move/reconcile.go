@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // reconcile makes the interfaces of this node's links, puts guests into them, and removes what no link needs.

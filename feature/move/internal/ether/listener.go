@@ -1,7 +1,6 @@
 package ether
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -112,12 +111,9 @@ func (l *Listener) Read(until time.Time, take func(at Ingress, frame []byte) (do
 	return nil
 }
 
-// The size of struct tpacket_auxdata, and the position of the VLAN tag in it. It begins with the status.
-const auxiliarySize, tagOffset = 20, 16
-
 // next passes one frame to take, without waiting for it.
 func (l *Listener) next(fd int, take func(Ingress, []byte) bool) (done bool, err error) {
-	frame, control := make([]byte, MinFrameSize), make([]byte, unix.CmsgSpace(auxiliarySize))
+	frame, control := make([]byte, MinFrameSize), packetsock.NewControl()
 	n, controlSize, _, from, err := unix.Recvmsg(fd, frame, control, 0)
 	if err != nil {
 		return false, err
@@ -129,21 +125,8 @@ func (l *Listener) next(fd int, take func(Ingress, []byte) bool) (done bool, err
 	// The kernel removes the tag of a VLAN for which it has no interface, and marks the frame as one for another host.
 	at := Ingress{Index: address.Ifindex, Tagged: address.Pkttype == unix.PACKET_OTHERHOST}
 	if l.onPorts {
-		at.VLAN = vlanOf(control[:controlSize])
+		at.VLAN = packetsock.VLANOf(control[:controlSize])
 		at.Tagged = at.VLAN != 0
 	}
 	return take(at, frame[:n]), nil
-}
-
-// vlanOf returns the VLAN in the control message of a frame, 0 if the frame had no tag.
-func vlanOf(control []byte) uint16 {
-	const vlanBits = 0xfff
-	if len(control) < unix.CmsgLen(auxiliarySize) {
-		return 0
-	}
-	data := control[unix.CmsgLen(0):]
-	if binary.NativeEndian.Uint32(data)&unix.TP_STATUS_VLAN_VALID == 0 {
-		return 0
-	}
-	return binary.NativeEndian.Uint16(data[tagOffset:]) & vlanBits
 }

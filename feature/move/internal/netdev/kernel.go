@@ -12,9 +12,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // Kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.

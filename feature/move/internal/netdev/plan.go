@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // Device is a network interface that a link needs on a node.

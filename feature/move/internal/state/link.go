@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // Link connects a VM with its home segment while the VM runs on a node in another segment. A VM with interfaces in several bridges needs a

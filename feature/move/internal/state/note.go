@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 )
 
 // HomeNote says which cards of a VM are to get a link, and which links have ended.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/move/internal/bridgeport"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bridgeport"
 	"github.com/palisade/palisade/internal/links"
 )
 
