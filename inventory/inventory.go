@@ -29,6 +29,8 @@ type VM struct {
 	Kind string // "kvm", "openvz", "netns"
 	// Owner is the account that owns the VM, "" if the hypervisor does not know it. Only the hoster can write it, never the VM's customer.
 	Owner string
+	// OwnerDoubt says whether Owner may be an old value that came back with a snapshot or a backup.
+	OwnerDoubt OwnerDoubt
 	// Label and OwnerLabel are the names of the VM and of its project on a platform. Customers choose them.
 	Label, OwnerLabel string
 	// Fingerprint is fsm.VM.Fingerprint.
@@ -55,6 +57,17 @@ type VM struct {
 	// to end.
 	Leaving bool
 }
+
+// OwnerDoubt is set by drivers that read the owner from a field which snapshots and backups include. The zero value means no doubt.
+type OwnerDoubt uint8
+
+// The reasons to doubt an owner.
+const (
+	// OwnerUnobserved means that the VM already had this owner when the driver first saw it, so the driver may have missed a rollback.
+	OwnerUnobserved OwnerDoubt = iota + 1
+	// OwnerRestored means that a snapshot had this owner earlier, or that the owner changed during a rollback or restore.
+	OwnerRestored
+)
 
 // Hint is an address that a customer may have invented.
 type Hint struct {
@@ -132,7 +145,7 @@ func Arrivals(prev, next []VM) []string {
 func Equal(a, b []VM) bool {
 	return slices.EqualFunc(a, b, func(a, b VM) bool {
 		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
-			a.Fingerprint == b.Fingerprint && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel &&
+			a.Fingerprint == b.Fingerprint && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel && a.OwnerDoubt == b.OwnerDoubt &&
 			slices.Equal(a.Assignments, b.Assignments) && a.AddressError == b.AddressError && a.ClonesInherit == b.ClonesInherit &&
 			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices)
 	})

@@ -66,13 +66,27 @@ func (s *several) Incomplete() bool {
 	})
 }
 
-// take records the report of one driver, and reports the VMs of all. Arrivals from before all drivers have reported are kept for the first
-// report.
+// VLANs returns the VLANs that the configs of this node's VMs name, by bridge.
+func (s *several) VLANs() map[string][]uint16 {
+	all := map[string][]uint16{}
+	for _, d := range s.drivers {
+		if source, ok := d.(interface{ VLANs() map[string][]uint16 }); ok {
+			for bridge, vlans := range source.VLANs() {
+				all[bridge] = append(all[bridge], vlans...)
+			}
+		}
+	}
+	return all
+}
+
+// take records the report of one driver, and reports the VMs of all. Arrivals and deletions from before all drivers have reported are kept
+// for the first report.
 func (s *several) take(i int, r Report, report func(Report)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.given[i] || slices.Contains(s.given, false) {
 		r.Arrived = append(slices.Clone(s.last[i].Arrived), r.Arrived...)
+		r.Deleted = slices.Concat(s.last[i].Deleted, r.Deleted)
 	}
 	s.last[i], s.given[i] = r, true
 	if slices.Contains(s.given, false) {
@@ -101,9 +115,16 @@ func (s *several) take(i int, r Report, report func(Report)) {
 				}
 			}
 		}
-		s.last[d].Arrived = nil
+		for _, id := range s.last[d].Deleted {
+			if of, listed := owner[id]; !listed || of == d { // otherwise another driver still has the VM
+				all.Deleted = append(all.Deleted, id)
+			}
+		}
+		s.last[d].Arrived, s.last[d].Deleted = nil, nil
 	}
 	Sort(all.VMs)
 	slices.Sort(all.Arrived)
+	slices.Sort(all.Deleted)
+	all.Deleted = slices.Compact(all.Deleted)
 	report(all)
 }

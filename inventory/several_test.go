@@ -57,3 +57,18 @@ func TestSeveralEndTogether(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestSeveralReportEachDeletionOnce(t *testing.T) {
+	d := Several(slog.Default(), nil, nil).(*several)
+	var deleted []string
+	send := func(i int, r Report) {
+		d.take(i, r, func(r Report) { deleted = append(deleted, strings.Join(r.Deleted, " ")) })
+	}
+	send(0, Report{Deleted: []string{"reused", "shared"}})
+	send(0, Report{VMs: []VM{{ID: "reused"}}, Deleted: []string{"early"}})
+	send(1, Report{VMs: []VM{{ID: "shared"}}})
+	send(1, Report{Deleted: []string{"shared"}})
+	if want := []string{"early reused", "shared"}; !slices.Equal(deleted, want) {
+		t.Errorf("deleted %q, want %q", deleted, want)
+	}
+}

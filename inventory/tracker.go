@@ -28,6 +28,14 @@ type Tracker struct {
 	begun    bool
 	reported []VM
 	moving   map[string]bool // VMs that are reported as running, but are about to leave, or may have left
+	deleted  []string        // for the next report
+}
+
+// Delete records that the platform has destroyed VMs. The next report of List has them in Deleted.
+func (t *Tracker) Delete(ids ...string) {
+	t.deleted = append(t.deleted, ids...)
+	slices.Sort(t.deleted)
+	t.deleted = slices.Compact(t.deleted)
 }
 
 // List returns the report of a complete listing, and whether it says anything new. If not, the report must not be passed on. reset is true
@@ -81,9 +89,10 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 	arrived := append(Arrivals(prev, vms), back...)
 	slices.Sort(arrived)
 	arrived = slices.DeleteFunc(slices.Compact(arrived), func(id string) bool { return moving[id] })
-	same := t.begun && len(arrived) == 0 && Equal(t.reported, vms)
-	t.begun, t.reported, t.moving = true, vms, moving
-	return Report{VMs: vms, Arrived: arrived}, !same, nil
+	same := t.begun && len(arrived) == 0 && len(t.deleted) == 0 && Equal(t.reported, vms)
+	report := Report{VMs: vms, Arrived: arrived, Deleted: t.deleted}
+	t.begun, t.reported, t.moving, t.deleted = true, vms, moving, nil
+	return report, !same, nil
 }
 
 // unique keeps one VM of each id, so that a double id does not cost the rest of the list. The id stays with the VM that is most like the

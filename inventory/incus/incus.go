@@ -125,6 +125,7 @@ func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error 
 
 // update returns the listing of this node, and remembers the ids. current says whether the registry has caught up with the leader.
 func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listing {
+	deleted := known.deletedIDs(all, d.previous)
 	all, odd := known.replaceUnreadable(all, d.previous)
 	known.identify(all, d.previous)
 	arrivals, waiting := map[string]time.Time{}, false
@@ -156,7 +157,7 @@ func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listi
 		book.assign(&local[i])
 	}
 	l := listing(local, known)
-	l.Odd = append(odd, l.Odd...)
+	l.Odd, l.Deleted = append(odd, l.Odd...), deleted
 	return l
 }
 

@@ -19,6 +19,8 @@ type Listing struct {
 	VMs []inventory.Seen
 	// Odd has messages about parts of VMs that could not be understood. They are logged when they change.
 	Odd []string
+	// Deleted has the ids of VMs that the platform has certainly destroyed since the last listing.
+	Deleted []string
 }
 
 // Options of a Driver.
@@ -168,9 +170,13 @@ func (d *Driver) wait(ctx context.Context, w *watcher, pause, least time.Duratio
 func (d *Driver) take(l Listing, report func(inventory.Report)) error {
 	doubles := doubleIDs(l.VMs)
 	l.Odd = slices.Concat(doubles, l.Odd)
+	d.tracker.Delete(l.Deleted...)
 	r, news, err := d.tracker.List(l.VMs, d.stale)
 	if err != nil {
 		return err
+	}
+	if news { // before the driver counts as healthy again, so that nobody takes its previous report for current
+		report(r)
 	}
 	if len(doubles) > 0 { // the listing counts, but a VM is missing from it
 		d.Failed(errors.New(doubles[0]))
@@ -186,9 +192,6 @@ func (d *Driver) take(l Listing, report func(inventory.Report)) error {
 		if len(d.odd) > 0 {
 			d.log.Warn("not all of the inventory could be understood", "problems", d.odd[:min(len(d.odd), maxOdd)], "count", len(d.odd))
 		}
-	}
-	if news {
-		report(r)
 	}
 	return nil
 }

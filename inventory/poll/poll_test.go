@@ -350,3 +350,17 @@ func TestADoubleIDIsAProblem(t *testing.T) {
 		}
 	}
 }
+
+func TestADeletionIsReportedOnceEvenIfItsListingIsRefused(t *testing.T) {
+	d, err := New(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var deleted []string
+	for _, l := range []Listing{{}, {VMs: make([]inventory.Seen, inventory.MaxVMs+1), Deleted: []string{"b", "a"}}, {}, {}} {
+		_ = d.take(l, func(r inventory.Report) { deleted = append(deleted, strings.Join(r.Deleted, " ")) })
+	}
+	if len(deleted) != 2 || deleted[1] != "a b" {
+		t.Errorf("the reports have the deletions %q", deleted)
+	}
+}

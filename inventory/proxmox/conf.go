@@ -26,6 +26,8 @@ type conf struct {
 	hint []inventory.Hint // addresses of ipconfigN, which the role PVEVMUser may write
 
 	bridges     []string // by index in nics
+	vlans       []uint16 // by index in nics; 0 without a tag
+	keys        int      // the number of settings
 	template    bool
 	assignments []fsm.Assignment
 	unreadable  string // why addresses may be missing
@@ -53,6 +55,7 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 			continue // a comment
 		}
 		key, value := m[1], m[2]
+		c.keys++
 		switch key {
 		case "lock":
 			c.lock = value
@@ -65,7 +68,7 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 				}
 			}
 		case "tags":
-			c.tags = strings.FieldsFunc(inventory.Spell(value), func(r rune) bool { return r == ';' || r == ',' || r == ' ' })
+			c.tags = splitTags(value)
 		case "name", "hostname":
 			c.name = inventory.Spell(value)
 		default:
@@ -101,12 +104,36 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 			nic.Tap = ""
 		}
 		c.nics, c.nets = append(c.nics, nic), append(c.nets, i)
-		c.bridges = append(c.bridges, bridgeOf(value))
+		c.bridges, c.vlans = append(c.bridges, bridgeOf(value)), append(c.vlans, vlanOf(value))
 	}
 	for _, i := range slices.Sorted(maps.Keys(pci)) {
 		c.pci = append(c.pci, pci[i])
 	}
 	return c, odd
+}
+
+// placeholder reports whether the file only reserves its number, for a guest that is being created or destroyed. A restore over an existing
+// guest has the lock "create" too, but keeps the other settings.
+func (c *conf) placeholder() bool {
+	return c.lock == "destroyed" || c.keys == 1 && (c.lock == "clone" || c.lock == "create")
+}
+
+// restoring reports whether the config is about to be replaced by that of a snapshot or a backup.
+func (c *conf) restoring() bool { return c.lock == "rollback" || c.lock == "create" }
+
+// vlanOf returns the tag among the parameters of a NIC, 0 if there is no valid one.
+func vlanOf(params string) uint16 {
+	const lastVLAN = 4094
+	for param := range strings.SplitSeq(params, ",") {
+		if vlan, ok := numbered(strings.TrimSpace(param), "tag="); ok && vlan <= lastVLAN {
+			return uint16(vlan)
+		}
+	}
+	return 0
+}
+
+func splitTags(value string) []string {
+	return strings.FieldsFunc(inventory.Spell(value), func(r rune) bool { return r == ';' || r == ',' || r == ' ' })
 }
 
 // owner returns the account that follows the prefix in one of the tags, "" if there is none.

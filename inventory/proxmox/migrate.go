@@ -23,6 +23,7 @@ import (
 // driver finds VMs by the files of Proxmox VE. It uses the API only for migrations.
 type driver struct {
 	*poll.Driver
+	*watcher
 	api
 }
 

@@ -30,9 +30,17 @@ const (
 	maxReads  = 3        // attempts to read files that change meanwhile
 )
 
+// listing is the result of reading the files once.
+type listing struct {
+	poll.Listing
+	tags    map[string]ownerTag // by VM id, for the guests that no pool gives an owner
+	vlans   map[string][]uint16 // of the guests' NICs, by bridge
+	running []string            // the ids of all guests that have a process here
+}
+
 // list returns the guests that are on this node or migrating to it. Files that can't be read are an error: the cluster's file system may
 // not be mounted.
-func (n node) list() (poll.Listing, error) {
+func (n node) list() (listing, error) {
 	for i := 1; ; i++ {
 		l, err := n.once()
 		if !errors.Is(err, errMoved) || i == maxReads {
@@ -41,39 +49,48 @@ func (n node) list() (poll.Listing, error) {
 	}
 }
 
-func (n node) once() (poll.Listing, error) {
+func (n node) once() (listing, error) {
 	self, err := os.Readlink(filepath.Join(n.dir, "local")) // "nodes/NAME"
 	if err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
 	}
 	self = filepath.Base(self)
 	if err := n.allowed(); err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
+	}
+	if err := n.checkQuorum(); err != nil {
+		return listing{}, err
 	}
 	active, err := n.active()
 	if err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
 	}
 	guests, err := n.guests(self, active)
 	if err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
 	}
 	shared, err := n.assigned()
 	if err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
 	}
 	pools, err := n.poolOwners()
 	if err != nil {
-		return poll.Listing{}, err
+		return listing{}, err
 	}
-	l := poll.Listing{Odd: shared.odd}
+	l := listing{Listing: poll.Listing{Odd: shared.odd}, tags: map[string]ownerTag{}, vlans: map[string][]uint16{}}
 	shared.odd = nil
+	for number := range active {
+		l.running = append(l.running, n.prefix+number)
+	}
 	for _, g := range guests {
 		id, runs := g.id, active[g.id] != ""
 		c, odd := parse(g.conf, g.kind, id)
+		if c.placeholder() && !runs {
+			continue
+		}
 		more, err := shared.complete(id, &c)
 		if err != nil {
-			return poll.Listing{}, err
+			return listing{}, err
 		}
 		odd = append(odd, more...)
 		owner, err := c.owner(n.ownerTag)
@@ -109,13 +126,21 @@ func (n node) once() (poll.Listing, error) {
 			continue
 		}
 		l.VMs = append(l.VMs, seen)
+		if n.ownerTag != "" && pools[id] == "" {
+			l.tags[seen.ID] = ownerTag{owner: owner, inSnapshots: snapshotOwners(g.conf, n.ownerTag), restoring: c.restoring()}
+		}
+		for i, vlan := range c.vlans {
+			if vlan != 0 {
+				l.vlans[c.bridges[i]] = append(l.vlans[c.bridges[i]], vlan)
+			}
+		}
 		for _, o := range odd {
 			l.Odd = append(l.Odd, id+": "+o)
 		}
 	}
 	l.Odd = append(l.Odd, shared.odd...)
 	slices.Sort(l.Odd)
-	return l, nil
+	return l, n.allowed() // optional files also seem absent if pmxcfs has stopped meanwhile
 }
 
 // silent reports whether it is certain that a guest has sent nothing since its QEMU was started.

@@ -4,7 +4,6 @@ package proxmox
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -38,7 +37,8 @@ type Config struct {
 	TokenFile string `toml:"token_file"`
 	// OwnerPool selects the pools that name the owner of their guests. It ends in a star, which stands for the account: "*" or "clients/*".
 	// A pool outranks a tag. By default, no pool names an owner.
-	OwnerPool string `toml:"owner_pool"`
+	OwnerPool string   `toml:"owner_pool"`
+	Registry  Registry `toml:"-"` // set by the agent
 }
 
 var (
@@ -65,18 +65,10 @@ func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
 	if !poolForm.MatchString(c.OwnerPool) {
 		return nil, fmt.Errorf(`proxmox inventory: owner_pool: %q must end in one star for the account, as in "*" or "clients/*"`, c.OwnerPool)
 	}
-	d, err := poll.New(poll.Options{Name: "proxmox", Look: files.look, Interval: c.Interval.Duration, Node: n})
+	w := &watcher{files: files, registry: c.Registry}
+	d, err := poll.New(poll.Options{Name: "proxmox", Look: w.look, Interval: c.Interval.Duration, Node: n})
 	if err != nil {
 		return nil, err
 	}
-	return &driver{Driver: d, api: api{node: files, url: cmp.Or(c.API, DefaultAPI), tokenFile: c.TokenFile}}, nil
-}
-
-// look implements poll.Options.Look.
-func (n node) look(_ context.Context, list func(poll.Listing) error) error {
-	l, err := n.list()
-	if err != nil {
-		return err
-	}
-	return list(l)
+	return &driver{Driver: d, watcher: w, api: api{node: files, url: cmp.Or(c.API, DefaultAPI), tokenFile: c.TokenFile}}, nil
 }

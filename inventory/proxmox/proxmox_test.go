@@ -58,7 +58,7 @@ func (n node) only(t *testing.T, text string) {
 	n.put(t, "unix", "")
 }
 
-func show(l poll.Listing) (lines []string) {
+func show(l listing) (lines []string) {
 	slices.SortFunc(l.VMs, func(a, b inventory.Seen) int { return cmp.Compare(a.ID, b.ID) })
 	for _, v := range l.VMs {
 		phase := string(v.Phase)
@@ -380,7 +380,7 @@ func TestAMigration(t *testing.T) {
 
 func TestDriver(t *testing.T) {
 	n := copied(t, "pve1")
-	d, err := poll.New(poll.Options{Look: n.look, Interval: 10 * time.Millisecond})
+	d, err := poll.New(poll.Options{Look: (&watcher{files: n}).look, Interval: 10 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
