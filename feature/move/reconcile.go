@@ -28,7 +28,7 @@ func (m *mover) reconcile(ctx context.Context) error {
 	m.giveSecond(ctx, state.InForce(view, all))
 	all, err := m.translate(ctx, all, existing)
 	need := netdev.Devices(m.node.ID, all)
-	failed = errors.Join(failed, err, m.filter(ctx, all, existing))
+	failed = errors.Join(failed, err, m.filter(ctx, all, existing), m.restoreHomeBridges(all, existing))
 	for _, d := range need {
 		if !existing.Has(d.Name) || existing.Master(d.Name) != d.Master {
 			failed = errors.Join(failed, m.kernel.Make(d))
@@ -55,6 +55,23 @@ func (m *mover) reconcile(ctx context.Context) error {
 		}
 		for _, l := range superseded(m.node.ID, all, existing, m.node.Now()) {
 			m.tasks.Try(ctx, taskRemove+l.ID(), func(ctx context.Context) error { return m.remove(ctx, &l) })
+		}
+	}
+	return failed
+}
+
+// restoreHomeBridges creates the on-demand bridges that this node's links had before a reboot.
+func (m *mover) restoreHomeBridges(all []state.StoredLink, existing topology.Interfaces) (failed error) {
+	for i := range all {
+		if all[i].Home.Node != m.node.ID {
+			continue
+		}
+		if bridge, missing := netdev.MissingVLANBridge(all[i].Home, existing); missing {
+			err := m.kernel.MakeVLANBridge(bridge)
+			if err == nil {
+				m.node.Log.Info("restored the bridge of a VLAN for a VM's tunnel", "vm", all[i].VM, "bridge", bridge.Name)
+			}
+			failed = errors.Join(failed, err)
 		}
 	}
 	return failed

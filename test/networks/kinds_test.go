@@ -28,6 +28,8 @@ type kind struct {
 	to, restartOn           string
 	link                    bool
 	moved, restarted, alone reach
+	// then is an optional further step, before node-1 fails.
+	then func(*testing.T, *vm)
 }
 
 var kinds = []kind{
@@ -46,6 +48,7 @@ var kinds = []kind{
 		name: "the same, and no other node has the VLAN's bridge", vlans: true, others: []string{routerA, routerB, "10.112.0.254"},
 		to: "node-4", restartOn: "node-3", link: true, moved: own, restarted: own, alone: nothing,
 		build: func(t *testing.T, s *site) *vm { return bridgeForVLAN(t, s, 102, "node-1", "node-3", "node-4") },
+		then:  loseOnDemandBridge,
 	}, {
 		name: "VLAN-aware, the VLAN reaches the new node", vlans: true, others: []string{routerA, untaggedRouter, otherVLANRouter},
 		to: "node-2", restartOn: "node-2", moved: own, restarted: own, alone: own,
@@ -80,11 +83,23 @@ func bridgeForVLAN(t *testing.T, s *site, vlan int, on ...string) *vm {
 		ip(t, s.router, fmt.Sprintf("link add link br%d name %s up type vlan id %d", i+1, name, vlan),
 			fmt.Sprintf("addr add 10.%d.0.254/24 dev %s", network, name))
 	}
-	bridge := fmt.Sprint("br", vlan)
+	bridge := fmt.Sprint("br0v", vlan) // as in Proxmox VE
 	for _, node := range on {
 		ip(t, s.ns(node), "link add "+bridge+" up type bridge", fmt.Sprintf("link add link eth0 name eth0.%d up master %s type vlan id %[1]d", vlan, bridge))
 	}
 	return s.newVM(t, fmt.Sprintf("10.%d.0.9/24", vlan), fmt.Sprintf("10.%d.0.254", vlan), s.into(bridge))
+}
+
+// loseOnDemandBridge removes what a reboot of the home node removes, and what Proxmox VE only creates for guests that start there.
+func loseOnDemandBridge(t *testing.T, v *vm) {
+	t.Helper()
+	home := v.site.ns("node-1")
+	ip(t, home, "link del eth0.102", "link del br0v102")
+	v.reaches(t, outside, true)
+	in(t, v.ns, "ping", "-c", "1", "-w", "60", "-s", "1372", "-M", "do", outside) // larger than the MTU of the bridge itself
+	if addresses := in(t, home, "ip", "-oneline", "addr", "show", "br0v102"); addresses != "" {
+		t.Errorf("the node is a host in the VM's VLAN: %s", addresses)
+	}
 }
 
 // The routers of the trunk, besides that of VLAN 300.

@@ -90,6 +90,9 @@ func tryKinds(t *testing.T, s *site, vlans bool) map[string]*vm {
 		if k.link && k.alone == own {
 			v.awaitLink(t, "node-1", "node-2")
 		}
+		if k.then != nil {
+			k.then(t, v)
+		}
 	}
 	for _, node := range nodes {
 		if problems := s.problems(t, node); strings.Contains(problems, "vm_") || strings.Contains(problems, "guest_not_ready") {

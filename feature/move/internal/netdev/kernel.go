@@ -85,10 +85,8 @@ func (k Kernel) Make(d Device) error {
 			_ = k.LinkSetAlias(existing, d.Note) // only for people, also in the output of "palisade node bypass"
 		}
 	}
-	// Without an address of its own, the interface sends nothing into the VM's segment.
-	const none = 1 // IN6_ADDR_GEN_MODE_NONE
-	if err := k.LinkSetIP6AddrGenMode(existing, none); err != nil && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
-		return fmt.Errorf("%s: no IPv6 address: %w", d.Name, err)
+	if err := k.disableAutoconf(existing); err != nil {
+		return err
 	}
 	if d.Bridge {
 		attrs.MTU = bridgeMTU
@@ -109,6 +107,15 @@ func (k Kernel) Make(d Device) error {
 	}
 	if err := k.LinkSetUp(existing); err != nil {
 		return fmt.Errorf("%s: up: %w", d.Name, err)
+	}
+	return nil
+}
+
+// disableAutoconf keeps an interface from giving itself an IPv6 address. Without one, it sends nothing into the VM's segment.
+func (k Kernel) disableAutoconf(link netlink.Link) error {
+	const none = 1 // IN6_ADDR_GEN_MODE_NONE
+	if err := k.LinkSetIP6AddrGenMode(link, none); err != nil && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
+		return fmt.Errorf("%s: no IPv6 address: %w", link.Attrs().Name, err)
 	}
 	return nil
 }
@@ -230,6 +237,9 @@ func (k Kernel) MTU(name string) (int, error) {
 	link, err := k.LinkByName(name)
 	if err != nil {
 		return 0, fmt.Errorf("interface %s: %w", name, err)
+	}
+	if match := vlanBridgeForm.FindStringSubmatch(name); match != nil && link.Attrs().MTU == bridgeMTU {
+		return k.MTU(match[1]) // see MakeVLANBridge: its ports have the MTU of the parent bridge
 	}
 	return link.Attrs().MTU, nil
 }
