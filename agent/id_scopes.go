@@ -19,12 +19,20 @@ func (i *InventoryConfig) IDScopes() (scopes []fsm.IDScope) {
 		switch name {
 		case "proxmox":
 			scope := idscope.OfProxmox(cmp.Or(i.Proxmox.Dir, proxmox.DefaultDir))
-			scopes = append(scopes, fsm.IDScope{Driver: name, Prefix: cmp.Or(i.Proxmox.Prefix, proxmox.DefaultPrefix), Scope: scope})
+			scopes = append(scopes, fsm.IDScope{Driver: name, Prefix: i.proxmoxPrefix(), Scope: scope})
 		case "openvz": // nothing on the node says with which other nodes it shares its numbers
 			scopes = append(scopes, fsm.IDScope{Driver: name, Prefix: cmp.Or(i.OpenVZ.Prefix, openvz.DefaultPrefix)})
 		}
 	}
 	return scopes
+}
+
+// proxmoxPrefix returns the prefix of the Proxmox VE driver, or "" if this node does not use that driver.
+func (i *InventoryConfig) proxmoxPrefix() string {
+	if names, _ := i.drivers(); !slices.Contains(names, "proxmox") { // they were validated
+		return ""
+	}
+	return cmp.Or(i.Proxmox.Prefix, proxmox.DefaultPrefix)
 }
 
 // idScopes returns the scopes that this node reports. One that can't be read at present stays as it was.

@@ -77,7 +77,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	if c.view == nil || !slices.Equal(l.Guards, c.local.Guards) || l.PagePort != c.local.PagePort || l.Venet != c.local.Venet ||
 		!slices.Equal(l.Missing, c.local.Missing) || !slices.Equal(v.Networks(), c.view.Networks()) ||
-		!slices.Equal(l.GatewayMACs, c.local.GatewayMACs) {
+		!slices.Equal(l.GatewayMACs, c.local.GatewayMACs) || l.ProxmoxPrefix != c.local.ProxmoxPrefix {
 		return c.Reset(v, l)
 	}
 	moved := changedVMs(events, c.local.NICs, l.NICs)
@@ -319,6 +319,9 @@ func (c *Compiler) Holds(e Element) bool { return c.refs[e] > 0 }
 
 // ShowsPage reports whether the elements send any visitors to the page of this node.
 func (c *Compiler) ShowsPage() bool { return c.pages > 0 }
+
+// Answers reports whether the elements make this node answer packets in the place of rejected or redirected targets.
+func (c *Compiler) Answers() bool { return c.answers > 0 }
 
 // Len returns the number of elements.
 func (c *Compiler) Len() int { return len(c.refs) }

@@ -31,6 +31,8 @@ type Local struct {
 	Absent Map[[]fsm.MAC]
 	// Venet is set on nodes with OpenVZ. A container on venet can arrive there before anything reports it, and has only its addresses.
 	Venet bool
+	// ProxmoxPrefix begins the ids of VMs in this node's Proxmox VE cluster, whose taps have known names. It is empty on other nodes.
+	ProxmoxPrefix string
 	// Reported is set once the hypervisor has reported all guests since this process started. Until then NICs may lack some.
 	Reported bool
 	// Guards are prefixes that this node's kernel must never drop, and that are known before the node could register them: its own addresses,

@@ -5,13 +5,16 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/idscope"
 )
 
 // linksOf returns the taps and MAC addresses by which this node recognizes a VM. once has only one of them for each NIC, if possible the
 // tap, so that a rate limit counts each packet once.
 func (c *Compiler) linksOf(id string) (all, once []Element) {
 	nics := slices.Clone(c.local.NICs.Get(id))
+	var numbered []string
 	if vm, known := c.view.VM(id); known {
+		numbered = c.local.numberedTaps(vm)
 		for _, n := range vm.NICs {
 			// Other names mean something only on the node that reported them. This node's hypervisor overrules the state: a port may have
 			// gone to another VM while the blocked VM's node was down.
@@ -20,6 +23,9 @@ func (c *Compiler) linksOf(id string) (all, once []Element) {
 			}
 			nics = append(nics, n)
 		}
+	}
+	for _, tap := range numbered {
+		nics = append(nics, fsm.NIC{Tap: tap})
 	}
 	hasTap, shared := map[fsm.MAC]bool{}, map[fsm.MAC]bool{}
 	for _, n := range nics {
@@ -34,11 +40,20 @@ func (c *Compiler) linksOf(id string) (all, once []Element) {
 			continue
 		}
 		all = append(all, Element{MAC: n.MAC})
-		if !hasTap[n.MAC] {
+		if !hasTap[n.MAC] && len(numbered) == 0 {
 			once = append(once, Element{MAC: n.MAC})
 		}
 	}
 	return all, once
+}
+
+// numberedTaps returns all taps that a VM of this node's Proxmox VE cluster can have. Blocking them in advance leaves no gap when the VM
+// arrives or gets another NIC.
+func (l Local) numberedTaps(vm *fsm.VM) []string {
+	if vm.State == fsm.VMGone {
+		return nil
+	}
+	return idscope.ProxmoxTaps(l.ProxmoxPrefix, vm)
 }
 
 func hasFixedTap(nics []fsm.NIC) bool {

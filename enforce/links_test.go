@@ -43,3 +43,21 @@ func TestWhichLinksIdentifyABlockedVM(t *testing.T) {
 		})
 	}
 }
+
+func TestProxmoxTapsAreBlockedInAdvanceWithinTheirScope(t *testing.T) {
+	for _, test := range []struct{ id, kind, prefix, stem string }{
+		{"pve-100", "kvm", "pve-", "tap100i"},
+		{"pve-100", "lxc", "pve-", "veth100i"},
+		{"pve-5d41402a-100", "kvm", "pve-", ""},
+		{"pve-100", "kvm", "pve-5d41402a-", ""},
+		{"100", "kvm", "", ""},
+	} {
+		f, c := newFleet(t), NewCompiler()
+		f.must(fsm.ObserveVM{ID: test.id, Name: "web", Kind: test.kind, Node: "n2", Phase: fsm.PhaseStopped, Epoch: 1}, blockVM(test.id))
+		c.Reset(f.store.View(), Local{Node: "n1", ProxmoxPrefix: test.prefix})
+		holdsAll := c.Holds(Element{Tap: test.stem + "0"}) && c.Holds(Element{Tap: test.stem + "31"})
+		if test.stem == "" && c.Len() != 0 || test.stem != "" && !holdsAll {
+			t.Errorf("%+v: elements %v", test, slices.Collect(c.Elements()))
+		}
+	}
+}

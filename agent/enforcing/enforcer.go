@@ -48,6 +48,7 @@ type Enforcer struct {
 	passive  func() string               // see Options.Passive
 	watchers []func(enforce.Local)       // receive changes of local
 	showPage func(context.Context, bool) // see Options.ShowPage
+	answers  func(bool)                  // see Options.Answering
 	// reconcilers keep the tables of features equal to the state. All are added before the agent starts.
 	reconcilers []*reconciler
 	registry    prometheus.Registerer // for their metrics
@@ -113,6 +114,10 @@ type Options struct {
 	Freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
 	Now      func() time.Time        // the fleet's clock, by which log entries are stamped; time.Now if nil
 	Held     nft.Held                // what the kernel contains before Run
+	// ProxmoxPrefix is enforce.Local.ProxmoxPrefix.
+	ProxmoxPrefix string
+	// Answering is told before each change of the kernel whether the node will answer for blocked targets. It must not block, and may be nil.
+	Answering func(bool)
 	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a
 	// change if it sends none. It may be nil.
 	ShowPage func(ctx context.Context, wanted bool)
@@ -133,7 +138,7 @@ func New(o Options) *Enforcer {
 		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
 		canary: o.Canary, freed: o.Freed, held: o.Held, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
-		local:    enforce.Local{Node: o.Node, Venet: o.Venet},
+		local:    enforce.Local{Node: o.Node, Venet: o.Venet, ProxmoxPrefix: o.ProxmoxPrefix},
 		standing: newStanding(),
 		inForce:  inForce{since: map[string]receipt{}},
 		final:    map[string]enforce.Counter{},
@@ -157,7 +162,7 @@ func New(o Options) *Enforcer {
 				Buckets: []float64{.001, .002, .003, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 60, 600},
 			}),
 		},
-		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, showPage: o.ShowPage,
+		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, showPage: o.ShowPage, answers: o.Answering,
 	}
 	e.urgent = true
 	if e.passive = o.Passive; e.passive == nil {

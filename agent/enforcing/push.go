@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/idscope"
 )
 
 // push applies what is pending to the kernel and records the receipt. Until the state has caught up with the leader, it removes only
@@ -32,7 +33,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	guards, unclaimed := e.compiled.Guards, unclaimedTaps(p.want, e.compiled)
 	gateways := e.compiled.GatewayMACs
 	p.localCalls = e.localCalls.compiled
-	visited := e.compiler.ShowsPage()
+	visited, answering := e.compiler.ShowsPage(), e.compiler.Answers()
 	e.mu.Unlock()
 	d := enforce.Delta{Index: max(p.view.Index(), p.floor)}
 	if unknownLeft {
@@ -62,6 +63,9 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		return el.Treatment != "" && kept[el.Treatment] && el == enforce.Element{Treatment: el.Treatment}
 	})
 	trace.Log(ctx, "block", "compiled")
+	if e.answers != nil && (answering || p.caughtUp) { // an outdated state may lack blocks that the kernel has
+		e.answers(answering)
+	}
 	if visited {
 		e.showPage(ctx, true)
 	}
@@ -120,7 +124,8 @@ func unclaimedTaps(want map[enforce.Element]bool, l enforce.Local) map[string]bo
 	}
 	taps := map[string]bool{}
 	for el, add := range want {
-		if !add && el.Tap != "" {
+		followsFromState := l.ProxmoxPrefix != "" && idscope.LastProxmoxTap(el.Tap) != ""
+		if !add && el.Tap != "" && !followsFromState {
 			taps[el.Tap] = true
 		}
 	}

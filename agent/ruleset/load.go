@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/idscope"
 )
 
 // Loaded says what Load did.
@@ -195,7 +196,7 @@ func loadLists(ctx context.Context, o Options, kernel *nft.Lists, done *Loaded) 
 }
 
 // bootable returns the elements to load after a reboot. It leaves out elements that name a guest's interface, because another guest may
-// have an interface of that name now, unless it is a fixed tap. It cuts out the protected prefixes. Blocks of a kind that this kernel does
+// have an interface of that name now, except for outlastsReboot. It cuts out the protected prefixes. Blocks of a kind that this kernel does
 // not support become drops.
 func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing func(fsm.Kind) bool) []enforce.Element {
 	kept := make(map[enforce.Element]struct{}, len(held))
@@ -203,7 +204,7 @@ func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing 
 		t, _ := e.Treatment.Terms()
 		lacks := missing(t.Kind) || t.Kind == enforce.Page && missing(fsm.Redirect)
 		switch {
-		case e.Tap != "" && (!fsm.FixedTap(e.Tap) || t.Kind == enforce.Bridge):
+		case e.Tap != "" && (!outlastsReboot(e, held) || t.Kind == enforce.Bridge):
 			continue
 		case lacks && (t.Kind == enforce.Page || e == enforce.Element{Treatment: e.Treatment}):
 			continue // the element blocks nothing by itself: it creates a chain, or marks an address for the page of redirects
@@ -219,4 +220,12 @@ func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing 
 		}
 	}
 	return slices.SortedFunc(maps.Keys(kept), enforce.Element.Compare)
+}
+
+// outlastsReboot reports whether an element's tap belongs to the same VM after a reboot: it is a fixed tap, or is named after the number of
+// a guest of Proxmox VE. Other hypervisors may use names of that form, but only such a guest has all its possible taps blocked.
+func outlastsReboot(e enforce.Element, held map[enforce.Element]struct{}) bool {
+	last := enforce.Element{Tap: idscope.LastProxmoxTap(e.Tap), Treatment: e.Treatment}
+	_, holdsLast := held[last]
+	return fsm.FixedTap(e.Tap) || last.Tap != "" && holdsLast
 }
