@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/guests"
+	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/agent/internal/passive"
 	"github.com/palisade/palisade/agent/links"
@@ -74,6 +75,7 @@ type host struct {
 	links      *netlinks.Monitor
 	devices    *links.Devices
 	flowtables *links.Flowtables
+	vlans      *bridgevlan.Manager
 }
 
 func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*host, error) {
@@ -99,10 +101,11 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 		log: log.With("room", "page"), port: w.cfg.Redirect.Port, node: w.cfg.Node.ID, store: m.store, dormant: t.passive.Dormant,
 		changed: make(chan struct{}, 1), handshakes: pagenet.Handshakes{Table: t.declared.Open("page"), Port: w.cfg.Redirect.Port},
 	}
+	h.vlans = bridgevlan.New()
 	h.enforcer = enforcing.New(enforcing.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveKernel{savedKernel{t.blocks, saver}, t.passive}, Held: held,
-		TimesDir: w.cfg.bootDir(),
-		Lists:    h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
+		TimesDir: w.cfg.bootDir(), ProxmoxPrefix: w.cfg.Inventory.proxmoxPrefix(), Answering: h.vlans.SetNeeded,
+		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },
 		Passive:   t.passive.Why,
 		Freed:     func(macs []fsm.MAC) { announcer.Freed(macs) },
@@ -135,7 +138,9 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageFleet, "announcer", announcer.Run)
 	w.plan.add(stageFleet, "incidents", incidents.Run)
 	w.vitals.BootRuleset = func() string { return cmp.Or(saver.Warning(), h.enforcer.Unsaved()) }
-	pages.links = h.links
+	h.vlans.Links, h.vlans.Dormant = h.links.All, t.passive.Dormant
+	w.plan.add(stageFleet, "bridge VLANs", h.vlans.Run)
+	pages.links, pages.vlans = h.links, h.vlans
 	w.addPager(ctx, pages, h.enforcer)
 	w.addProxyPorts(h, t)
 	w.newCanary(h.enforcer, incidents, t.passive)
@@ -148,7 +153,7 @@ func (w *wiring) addPager(ctx context.Context, p *pager, e *enforcing.Enforcer) 
 	p.probe(ctx)
 	w.plan.undo = append(w.plan.undo, func() { p.close(ctx) })
 	w.plan.add(stageFleet, "page", p.Run)
-	w.vitals.Page = p.Problem
+	w.vitals.Page = func() string { return cmp.Or(p.Problem(), p.vlans.Problem()) }
 }
 
 // newCanary creates the canary, which tests whether the kernel drops blocked packets.

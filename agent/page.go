@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/enforcing"
+	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/agent/internal/standin"
 	"github.com/palisade/palisade/enforce"
@@ -33,6 +34,7 @@ type pager struct {
 	changed  chan struct{} // signals that Run has to start or stop serving
 
 	links       *links.Monitor
+	vlans       *bridgevlan.Manager
 	handshakes  pagenet.Handshakes
 	unreachable atomic.Value // a string: why visitors can't reach the open port
 
@@ -159,7 +161,7 @@ func (p *pager) serve(ctx context.Context) error {
 	var standing sync.WaitGroup
 	standing.Go(func() {
 		standin.Run(ctx, standin.Options{
-			Node: p.node, Store: p.store, Logger: p.log, SetAbsent: p.setAbsent,
+			Node: p.node, Store: p.store, Logger: p.log, SetAbsent: p.setAbsent, VLANs: p.vlans.Served,
 			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok && !p.dormant() },
 		})
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
+	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 )
@@ -34,7 +35,7 @@ func newTestPager(t *testing.T, port uint16) (*pager, func(fsm.Op)) {
 			t.Fatalf("%v, %v", err, r)
 		}
 	}
-	return &pager{log: slog.New(slog.DiscardHandler), port: port, store: store, enforcer: e}, apply
+	return &pager{log: slog.New(slog.DiscardHandler), port: port, store: store, enforcer: e, vlans: bridgevlan.New()}, apply
 }
 
 func TestWhatAVisitorGets(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/internal/logs"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/inventory/incus"
+	"github.com/palisade/palisade/inventory/proxmox"
 	"github.com/palisade/palisade/web"
 )
 
@@ -165,11 +166,15 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	m, log := w.member, w.log.With("room", "inventory")
 	config := w.cfg.Inventory
 	config.Incus.Registry = incus.Registry{Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp}
+	config.Proxmox.Registry = proxmox.Registry(config.Incus.Registry)
 	driver, err := config.newDriver(log, h.links.Hints)
 	if err != nil {
 		return nil, err
 	}
 	features.host.driver.Store(&driver)
+	if source, ok := driver.(interface{ VLANs() map[string][]uint16 }); ok {
+		h.vlans.Configured = source.VLANs
+	}
 	binder := guests.NewBinder(m.store, h.links, h.enforcer.SetLocal)
 	o := guests.New(guests.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Fleet: m.cluster, Kernel: h.enforcer, Binder: binder, Driver: driver,

@@ -68,30 +68,38 @@ const (
 
 // List returns the ports of all bridges, by the index of their interface.
 func List() (map[int]Port, error) {
+	ports, _, err := ListWithBridges()
+	return ports, err
+}
+
+// ListWithBridges is like List, but also returns the VLANs in which the bridges themselves are members.
+func ListWithBridges() (ports, bridges map[int]Port, err error) {
 	request, err := message(unix.RTM_GETLINK, netlink.Dump, 0, func(ae *netlink.AttributeEncoder) {
 		ae.Uint32(unix.IFLA_EXT_MASK, compressedVLANs)
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	answer, err := execute(request)
 	if err != nil {
-		return nil, fmt.Errorf("list the ports of bridges: %w", err)
+		return nil, nil, fmt.Errorf("list the ports of bridges: %w", err)
 	}
-	ports := make(map[int]Port, len(answer))
+	ports, bridges = make(map[int]Port, len(answer)), map[int]Port{}
 	for _, m := range answer {
 		if len(m.Data) < unix.SizeofIfInfomsg {
 			continue
 		}
 		port, isPort, err := parse(m.Data[unix.SizeofIfInfomsg:])
 		if err != nil {
-			return nil, fmt.Errorf("list the ports of bridges: %w", err)
+			return nil, nil, fmt.Errorf("list the ports of bridges: %w", err)
 		}
-		if isPort { // bridges and the drivers of some cards report themselves, too
-			ports[int(int32(binary.NativeEndian.Uint32(m.Data[4:])))] = port
+		if index := int(int32(binary.NativeEndian.Uint32(m.Data[4:]))); isPort {
+			ports[index] = port
+		} else { // the drivers of some cards report themselves, too
+			bridges[index] = port
 		}
 	}
-	return ports, nil
+	return ports, bridges, nil
 }
 
 func parse(attributes []byte) (p Port, isPort bool, err error) {

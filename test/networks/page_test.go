@@ -35,14 +35,15 @@ func TestSlowThePageBesideFirewallsAndInAVRF(t *testing.T) {
 	t.Parallel()
 	if !nstest.InDebian() {
 		nstest.Debian{
-			Modules:  []string{"veth", "nf_tables", "bridge", "vrf", "nf_conntrack_bridge"},
-			Programs: []string{binary(t), "bridge", "ping", "unshare", "mount", "hostname", "nice"},
+			Modules:  []string{"veth", "nf_tables", "bridge", "vrf", "nf_conntrack_bridge", "8021q"},
+			Programs: []string{binary(t), "bridge", "ping", "unshare", "mount", "hostname", "nice", "tc"},
 			OwnClock: true,
 		}.Run(t, "^"+t.Name()+"$")
 		return
 	}
 	s := newPageSite(t)
 	s.everybodyGetsThePage(t, "without a firewall")
+	s.tryVLANAwareBridge(t)
 	s.node.RunInput(statefulFirewall, "nft", "-f", "-")
 	s.everybodyGetsThePage(t, "with conntrack for bridges")
 
@@ -111,11 +112,16 @@ func newPageSite(t *testing.T) *pageSite {
 	if err := os.WriteFile(filepath.Join(n.Dir, "vms.d", "web.json"), []byte(vm), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the VM is known, and redirected", func() error {
-		block := client.BlockRequest{Target: client.Target{VM: "web"}, Kind: "redirect"}
-		return r.Call(t.Context(), n.Name, http.MethodPost, "/v1/blocks", block, nil)
-	})
+	s.redirect(t, "web")
 	return s
+}
+
+func (s *pageSite) redirect(t *testing.T, vm string) {
+	t.Helper()
+	eventually(t, "the VM is known, and redirected", func() error {
+		block := client.BlockRequest{Target: client.Target{VM: vm}, Kind: "redirect"}
+		return s.Call(t.Context(), "node-1", http.MethodPost, "/v1/blocks", block, nil)
+	})
 }
 
 func (s *pageSite) everybodyGetsThePage(t *testing.T, when string) {

@@ -2,9 +2,11 @@ package standin
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,9 +24,9 @@ const (
 	maxAnswered = 4096
 )
 
-// respond answers the questions of a protocol on all bridges until ctx ends. macOf returns the answer for an address, if there is one.
-func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, bool)) error {
-	socket, err := listen(p)
+// respond answers the questions of a protocol in a segment until ctx ends. macOf returns the answer for an address, if there is one.
+func respond(ctx context.Context, p protocol, in segment, macOf func(netip.Addr) (fsm.MAC, bool)) error {
+	socket, err := listen(p, in)
 	if err != nil {
 		return err
 	}
@@ -34,12 +36,16 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 	if err != nil {
 		return err
 	}
-	frame, answered := make([]byte, maxFrame), map[question]time.Time{}
+	frame, control, answered := make([]byte, maxFrame), packetsock.NewControl(), map[question]time.Time{}
 	err = raw.Read(func(fd uintptr) bool { // always returns false, so Read ends only when the socket is closed
 		for ctx.Err() == nil {
-			n, from, err := unix.Recvfrom(int(fd), frame, 0)
+			n, controlSize, _, from, err := unix.Recvmsg(int(fd), frame, control, 0)
 			if err != nil {
 				break
+			}
+			vlan := packetsock.VLANOf(control[:controlSize])
+			if in.bridge != 0 && !slices.Contains(in.vlans, vlan) {
+				continue
 			}
 			link, _ := from.(*unix.SockaddrLinklayer)
 			q, ok := p.parse(frame[:n])
@@ -55,8 +61,9 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 				clear(answered)
 			}
 			if answered[q] = time.Now(); bridgesFor(p, link.Ifindex) {
-				to := &unix.SockaddrLinklayer{Ifindex: link.Ifindex, Protocol: link.Protocol}
-				_ = unix.Sendto(int(fd), p.answer(q, mac), 0, to) // after an error, the sender asks again
+				answer := withTag(p.answer(q, mac), vlan)
+				to := &unix.SockaddrLinklayer{Ifindex: link.Ifindex, Protocol: binary.NativeEndian.Uint16(answer[typeOffset:])}
+				_ = unix.Sendto(int(fd), answer, 0, to) // after an error, the sender asks again
 			}
 		}
 		return false
@@ -68,7 +75,10 @@ func respond(ctx context.Context, p protocol, macOf func(netip.Addr) (fsm.MAC, b
 }
 
 // listen opens a packet socket for the frames of a protocol that reach the node's own stack. Frames that only pass a bridge do not.
-func listen(p protocol) (*os.File, error) {
+func listen(p protocol, in segment) (*os.File, error) {
+	if in.bridge != 0 {
+		return listenTagged(p, in.bridge)
+	}
 	return packetsock.Listen(packetsock.Options{Protocol: p.etherType, Filter: p.filter})
 }
 

@@ -27,7 +27,9 @@ type Options struct {
 	Redirected func(netip.Addr) bool
 	// SetAbsent receives the value for enforce.Local.Absent whenever it may have changed.
 	SetAbsent func(map[string][]fsm.MAC)
-	Logger    *slog.Logger
+	// VLANs returns the VLANs in which to answer although the node has no interface there, by the index of their bridge.
+	VLANs  func() map[int][]uint16
+	Logger *slog.Logger
 }
 
 // pause limits how often the absent VMs are determined while the state changes all the time.
@@ -39,13 +41,8 @@ func Run(ctx context.Context, o Options) {
 	s.homes.Store(&map[string]string{})
 	groups := &groups{log: o.Logger}
 	var responders sync.WaitGroup
-	for _, p := range []protocol{arp(), neighbourDiscovery()} {
-		responders.Go(func() {
-			if err := respond(ctx, p, s.macOf); err != nil {
-				o.Logger.Warn("visitors of stopped VMs may get no page", "protocol", p.name, "err", err)
-			}
-		})
-	}
+	s.startResponders(ctx, &responders, segment{})
+	responders.Go(func() { s.respondInVLANs(ctx) })
 	defer responders.Wait()
 	defer groups.join(nil)
 	defer o.SetAbsent(nil)
@@ -73,6 +70,17 @@ func Run(ctx context.Context, o Options) {
 type standIn struct {
 	Options
 	homes atomic.Pointer[map[string]string] // see homesOf
+}
+
+// startResponders answers ARP and neighbour discovery in a segment until ctx ends.
+func (s *standIn) startResponders(ctx context.Context, group *sync.WaitGroup, in segment) {
+	for _, p := range []protocol{arp(), neighbourDiscovery()} {
+		group.Go(func() {
+			if err := respond(ctx, p, in, s.macOf); err != nil {
+				s.Logger.Warn("visitors of stopped VMs may get no page", "protocol", p.name, "err", err)
+			}
+		})
+	}
 }
 
 // homesOf returns, for each VM that runs outside its home subnet, the node through which it reaches that subnet.
