@@ -12,6 +12,7 @@ type ownerTag struct {
 	owner       string
 	inSnapshots []string // the owners that the guest's snapshots name
 	restoring   bool     // see conf.restoring
+	complete    bool     // the guest was seen without that lock, so a restore is not its creation
 	doubt       inventory.OwnerDoubt
 }
 
@@ -45,7 +46,7 @@ func (t ownerTag) doubtAfter(previous ownerTag) inventory.OwnerDoubt {
 	switch {
 	case t.owner == previous.owner:
 		return previous.doubt
-	case previous.restoring, slices.Contains(previous.inSnapshots, t.owner):
+	case previous.restoring && previous.complete, slices.Contains(previous.inSnapshots, t.owner):
 		return inventory.OwnerRestored
 	}
 	return 0

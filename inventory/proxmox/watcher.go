@@ -102,12 +102,14 @@ func (w *watcher) expectRegistered() {
 func (w *watcher) judgeOwners(l listing) {
 	for i, vm := range l.VMs {
 		tag := l.tags[vm.ID]
-		if tag.owner == "" {
-			continue
-		}
-		tag.doubt = tag.firstDoubt()
-		if previous, seen := w.tags[vm.ID]; seen {
+		previous, seen := w.tags[vm.ID]
+		tag.complete = previous.complete || !tag.restoring
+		switch {
+		case tag.owner == "":
+		case seen:
 			tag.doubt = tag.doubtAfter(previous)
+		default:
+			tag.doubt = tag.firstDoubt()
 		}
 		l.tags[vm.ID], l.VMs[i].OwnerDoubt = tag, tag.doubt
 	}

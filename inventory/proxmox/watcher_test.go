@@ -130,6 +130,7 @@ func TestWhichOwnerTagsAreDoubted(t *testing.T) {
 		"rollback":                    {"@b+@a @a+@a", inventory.OwnerRestored},
 		"rollback, snapshot deleted":  {"@b+@a @a @a", inventory.OwnerRestored},
 		"rollback, tag corrected":     {"@b+@a @a+@a @b+@a", 0},
+		"created from a backup":       {"! ! @a", 0},
 		"restore of a backup":         {"@b @b! @a", inventory.OwnerRestored},
 	} {
 		w := watching(t)
