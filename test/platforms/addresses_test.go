@@ -125,7 +125,7 @@ func TestSlowImitatedProxmoxAddresses(t *testing.T) {
 	p := Platform{API: s.formFleet(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest}
 	setFilter := func(vm *imitatedVM, more string) {
 		ipset := fmt.Sprintf("[IPSET ipfilter-net0]\n%s\n%s\n%s\n", vm.Addresses[0], vm.Addresses[1], more)
-		cluster.write(t, n, fmt.Sprintf("firewall/%d.fw", vm.number), ipset)
+		cluster.write(t, vm.firewallPath(), ipset)
 		n.Must(t, "touch", "/run/palisade/look")
 	}
 	route := func(vm *imitatedVM) {

@@ -61,7 +61,6 @@ func TestSlowProxmoxGuide(t *testing.T) {
 	n := cluster.addNode(t, s)
 	n.Write(t, "/usr/sbin/pveum", pveum)
 	n.Must(t, "chmod", "755", "/usr/sbin/pveum")
-	cluster.write(t, n, "user.cfg", "")
 	target := s.newVM(t, &imitatedVM{number: 100, name: "web", host: 21, role: Target, node: n})
 	bystander := s.newVM(t, &imitatedVM{number: 101, name: "bystander", host: 22, role: Bystander, node: n})
 	for _, vm := range []*imitatedVM{target, bystander} {

@@ -17,6 +17,10 @@ type imitatedVM struct {
 	name   string
 	host   int // ends its addresses; two digits
 	role   Role
+	owner  string
+	life   int // how many VMs have had its number before
+	nic    int // the N of netN in Proxmox VE
+	macs   int // how often its MAC address has changed
 
 	node    *node // on which it runs, or last ran
 	netns   string
@@ -36,12 +40,27 @@ func (s *site) newVM(t *testing.T, vm *imitatedVM) *imitatedVM {
 	return vm
 }
 
-func (vm *imitatedVM) mac() string { return fmt.Sprint("bc:24:11:00:00:", vm.host) }
+func (vm *imitatedVM) mac() string { return fmt.Sprintf("bc:24:11:00:%02x:%d", vm.macs, vm.host) }
+
+// renewMAC picks another MAC address for the VM's next start, and tells the router.
+func (vm *imitatedVM) renewMAC(t *testing.T) {
+	t.Helper()
+	vm.macs++
+	vm.node.site.pin(t, vm.host, vm.mac())
+}
+
+// master returns the option of ip(8) that puts an interface into a bridge, or into none if bridge is empty.
+func master(bridge string) string {
+	if bridge == "" {
+		return ""
+	}
+	return "master " + bridge
+}
 
 // powerOn connects the VM to a bridge of its node, and starts its beacon.
 func (vm *imitatedVM) powerOn(t *testing.T, tap, bridge string) {
 	t.Helper()
-	ip(t, vm.node.Netns, "link add %s up master %s type veth peer name eth0 address %s netns %s", tap, bridge, vm.mac(), vm.netns)
+	ip(t, vm.node.Netns, "link add %s up %s type veth peer name eth0 address %s netns %s", tap, master(bridge), vm.mac(), vm.netns)
 	command.Must(t, "ip", "netns", "exec", vm.netns, "sh", "-ec", bridgedNetwork(vm.host))
 	process := exec.Command("ip", "netns", "exec", vm.netns, "unshare", "--pid", "--kill-child",
 		"sh", "-c", vm.node.site.Beacon(vm.role)+"; sleep infinity")
@@ -69,7 +88,7 @@ func (vm *imitatedVM) kill() {
 func (vm *imitatedVM) switchOver(t *testing.T, to *node, tap, bridge string) {
 	t.Helper()
 	ip(t, vm.node.Netns, "link set %s netns %s", tap, to.Netns)
-	ip(t, to.Netns, "link set %s up master %s", tap, bridge)
+	ip(t, to.Netns, "link set %s up %s", tap, master(bridge))
 	vm.node = to
 }
 
@@ -80,12 +99,16 @@ type hypervisor interface {
 	start(t *testing.T, vm *imitatedVM)
 	stop(t *testing.T, vm *imitatedVM)
 	migrate(t *testing.T, vm *imitatedVM, to *node)
+	moveStopped(t *testing.T, vm *imitatedVM, to *node)
+	// createNext defines the VM of the next customer, and returns the owner that the hypervisor reports.
+	createNext(t *testing.T, vm *imitatedVM) (owner string)
+	operations(vm *imitatedVM) []Operation // that only this hypervisor has
 }
 
 // runImitation runs the suite on a site with two nodes.
 func runImitation(t *testing.T, s *site, h hypervisor) {
 	first, second := s.nodes[0], s.nodes[1]
-	vm := s.newVM(t, &imitatedVM{number: 100, name: "target", host: 21, role: Target, node: first})
+	vm := s.newVM(t, &imitatedVM{number: 100, name: "target", host: 21, role: Target, owner: "acct-42", node: first})
 	bystander := s.newVM(t, &imitatedVM{number: 101, name: "bystander", host: 22, role: Bystander, node: first})
 	for _, guest := range []*imitatedVM{vm, bystander} {
 		h.define(t, guest)
@@ -99,7 +122,7 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 		}
 	}
 	api := s.formFleet(t)
-	Run(t, Platform{API: api, Outside: s.Outside, Target: &vm.Guest, Bystander: &bystander.Guest, Operations: []Operation{
+	operations := []Operation{
 		{Name: "stop", Stops: true, Do: func(t *testing.T) { h.stop(t, vm) }},
 		{Name: "start", Do: func(t *testing.T) { h.start(t, vm) }},
 		{Name: "rename", Do: whileStopped(func(t *testing.T) {
@@ -123,14 +146,24 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 		{Name: "live migration", Node: "n2", Do: func(t *testing.T) { h.migrate(t, vm, second) }},
 		{Name: "power cut", Node: "n2", Do: whileStopped(second.powerCycle)},
 		{Name: "offline migration", Node: "n1", Do: whileStopped(func(t *testing.T) {
-			h.undefine(t, vm)
-			vm.node = first
-			h.define(t, vm)
+			h.moveStopped(t, vm, first)
 			first.awaitVM(t, vm.ID, "stopped")
 		})},
-		{Name: "delete", Stops: true, Do: func(t *testing.T) {
+	}
+	operations = append(operations, h.operations(vm)...)
+	operations = append(operations,
+		Operation{Name: "delete", Stops: true, Do: func(t *testing.T) {
+			first.sh(t, "palisade vm set %s --address %s", vm.ID, vm.Addresses[0])
 			h.stop(t, vm)
 			h.undefine(t, vm)
 		}},
-	}})
+		NextCustomer(func(t *testing.T) string {
+			vm.name, vm.ID, vm.owner, vm.nic = "next", "next", "acct-77", 0
+			vm.life++
+			vm.renewMAC(t)
+			owner := h.createNext(t, vm)
+			h.start(t, vm)
+			return owner
+		}))
+	Run(t, Platform{API: api, Outside: s.Outside, Target: &vm.Guest, Bystander: &bystander.Guest, Operations: operations})
 }

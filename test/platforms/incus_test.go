@@ -23,7 +23,8 @@ func TestSlowIncus(t *testing.T) {
 		Operation{Name: "power cut", Node: "n2", Do: second.powerCycle},
 		Operation{Name: "evacuate", Node: "n1",
 			Do: target.relocate(first, "incus config set $c cluster.evacuate=migrate; incus cluster evacuate --force n2")},
-		Operation{Name: "delete", Stops: true, Do: target.do(first, "incus delete -f $c")})
+		Operation{Name: "delete", Stops: true, Do: target.do(first, "incus delete -f $c")},
+		NextCustomer(func(t *testing.T) string { return target.replace(t, first) }))
 	Run(t, Platform{API: first.api(t), Outside: s.Outside, Target: &target.Guest, Bystander: &bystander.Guest, Operations: operations})
 }
 
@@ -42,6 +43,18 @@ func testStandaloneIncus(t *testing.T, nic func(*testing.T, *node, int) incusNIC
 // do returns a function that runs a script on a node, with the container's name in $c.
 func (c *container) do(n *node, script string) func(*testing.T) {
 	return func(t *testing.T) { n.sh(t, "c=%s; %s", c.name, script) }
+}
+
+// replace starts a container of another project with the name, the tap and the addresses of the deleted one, and returns the project.
+func (c *container) replace(t *testing.T, n *node) string {
+	t.Helper()
+	const project, host, mac = "acct-77", 21, "00:16:3e:00:77:21"
+	n.sh(t, "incus project create %s -c features.images=false -c features.profiles=false; incus project switch %[1]s", project)
+	nic := bridgedNIC(t, n, host)
+	nic.options += " host_name=replugged hwaddr=" + mac
+	n.site.pin(t, host, mac)
+	*c = *n.launch(t, c.name, Target, nic)
+	return project
 }
 
 // relocate returns a function that stops the container, moves it to a node with a script, and starts it there.

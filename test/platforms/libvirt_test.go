@@ -38,20 +38,21 @@ func TestReleaseLibvirt(t *testing.T) {
 // domain is a QEMU guest of a fleet.
 type domain struct {
 	Guest
-	rig   *rig.Rig
-	files string // the beginning of the paths of its files
+	rig    *rig.Rig
+	handle string // by which the rig and virsh find it
+	files  string // the beginning of the paths of its files
 }
 
 func newDomain(t *testing.T, r *rig.Rig, index int, dir string) *domain {
 	t.Helper()
 	g := r.Guests()[index]
-	d := &domain{Guest: Guest{ID: g.VM}, rig: r, files: filepath.Join(dir, g.Name)}
+	d := &domain{Guest: Guest{ID: g.VM}, rig: r, handle: g.VM, files: filepath.Join(dir, g.Name)}
 	for _, address := range g.Addresses {
 		d.Addresses = append(d.Addresses, netip.MustParseAddr(address))
 	}
 	d.Run = func(line string) (string, error) {
 		before := d.console()
-		err := r.Type(t.Context(), d.ID, line)
+		err := r.Type(t.Context(), d.handle, line)
 		return strings.TrimPrefix(d.console(), before), err
 	}
 	r.Pin(t, fleet.Outside, g.VM)
@@ -83,9 +84,9 @@ func (d *domain) redefine(t *testing.T, beacon string) {
 // virsh runs a command on the domain's node.
 func (d *domain) virsh(t *testing.T, line string) string {
 	t.Helper()
-	g, err := d.rig.Guest(d.ID)
+	g, err := d.rig.Guest(d.handle)
 	must(t, err)
-	line = strings.NewReplacer("$vm", d.ID, "$files", d.files, "$mac", g.MAC).Replace(line)
+	line = strings.NewReplacer("$vm", d.handle, "$files", d.files, "$mac", g.MAC).Replace(line)
 	out, err := d.rig.Exec(t.Context(), g.Node, "virsh", "-q", "-c", "qemu:///system", line)
 	must(t, err)
 	return string(out)
@@ -151,5 +152,28 @@ func (d *domain) lifecycle() []Operation {
 			d.boot("start $vm")(t)
 		}},
 		{Name: "delete", Stops: true, Do: d.do("destroy $vm", "undefine $vm")},
+		NextCustomer(d.redefineForNextCustomer),
 	}
+}
+
+// redefineForNextCustomer defines a domain with another UUID, MAC address and owner. Its name is the old UUID, so that the rig finds it.
+func (d *domain) redefineForNextCustomer(t *testing.T) string {
+	const owner, mac = "acct-77", "52:54:00:77:00:01"
+	text, err := os.ReadFile(d.files + ".xml")
+	must(t, err)
+	var config libvirtxml.Domain
+	must(t, config.Unmarshal(string(text)))
+	d.ID = "3f6c1d0a-52be-4c77-9a41-000000000077"
+	config.UUID, config.Name = d.ID, d.handle
+	config.Devices.Interfaces[0].MAC.Address = mac
+	config.Metadata = &libvirtxml.DomainMetadata{XML: `<palisade:owner xmlns:palisade="urn:palisade">` + owner + `</palisade:owner>`}
+	xml, err := config.Marshal()
+	must(t, err)
+	must(t, os.WriteFile(d.files+".xml", []byte(xml), 0o600))
+	outside, _ := d.rig.Ends(t, fleet.Outside)
+	for _, address := range d.Addresses {
+		ip(t, outside.Netns, "neigh replace %s lladdr %s dev br0 nud permanent", address, mac)
+	}
+	d.boot("define $files.xml", "start $vm")(t)
+	return owner
 }

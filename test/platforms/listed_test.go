@@ -25,6 +25,7 @@ type listed struct {
 	entry    func(vm *imitatedVM, state string) string
 	// The states of a migrating VM at its source and at its destination.
 	outgoing, incoming string
+	noOwners           bool
 }
 
 var staticFiles = listed{
@@ -46,21 +47,21 @@ var openVZ = listed{
 		monitor) tail -f /srv/events & cat > /dev/null; kill $! ;;
 		*) exit 1 ;;
 		esac`},
-	entry: prlctlEntry, outgoing: "migrating", incoming: "migrating",
+	entry: prlctlEntry, outgoing: "migrating", incoming: "migrating", noOwners: true,
 }
 
 func vethOf(vm *imitatedVM) string { return fmt.Sprintf("veth%d.0", vm.number) }
 
 func documentEntry(vm *imitatedVM, phase string) string {
-	return fmt.Sprintf(`{"id": "vm%d", "name": %q, "phase": %q, "nics": [{"mac": %q, "tap": %q, "addresses": [%q, %q]}]}`,
-		vm.number, vm.name, phase, vm.mac(), vethOf(vm), vm.Addresses[0], vm.Addresses[1])
+	return fmt.Sprintf(`{"id": "vm%d", "name": %q, "owner": %q, "phase": %q, "nics": [{"mac": %q, "tap": %q, "addresses": [%q, %q]}]}`,
+		vm.number, vm.name, vm.owner, phase, vm.mac(), vethOf(vm), vm.Addresses[0], vm.Addresses[1])
 }
 
 func prlctlEntry(vm *imitatedVM, state string) string {
 	nic := fmt.Sprintf(`{"enabled": true, "dev": %q, "network": "Bridged", "mac": %q, "ips": "%s/255.255.255.0 %s/64 "}`,
 		vethOf(vm), strings.ToUpper(strings.ReplaceAll(vm.mac(), ":", "")), vm.Addresses[0], vm.Addresses[1])
-	return fmt.Sprintf(`{"ID": "5a2f90e1-03ab-4d59-9d3c-%012d", "Name": %q, "Type": "CT", "State": %q, "Hardware": {"net0": %s}}`,
-		vm.number, vm.name, state, nic)
+	return fmt.Sprintf(`{"ID": "5a2f90e1-03ab-4d59-%04d-%012d", "Name": %q, "Type": "CT", "State": %q, "Hardware": {"net0": %s}}`,
+		vm.life, vm.number, vm.name, state, nic)
 }
 
 func (l listed) addNode(t *testing.T, s *site) *node {
@@ -113,3 +114,19 @@ func (l listed) migrate(t *testing.T, vm *imitatedVM, to *node) {
 	l.publish(t, to, vm, "running")
 	l.publish(t, from, vm, "")
 }
+
+func (l listed) moveStopped(t *testing.T, vm *imitatedVM, to *node) {
+	l.undefine(t, vm)
+	vm.node = to
+	l.define(t, vm)
+}
+
+func (l listed) createNext(t *testing.T, vm *imitatedVM) string {
+	l.define(t, vm)
+	if l.noOwners {
+		return ""
+	}
+	return vm.owner
+}
+
+func (listed) operations(*imitatedVM) []Operation { return nil }

@@ -46,6 +46,8 @@ type Operation struct {
 	Stops bool
 	// Node is the node on which the API must show the target afterwards. It is optional.
 	Node string
+
+	arrive func(*testing.T) (owner string) // replaces Do, see NextCustomer
 }
 
 // Role identifies a guest's pings, even behind NAT. Its value is the size of their payload in bytes.

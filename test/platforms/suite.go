@@ -56,7 +56,11 @@ func startSuite(t *testing.T, p Platform) *suite {
 }
 
 func (s *suite) operate(t *testing.T, op Operation) {
-	op.Do(t)
+	if op.arrive != nil {
+		s.checkNextCustomer(t, op.arrive(t))
+	} else {
+		op.Do(t)
+	}
 	if op.Stops {
 		s.checkNothingEscaped(t)
 	} else {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2/openstack/compute/v2/servers"
 	"github.com/gophercloud/gophercloud/v2/openstack/compute/v2/services"
+	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/extensions/layer3/floatingips"
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/test/platforms"
@@ -40,8 +41,16 @@ func (s *scene) testLifecycle(t *testing.T) {
 		s.action("unshelve", "ACTIVE", func() error { return servers.Unshelve(ctx, nova, id, servers.UnshelveOpts{}).Err }),
 		{Name: "evacuate", Do: s.evacuate, Node: "node1"},
 		s.action("delete", "DELETED", func() error { return servers.Delete(ctx, nova, id).Err }),
+		platforms.NextCustomer(s.replaceTarget),
 	}
 	s.conform(t, s.recorded(t, operations)...)
+}
+
+// replaceTarget gives the deleted target's floating address to a server of a new tenant, and returns that tenant's account.
+func (s *scene) replaceTarget(t *testing.T) string {
+	check(t, floatingips.Delete(t.Context(), s.target.network, s.target.floatingID).Err)
+	*s.target = *s.addServer(t, "next", platforms.Target, s.target.Addresses[0].String())
+	return "openstack:" + s.target.port.ProjectID
 }
 
 // action is a request to Nova that leads to a status.

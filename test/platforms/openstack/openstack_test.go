@@ -43,7 +43,7 @@ func TestReleaseOpenStack(t *testing.T) {
 	c.formFleet(t)
 	s := &scene{
 		cloud: c, api: nodes[0].api(t),
-		bystander: c.addServer(t, "blog", platforms.Bystander), target: c.addServer(t, "shop", platforms.Target),
+		bystander: c.addServer(t, "blog", platforms.Bystander, ""), target: c.addServer(t, "shop", platforms.Target, ""),
 	}
 	t.Run("unblocked migration", s.testUnblockedMigration)
 	t.Run("foreign MACs", s.testForeignMACs)

@@ -31,8 +31,8 @@ type server struct {
 	imageID, floatingID string
 }
 
-// addServer creates a tenant with a server on node1.
-func (c *cloud) addServer(t *testing.T, name string, role platforms.Role) *server {
+// addServer creates a tenant with a server on node1. If floatingIP is empty, Neutron picks the address.
+func (c *cloud) addServer(t *testing.T, name string, role platforms.Role, floatingIP string) *server {
 	t.Helper()
 	s := &server{cloud: c, tenant: c.addTenant(t, name)}
 	s.imageID, s.port = s.addImage(t, role), s.addPort(t, s.networkID, serverAddress, "")
@@ -40,7 +40,9 @@ func (c *cloud) addServer(t *testing.T, name string, role platforms.Role) *serve
 		Name: name, ImageRef: s.imageID, FlavorRef: "small", Networks: []servers.Network{{Port: s.port.ID}},
 	}, nil).Extract()
 	check(t, err)
-	floating, err := floatingips.Create(t.Context(), s.network, floatingips.CreateOpts{FloatingNetworkID: c.publicID}).Extract()
+	floating, err := floatingips.Create(t.Context(), c.admin.network, floatingips.CreateOpts{
+		FloatingNetworkID: c.publicID, FloatingIP: floatingIP, ProjectID: s.port.ProjectID,
+	}).Extract()
 	check(t, err)
 	s.floatingID = floating.ID
 	s.Guest = platforms.Guest{ID: created.ID, Addresses: []netip.Addr{netip.MustParseAddr(floating.FloatingIP)}, Run: s.console}

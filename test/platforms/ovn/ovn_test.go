@@ -49,6 +49,13 @@ func TestReleaseOVN(t *testing.T) {
 			{Name: "unshelve", Node: "node-1", Do: func(t *testing.T) { target.start(t, "node-1") }},
 			{Name: "a port with the bystander's MAC", Do: restartWithMAC(bystander.mac)},
 			{Name: "live migration with that MAC", Node: "node-2", Do: func(t *testing.T) { target.migrate(t, "node-2") }},
+			{Name: "delete", Stops: true, Do: func(t *testing.T) { target.stop(t, "") }},
+			platforms.NextCustomer(func(t *testing.T) string {
+				target.ID = "next"
+				target.setPort("fa:16:3e:00:02:77")
+				target.start(t, "node-1")
+				return ""
+			}),
 		},
 	})
 }
