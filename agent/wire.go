@@ -17,6 +17,8 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/logs"
@@ -186,6 +188,10 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	w.vitals.InventoryFailing, w.vitals.ReusedIDs, w.vitals.Unprepared = o.Unreadable, o.ReusedIDs, o.Unprepared
 	w.vitals.AddressesFailing = o.UnreadableAddresses
 	w.vitals.RunningTwice = o.RunningTwice
+	features.checks = append(features.checks, feature.Problem{
+		Code: "vm_owner_restored", Severity: fsm.Warning, Look: o.DoubtedOwners,
+		Advice: "Correct the VM's owner tag. If the tag is right, confirm it with palisade vm set VM --owner ACCOUNT.",
+	})
 	w.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_inventory_running_vms",
 		Help: "Number of running VMs that this node's hypervisor lists; NaN while the agent has no complete list."}, o.RunningVMs))
 	w.vitals.SharedAddress = (&watchdog.Shared{Store: m.store, Node: w.cfg.Node.ID, Refused: o.RefusedHints}).Problem

@@ -41,6 +41,14 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 			}
 			continue
 		}
+		if o.mayBeOutdated(known, vm) {
+			o.touch(id) // compare it again with the next check
+			continue
+		}
+		if o.doubtsOwner(view, known, vm) {
+			vm.Owner = ""
+			o.touch(id) // the doubt can end without a change of the VM
+		}
 		op, due := o.decideOn(view, known, vm, now)
 		if due {
 			ops = append(ops, op)
@@ -59,6 +67,16 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 		}
 	}
 	return ops
+}
+
+// mayBeOutdated reports whether this node would claim a VM only because of the last report of a hypervisor that can't be read now. Another
+// node may have taken the VM over and destroyed it since. The caller holds mu.
+func (o *Observer) mayBeOutdated(known *fsm.VM, vm inventory.VM) bool {
+	if known == nil || known.Node == "" || known.Node == o.node || known.Destination == o.node || o.claims[vm.ID] {
+		return false
+	}
+	runsHere := vm.Here() && slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return o.plugged(n.Tap) })
+	return !runsHere && o.Unreadable() != ""
 }
 
 // ownerDiffers reports whether the inventory names another owner of a VM than the registry has. reports says whether this node is also

@@ -1,0 +1,45 @@
+package guests
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/inventory"
+)
+
+// doubtsOwner reports whether the hypervisor's owner of a VM may be a former one that a rollback has brought back. Such an owner is
+// ignored, or customers could end their account's block by themselves. known may be nil. The caller holds mu.
+func (o *Observer) doubtsOwner(view *fsm.View, known *fsm.VM, vm inventory.VM) bool {
+	if vm.OwnerDoubt == 0 || known == nil || known.Owner == "" || known.Owner == vm.Owner || known.Archived() || o.deleted[vm.ID] {
+		return false
+	}
+	if vm.OwnerDoubt == inventory.OwnerRestored { // the snapshot may have another UUID and other NICs, too
+		return true
+	}
+	sameMAC := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return slices.Contains(known.MACs(), n.MAC) })
+	if !sameMAC || known.Fingerprint != vm.Fingerprint || known.Predecessor != nil {
+		return false
+	}
+	for range view.OpenOn(fsm.Target{Account: known.Owner}) {
+		return true
+	}
+	return false
+}
+
+// DoubtedOwners describes the VMs here that keep their owner although the hypervisor names another one, or returns "".
+func (o *Observer) DoubtedOwners(time.Time) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	view := o.store.View()
+	var texts []string
+	for _, vm := range o.vms {
+		if known, exists := view.VM(vm.ID); exists && o.doubtsOwner(view, known, vm) {
+			texts = append(texts, fmt.Sprintf("VM %s stays with %s, because its tag for %s may be from a snapshot or backup",
+				vm.ID, known.Owner, vm.Owner))
+		}
+	}
+	return text.FirstFew(texts, 3, "; ")
+}
