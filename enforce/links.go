@@ -50,10 +50,11 @@ func (c *Compiler) linksOf(id string) (all, once []Element) {
 // numberedTaps returns all taps that a VM of this node's Proxmox VE cluster can have. Blocking them in advance leaves no gap when the VM
 // arrives or gets another NIC.
 func (l Local) numberedTaps(vm *fsm.VM) []string {
-	if vm.State == fsm.VMGone {
-		return nil
+	taps := idscope.ProxmoxTaps(l.ProxmoxPrefix, vm)
+	if vm.Archived() { // a reinstall must not start unblocked, but the archive is too large for all taps
+		return taps[:min(len(taps), max(1, len(vm.MACs())))]
 	}
-	return idscope.ProxmoxTaps(l.ProxmoxPrefix, vm)
+	return taps
 }
 
 func hasFixedTap(nics []fsm.NIC) bool {

@@ -61,3 +61,16 @@ func TestProxmoxTapsAreBlockedInAdvanceWithinTheirScope(t *testing.T) {
 		}
 	}
 }
+
+func TestAReinstalledProxmoxGuestFindsItsTapBlocked(t *testing.T) {
+	f, c := newFleet(t), NewCompiler()
+	f.must(seen("pve-100", "n2", 1, nic(1, "tap100i0")), blockVM("pve-100"))
+	for _, op := range []fsm.Op{fsm.ObserveVM{ID: "pve-100", Node: "n2", Phase: fsm.PhaseRemoved, Epoch: 1}, fsm.ArchiveVM{ID: "pve-100"}} {
+		f.must(op)
+		v, events := f.next()
+		c.Update(v, events, Local{ProxmoxPrefix: "pve-"})
+	}
+	if got := slices.Collect(c.Elements()); !slices.Equal(got, []Element{{Tap: "tap100i0"}}) {
+		t.Errorf("elements %v", got)
+	}
+}
