@@ -31,8 +31,10 @@ func (s *pageSite) tryVLANAwareBridge(t *testing.T) {
 	batch(t, "bridge", n.Netns, "vlan add dev trunk vid 2-200", "vlan add dev vmbr0 vid 200 self", // an admin's membership
 		"vlan del dev tap100i0 vid 1", "vlan add dev tap100i0 vid 100 pvid untagged", "vlan add dev tap101i0 vid 200 pvid untagged")
 	ip(t, router, "link set eth0 up", "addr add 198.18.4.1/24 dev eth0", "addr add 2001:db8:4::1/64 dev eth0 nodad",
-		"link add link eth0 name guests up type vlan id 100", "addr add 198.18.100.1/24 dev guests", "addr add 2001:db8:100::1/64 dev guests nodad")
-	vm := `{"id":"tagged","phase":"running","nics":[{"mac":"52:54:00:00:64:05","tap":"tap100i0","addresses":["198.18.100.5","2001:db8:100::5"]}]}`
+		"link add link eth0 name guests up type vlan id 100",
+		"addr add 198.18.100.1/24 dev guests", "addr add 2001:db8:100::1/64 dev guests nodad")
+	vm := `{"id":"tagged","phase":"running",
+		"nics":[{"mac":"52:54:00:00:64:05","tap":"tap100i0","addresses":["198.18.100.5","2001:db8:100::5"]}]}`
 	if err := os.WriteFile(filepath.Join(n.Dir, "vms.d", "tagged.json"), []byte(vm), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -125,7 +125,8 @@ func (b *bridge) addFilter(vlan uint16, name string) error {
 	attributes := netlink.FilterAttrs{
 		LinkIndex: index, Parent: netlink.HANDLE_MIN_INGRESS, Handle: uint32(vlan), Priority: priority, Protocol: unix.ETH_P_8021Q,
 	}
-	if err := netlink.FilterReplace(&netlink.BpfFilter{FilterAttrs: attributes, Fd: program.FD(), Name: name, DirectAction: true}); err != nil {
+	filter := &netlink.BpfFilter{FilterAttrs: attributes, Fd: program.FD(), Name: name, DirectAction: true}
+	if err := netlink.FilterReplace(filter); err != nil {
 		return fmt.Errorf("add a tc filter (CONFIG_NET_CLS_BPF is needed): %w", err)
 	}
 	return nil
