@@ -38,6 +38,7 @@ func mayImport() map[string][]string {
 		"internal/reconcile": {"fsm", "feature", "internal/loop", "internal/text"},
 		"internal/fanout":    {"fsm", "httpapi/wire"},
 		"internal/datadir":   {"internal/files"},
+		"internal/supervise": {},
 		"internal/sender":    {},
 		"internal/when":      {"internal/configtype"},
 
@@ -122,7 +123,10 @@ func mayImport() map[string][]string {
 			"internal/when"},
 		"feature/upstream": {"fsm", "feature", "feature/incident", "httpapi", "httpapi/wire", "internal/files", "internal/loop",
 			"internal/text", "internal/fanout"},
-		"agent": {"agent/internal/lifecycle", "internal/datadir", "internal/idscope",
+		"agent/internal/crashes": {"fsm", "feature", "internal/files", "internal/loop", "internal/text"},
+		"agent/internal/supervisor": {"fsm", "feature", "enforce/table", "httpapi", "httpapi/wire", "internal/filestore", "internal/loop",
+			"internal/nodereport", "internal/restrict", "internal/text"},
+		"agent": {"agent/internal/crashes", "agent/internal/supervisor", "agent/internal/lifecycle", "internal/datadir", "internal/idscope",
 			"agent/certs", "agent/enforcing", "agent/guests", "agent/links", "agent/ruleset", "agent/schedule", "agent/trail",
 			"agent/watchdog", "internal/links", "internal/loop", "internal/memory", "fsm", "feature", "pki", "audit", "backup", "recovery",
 			"cluster", "enforce", "enforce/canary", "enforce/nft", "enforce/page", "inventory", "inventory/exec", "inventory/libvirt",
@@ -383,6 +387,9 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			allowed := table[r]
 			if to == "internal/objects" || to == "internal/sealed" { // the typed form of what is in fsm
 				to = "fsm"
+			}
+			if to == "internal/supervise" { // any package may start a goroutine for a feature
+				continue
 			}
 			if to == "internal/reconcile" { // runs what package feature declares
 				to = "feature"
