@@ -27,7 +27,13 @@ type Dir struct {
 	store  *Store // nil unless the Dir is durable
 	origin string
 	// isCopy says that the files are another node's. Their versions are then part of their names on the disk.
-	isCopy   bool
+	isCopy bool
+	fence  func() error // see Fenced; may be nil
+	*dirState
+}
+
+// dirState is shared by all handles of a directory.
+type dirState struct {
 	received atomic.Uint64
 	strict   atomic.Bool // this process has written strictMarker
 
@@ -37,7 +43,9 @@ type Dir struct {
 }
 
 // NewDir returns a directory whose files only this node has. It is created with its first file.
-func NewDir(path string, limits Limits) *Dir { return &Dir{path: path, limits: limits} }
+func NewDir(path string, limits Limits) *Dir {
+	return &Dir{path: path, limits: limits, dirState: &dirState{}}
+}
 
 func (d *Dir) durable() bool { return d.store != nil }
 
@@ -154,6 +162,9 @@ func (d *Dir) Remove(name string) error {
 func (d *Dir) change(name string, do func(old, next File) error) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
+	if err := d.checkFence(); err != nil {
+		return err
+	}
 	old, err := d.entry(name)
 	if err != nil {
 		return err
@@ -193,6 +204,9 @@ func (d *Dir) write(f File, create func(path string) error) error {
 }
 
 func (d *Dir) remove(f File) error {
+	if err := d.checkFence(); err != nil {
+		return err
+	}
 	switch {
 	case !f.exists():
 		return nil

@@ -43,6 +43,7 @@ type Store struct {
 	dataDir, node    string
 	changed          chan struct{}
 	unsaved, damaged findings
+	attached         *attachment // see Attach; may be nil
 
 	// Replicator.Add sets these.
 	peers        func() []Peer
@@ -63,12 +64,18 @@ func NewStore(dataDir, node string, spec Spec) *Store {
 }
 
 // Own returns the files of this node.
-func (s *Store) Own() (*Dir, error) { return s.dir(s.node) }
+func (s *Store) Own() (*Dir, error) {
+	own, err := s.backing().dir(s.node)
+	return s.handle(own), err
+}
 
 // Copies returns the copies of other nodes' files, by origin.
 func (s *Store) Copies() (map[string]*Dir, error) {
-	dirs, err := s.all()
+	dirs, err := s.backing().all()
 	delete(dirs, s.node)
+	for origin, d := range dirs {
+		dirs[origin] = s.handle(d)
+	}
 	return dirs, err
 }
 
@@ -131,7 +138,8 @@ func copyPath(store, origin string) string {
 }
 
 func (s *Store) newCopy(origin string) *Dir {
-	return &Dir{path: filepath.Join(s.dataDir, copyPath(s.spec.Name, origin)), store: s, origin: origin, isCopy: true}
+	path := filepath.Join(s.dataDir, copyPath(s.spec.Name, origin))
+	return &Dir{path: path, store: s, origin: origin, isCopy: true, dirState: &dirState{}}
 }
 
 func (s *Store) wake() { loop.Wake(s.changed) }
@@ -141,7 +149,7 @@ func (s *Store) load() error {
 	if s.dirs != nil {
 		return nil
 	}
-	own := &Dir{path: filepath.Join(s.dataDir, s.spec.Name), limits: s.spec.Limits, store: s, origin: s.node}
+	own := &Dir{path: filepath.Join(s.dataDir, s.spec.Name), limits: s.spec.Limits, store: s, origin: s.node, dirState: &dirState{}}
 	copies := filepath.Join(s.dataDir, copiesDir, s.spec.Name)
 	if err := s.claim(own, filepath.Join(copies, ownerFile)); err != nil {
 		return err
