@@ -29,7 +29,7 @@ type Monitor struct {
 	mu      sync.RWMutex // guards the fields below; held while subscribers are called, so that each gets every change exactly once
 	links   map[int]Link
 	listed  chan struct{} // closed after the first list
-	subs    []func([]Change)
+	subs    []subscriber
 	started bool
 
 	initialBytes map[int]uint64 // by index; guarded by mu
@@ -53,10 +53,27 @@ func New(log *slog.Logger) *Monitor {
 
 // Subscribe calls f with every change from now on, in order. If interfaces are known already, the first call has all of them. f must not
 // block, must not call the Monitor and must not keep the slice. Subscribers that do more than a few steps wake a goroutine of their own.
-func (m *Monitor) Subscribe(f func([]Change)) {
+func (m *Monitor) Subscribe(f func([]Change)) { m.SubscribeUntil(nil, f) }
+
+type subscriber struct {
+	notify func([]Change)
+	done   <-chan struct{}
+}
+
+func (s subscriber) ended() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// SubscribeUntil is Subscribe for a subscriber that ends when done is closed.
+func (m *Monitor) SubscribeUntil(done <-chan struct{}, f func([]Change)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.subs = append(m.subs, f)
+	m.subs = append(slices.DeleteFunc(m.subs, subscriber.ended), subscriber{f, done})
 	if len(m.links) == 0 {
 		return
 	}
@@ -265,8 +282,9 @@ func (m *Monitor) publish(changes []Change) {
 	if len(changes) == 0 {
 		return
 	}
-	for _, f := range m.subs {
-		f(changes)
+	m.subs = slices.DeleteFunc(m.subs, subscriber.ended)
+	for _, s := range m.subs {
+		s.notify(changes)
 	}
 }
 

@@ -27,7 +27,8 @@ type Definition[T any] struct {
 
 	// The other fields are optional. Their functions are called one at a time.
 
-	// Enforces reports whether these tables enforce a block, and so give its receipt.
+	// Enforces reports whether these tables enforce a block, and so give its receipt. It must read only the block. A feature is asked only
+	// about gates, and about blocks for which fsm.Block.OfFeature is true.
 	Enforces func(b *fsm.Block) bool
 	// Reads reports whether Decide depends on an object. Changes of this node's VMs, of settings and of its blocks are noticed anyway.
 	Reads func(s *State, o *fsm.Object) bool
@@ -180,6 +181,7 @@ type Options struct {
 	Wake  func() // asks for a call of Sync; must not block
 	Now   func() time.Time
 	Log   *slog.Logger
+	Done  <-chan struct{} // closed when the restriction is no longer used; may be nil
 }
 
 // Change is the newest state of a node. It has the fields of feature.State.

@@ -55,7 +55,7 @@ func (r *Restriction[T]) Enforces(b *fsm.Block) bool {
 // Open connects the restriction to a node. It changes nothing.
 func (r *Restriction[T]) Open(o Options) {
 	r.o = o
-	o.Links.Subscribe(func(changes []links.Change) {
+	o.Links.SubscribeUntil(o.Done, func(changes []links.Change) {
 		if slices.ContainsFunc(changes, links.Change.Rewired) {
 			r.relinked.Store(true)
 			o.Wake()
