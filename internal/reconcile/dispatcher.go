@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // change describes one or more writes to the replicated state: the state after them, and the events that they caused.
@@ -16,7 +17,7 @@ type change struct {
 	lost   bool // events are missing, or an older state was restored
 }
 
-// dispatcher watches the replicated state on behalf of all loops of a node. Each waiting loop registers a filter. After a write, the
+// dispatcher watches the replicated state on behalf of all loops of a feature. Each waiting loop registers a filter. After a write, the
 // dispatcher calls these filters and wakes only the loops whose filter returns true. If each loop watched the state itself, every write
 // would wake all their goroutines, which would delay new blocks on their way to the kernel.
 //
@@ -46,7 +47,8 @@ func (d *dispatcher) subscribe(
 	if len(d.waiters) == 0 {
 		d.start(ctx, n)
 	}
-	d.dispatch(ctx) // otherwise the new waiter could get changes that its last round has already covered
+	defer d.stopIfUnused() // if filter panics
+	d.dispatch(ctx)        // otherwise the new waiter could get changes that its last round has already covered
 	w := &waiter{filter: filter, matched: make(chan struct{})}
 	if c, ok := poll(ctx, missed); ok {
 		w.offer(c)
@@ -59,6 +61,10 @@ func (d *dispatcher) remove(w *waiter) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.waiters, w)
+	d.stopIfUnused()
+}
+
+func (d *dispatcher) stopIfUnused() {
 	if len(d.waiters) == 0 {
 		d.stop()
 	}
@@ -72,15 +78,20 @@ func (d *dispatcher) start(ctx context.Context, n *feature.Node) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	d.waiters, d.changes, d.stop = map[*waiter]struct{}{}, watchFromNow(ctx, n), stop
 	go func() {
+		defer supervise.Recover(ctx)
 		for {
 			if _, _, _ = wakeUps.Next(ctx); ctx.Err() != nil {
 				return
 			}
-			d.mu.Lock()
-			d.dispatch(ctx)
-			d.mu.Unlock()
+			d.lockAndDispatch(ctx)
 		}
 	}()
+}
+
+func (d *dispatcher) lockAndDispatch(ctx context.Context) {
+	d.mu.Lock()
+	defer d.mu.Unlock() // also if a filter panics, so that the loops can end
+	d.dispatch(ctx)
 }
 
 // dispatch calls the filter of every waiter if the state has changed since the last call. The caller must hold d.mu.

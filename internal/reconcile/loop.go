@@ -4,17 +4,19 @@ package reconcile
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Loop describes a background task of a feature, and when to run it. The fields Node and Reconcile are required.
 //
 // The callbacks Reconcile, Events and While of one Loop never run at the same time, so they can share variables without a lock. Events and
-// While must return quickly: one goroutine calls them for all loops of the node, so a slow one would delay every loop.
+// While must return quickly: one goroutine calls them for all loops of the feature, so a slow one would delay them all.
 type Loop struct {
 	Node *feature.Node
 
@@ -33,6 +35,7 @@ type Loop struct {
 	Delay      time.Duration // the time before the first round
 	Pause      time.Duration // the least time between the end of a round and the start of the next
 	Retry      time.Duration // the first delay of the backoff; a second if 0
+	Deadline   time.Duration // how long a round may go without a finished Propose or Ask before it counts as stuck; 30 s if 0
 	OwnProblem bool          // the feature reports this loop's failures under a problem code of its own
 }
 
@@ -67,30 +70,40 @@ func HasObjects(kinds ...string) func(*fsm.View) bool {
 func (l Loop) Run(ctx context.Context) error {
 	results := newTracker(ctx, &l)
 	defer results.clear()
+	// If a round hangs, results.clear is never called.
+	defer context.AfterFunc(ctx, func() { results.monitor.failing.Delete(results.registration) })()
+	where := "the loop " + strconv.Quote(results.name)
 	origin := time.Now().Truncate(loop.BaseTick)
 	if l.Delay > 0 {
 		loop.Sleep(ctx, l.Delay)
 	}
 	for ctx.Err() == nil {
 		changes := l.subscribe(ctx)
-		wasInUse := l.inUse()
-		next, err := l.Reconcile(ctx)
+		next, suspended, err := l.round(ctx, where)
 		if ctx.Err() != nil {
 			break // the agent stops or has lost the leadership, which is no failure of the loop
 		}
 		next = sooner(next, results.record(err))
-		suspended := !wasInUse && !l.inUse()
 		if l.Every > 0 && !suspended {
 			elapsed := (time.Since(origin)%l.Every + l.Every) % l.Every // the clock may have been set back
 			next = sooner(next, l.Every-elapsed)
 		}
 		earliest := time.Now().Add(l.Pause)
-		l.wait(ctx, &results.monitor.dispatcher, changes, next, suspended)
+		l.wait(ctx, results.registration, changes, next, suspended)
 		if rest := time.Until(earliest); rest > 0 {
 			loop.Sleep(ctx, rest)
 		}
 	}
 	return nil
+}
+
+// round calls Reconcile once. suspended means that While has returned false both before and after it.
+func (l Loop) round(ctx context.Context, where string) (next time.Duration, suspended bool, err error) {
+	ctx, done := supervise.Watch(ctx, where, l.Deadline)
+	defer done()
+	wasInUse := l.inUse()
+	next, err = l.Reconcile(ctx)
+	return next, !wasInUse && !l.inUse(), err
 }
 
 func (l Loop) inUse() bool { return l.While == nil || l.While(l.Node.View()) }

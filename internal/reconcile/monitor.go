@@ -14,23 +14,27 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// Monitor is shared by all loops of a node. It counts their rounds in a metric, reports loops that keep failing, and holds the dispatcher
+// Monitor observes loops. It counts their rounds in a metric, reports loops that keep failing, and holds the dispatcher
 // that wakes them when the state changes. It is safe for concurrent use.
 type Monitor struct {
 	rounds  *prometheus.CounterVec
-	failing sync.Map // the text of the last error, by registration
+	failing *sync.Map // the text of the last error, by registration
 
 	dispatcher dispatcher
 }
 
 // NewMonitor returns a Monitor and registers its metric.
 func NewMonitor(metrics prometheus.Registerer) *Monitor {
-	m := &Monitor{rounds: prometheus.NewCounterVec(prometheus.CounterOpts{
+	m := &Monitor{failing: &sync.Map{}, rounds: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "palisade_loop_rounds_total", Help: "Rounds of the features' loops, by result: ok, deferred or failed.",
 	}, []string{"feature", "loop", "result"})}
 	metrics.MustRegister(m.rounds)
 	return m
 }
+
+// WithOwnDispatcher returns a Monitor with the same metric and problem, for one instance of a feature. A filter that hangs then delays only
+// the loops of its own feature.
+func (m *Monitor) WithOwnDispatcher() *Monitor { return &Monitor{rounds: m.rounds, failing: m.failing} }
 
 // Observe returns l.Run with a context by which a Loop that runs in it finds its name and this Monitor.
 func (m *Monitor) Observe(featureName string, l feature.Loop) func(context.Context) error {

@@ -3,9 +3,11 @@ package reconcile
 import (
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // subscribe discards the pending triggers, which the coming round covers. It returns a watcher of all later changes, or nil if the loop
@@ -22,7 +24,7 @@ func (l Loop) subscribe(ctx context.Context) *fsm.Watcher {
 }
 
 // wait returns when a trigger fires, when ctx ends, or after limit unless that is Idle. suspended means that While has returned false.
-func (l Loop) wait(ctx context.Context, d *dispatcher, changes *fsm.Watcher, limit time.Duration, suspended bool) {
+func (l Loop) wait(ctx context.Context, r registration, changes *fsm.Watcher, limit time.Duration, suspended bool) {
 	if limit != Idle {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -34,9 +36,12 @@ func (l Loop) wait(ctx context.Context, d *dispatcher, changes *fsm.Watcher, lim
 	}
 	// A loop that waits only for l.While to become true calls it at most once per l.Pause, however many writes there are.
 	throttled := l.Pause > 0 && !l.followsEvents()
+	where := "a filter of the loop " + strconv.Quote(r.name)
 	for ctx.Err() == nil {
 		var due bool
-		matched, cancel := d.subscribe(ctx, l.Node, changes, func(c change) bool {
+		matched, cancel := r.monitor.dispatcher.subscribe(ctx, l.Node, changes, func(c change) bool {
+			_, done := supervise.Watch(ctx, where, 0)
+			defer done()
 			// Any of the lost events may have been a trigger.
 			due = c.lost || slices.ContainsFunc(c.events, l.triggeredBy) || suspended && l.While(c.view)
 			return due || throttled
