@@ -26,6 +26,9 @@ type Callers struct {
 	// fast: keep an object whose id is the hash in hexadecimal digits, and look that up. NewToken makes keys. An id must never be given to
 	// another caller later, because the audit and the results of repeated requests belong to the id.
 	Find func(view *fsm.View, hash [sha256.Size]byte) (id string)
+	// TryFind is used instead of Find if it is set; the agent does that. After an error the caller is told to try again, and not that
+	// its key is wrong.
+	TryFind func(view *fsm.View, hash [sha256.Size]byte) (id string, err error)
 	// Routes have no scope. Their handlers take the caller's id from Fleet.CallerID, never from the request.
 	Routes []Route
 	// Listener serves Routes and nothing else, so that the API itself need not be open to these callers. Serve closes it. nil: only the
@@ -59,6 +62,13 @@ type keyed struct {
 	*Callers
 	mux      *chi.Mux
 	requests *login.Limiter // of customers; nil for other callers
+}
+
+func (k *keyed) find(view *fsm.View, hash [sha256.Size]byte) (string, error) {
+	if k.TryFind != nil {
+		return k.TryFind(view, hash)
+	}
+	return k.Find(view, hash), nil
 }
 
 // newKeyed adds the routes of callers to the API, and to a router of their own.
@@ -95,7 +105,11 @@ func (a *Authenticator) identifyKeyed(r *http.Request, k *keyed) (Caller, *wire.
 	if wait := a.wrongKeys.Wait(source); wait > 0 {
 		return Caller{}, Refuse(wire.CodeTooManyLogins, "too many wrong keys were sent from here; try again in %s", wait.Round(time.Second))
 	}
-	if id := k.Find(a.backend.View(), sum); id != "" {
+	id, err := k.find(a.backend.View(), sum)
+	if err != nil { // the caller is not authenticated, so it gets no details
+		return Caller{}, Refuse(wire.CodeNotReady, "the feature that checks the key of a %s is off or has failed on this node", k.Kind)
+	}
+	if id != "" {
 		return Caller{Actor: k.Kind + ":" + id, ID: id, From: from}, k.pace(changes(r), id)
 	}
 	if !a.backend.Status().CaughtUp {

@@ -21,6 +21,8 @@ type Customers struct {
 	Page func(f Fleet, w http.ResponseWriter, r *http.Request)
 	// Find returns the account whose token has this SHA-256 hash, or "" if there is none. It is called for each request.
 	Find func(view *fsm.View, hash [sha256.Size]byte) (account string)
+	// TryFind is like Callers.TryFind.
+	TryFind func(view *fsm.View, hash [sha256.Size]byte) (account string, err error)
 
 	// Address is where to listen; "" for nowhere. TLSCert and TLSKey are the files of the certificate; "" for that of the API.
 	Address, TLSCert, TLSKey string
@@ -42,7 +44,7 @@ func (f Fleet) Customer(ctx context.Context) string {
 
 // newCustomers returns the router of the customers' listener, still without routes.
 func (s *Shared) newCustomers(c *Customers) *keyed {
-	k := &keyed{Callers: &Callers{Kind: kindCustomer, Find: c.Find, Listener: c.Listener}, mux: chi.NewMux(),
+	k := &keyed{Callers: &Callers{Kind: kindCustomer, Find: c.Find, TryFind: c.TryFind, Listener: c.Listener}, mux: chi.NewMux(),
 		requests: login.NewLimiter(s.Opts.Now)}
 	page := s.plain(func(w http.ResponseWriter, r *http.Request) { c.Page(s.Fleet(), w, r) })
 	k.mux.NotFound(page)

@@ -59,6 +59,9 @@ type Route struct {
 	document                              []func(huma.Registry, *huma.Operation)
 	body                                  func(huma.Registry) *huma.RequestBody
 	add                                   func(huma.API, huma.Operation)
+
+	handler     any              // the argument answer of Handle
+	interceptor routeInterceptor // may be nil
 }
 
 // SettingKind returns the kind of the objects that the route stores. httpapi.Put sets it; other routes set it in Operation.Setting.
@@ -75,7 +78,7 @@ func OperationOf(rt Route) (o Operation, long bool) { return rt.o, rt.stream }
 
 // Handle returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
 func Handle[In, Out any](o Operation, answer func(context.Context, *In) (*Out, error), options ...RouteOption) Route {
-	rt := Route{o: o, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, answer) }}
+	rt := Route{o: o, handler: answer, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, replaceable(answer)) }}
 	for _, set := range options {
 		set(&rt)
 	}

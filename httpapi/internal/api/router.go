@@ -88,6 +88,7 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 		}
 		h(newContext(op, w, r))
 	}
+	next = rt.intercept(next)
 	if op.Method == http.MethodGet && !rt.stream {
 		next = a.compress(http.HandlerFunc(next))
 	}
