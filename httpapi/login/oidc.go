@@ -60,6 +60,9 @@ type OIDCOptions struct {
 	Ask     []string
 	RootCAs *x509.CertPool   // that verify the provider; the system's if nil
 	Now     func() time.Time // time.Now if nil
+	// Load, if set, supplies ClientSecret and RootCAs. It is called before each contact with the provider until it succeeds. Logins fail
+	// until then.
+	Load func() (clientSecret string, rootCAs *x509.CertPool, err error)
 }
 
 // Validate returns an error that says which option is wrong.
@@ -90,6 +93,7 @@ type OIDC struct {
 	calls  chan struct{}
 
 	mu       sync.Mutex
+	loaded   bool           // OIDCOptions.Load has succeeded
 	provider *oidc.Provider // nil until it was reached
 	used     *simplelru.LRU // states that were used, see maxUsed
 }
@@ -265,6 +269,9 @@ func (o *OIDC) reach(ctx context.Context) (*oidc.Provider, error) {
 		return nil, err
 	}
 	defer leave()
+	if err := o.load(); err != nil {
+		return nil, err
+	}
 	p, err = oidc.NewProvider(oidc.ClientContext(ctx, o.client), o.opts.Issuer)
 	if err != nil {
 		return nil, fmt.Errorf("the provider %s does not say where it is: %s", o.opts.Issuer, printable(err.Error()))
@@ -273,6 +280,22 @@ func (o *OIDC) reach(ctx context.Context) (*oidc.Provider, error) {
 	defer o.mu.Unlock()
 	o.provider = p
 	return p, nil
+}
+
+// load fails closed: without its secret and its authorities, the client would act as a public one, and trust all of the system's.
+func (o *OIDC) load() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.loaded || o.opts.Load == nil {
+		return nil
+	}
+	secret, roots, err := o.opts.Load()
+	if err != nil {
+		return err
+	}
+	o.loaded, o.opts.ClientSecret = true, secret
+	o.client.Transport.(*http.Transport).TLSClientConfig.RootCAs = roots // the client has not been used yet
+	return nil
 }
 
 // call allows one call to the provider, until leave is called. It returns ErrBusy if too many calls are under way.
