@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Feature is one capability.
@@ -30,7 +31,8 @@ type Feature struct {
 	// Config points to a struct with toml tags that holds the defaults. The section of the config file is decoded into it. nil: no section.
 	Config Config
 	// New returns the parts of the feature. It must not start anything, and must accept an empty Node: the OpenAPI document is generated
-	// that way.
+	// that way. The agent calls it again after a failure of the feature, so it must return the same set of parts each time, and they must
+	// share no mutable state with earlier ones.
 	New func(n Node) Parts
 	// Commands points to a struct whose fields are commands for the command line, with kong tags and a method Run(context.Context,
 	// Terminal) error. nil: no commands.
@@ -113,6 +115,9 @@ type Node struct {
 	DataDir string // where the agent keeps its files
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
+	// Scope ends when this instance of the feature has failed. From then on, its writes to the state, to files and to tables are refused.
+	// It is nil outside an agent.
+	Scope *supervise.Scope
 
 	// View returns the replicated state that this node has now. Watch returns a watcher of all changes after a log index.
 	View  func() *fsm.View
@@ -232,12 +237,18 @@ type Parts struct {
 	// Screen is called on the leader with each op before it is appended to the log. It returns an op to append instead, or nil to keep the
 	// given one; refused if the op is not allowed; or err if that can't be decided now.
 	Screen func(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
+	// Screened limits Screen to the ops that put objects of these kinds; see also ScreenedFeeds. While the feature is unavailable on the
+	// leader, these ops are refused. If it is empty, Screen gets all ops, and so delays blocks.
+	Screened []string
 	// Private lists the kinds of the feature's objects whose content auditors must not see. The audit, which they read, has each version of
 	// every object.
 	Private []string
 	// MaxObjects has the largest number of objects by kind, where it is not fsm.MaxObjectsOfKind. The leader refuses more.
 	MaxObjects map[string]int
 }
+
+// ScreenedFeeds stands in Parts.Screened for the ops that set the feed of a list.
+const ScreenedFeeds = "feeds of lists"
 
 // Guest is a VM that migrates to this node.
 type Guest struct {
@@ -254,8 +265,8 @@ type Discarded struct {
 	Packets, Bytes uint64
 }
 
-// Loop is a goroutine that runs until ctx ends. If it returns an error, or one of Parts.Loops returns earlier, the agent exits and the
-// service manager restarts it.
+// Loop is a goroutine that runs until ctx ends. If it panics or returns an error, or one of Parts.Loops returns earlier, the agent
+// restarts the feature.
 type Loop struct {
 	Name string
 	Run  func(ctx context.Context) error

@@ -9,7 +9,7 @@ import (
 // Dir returns a directory in the data directory, for files that may be lost with this node. Call it once for each name. The name "" is for
 // small files that have a feature's state.
 func (n *Node) Dir(name string, limits filestore.Limits) *filestore.Dir {
-	return filestore.NewDir(filepath.Join(n.DataDir, name), limits)
+	return filestore.NewDir(filepath.Join(n.DataDir, name), limits).Fenced(n.Scope.Err)
 }
 
 // Store returns a store for files that must outlive this node. It must be listed in Parts.Stores.

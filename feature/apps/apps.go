@@ -78,6 +78,7 @@ func New() feature.Feature {
 			Callers:  &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
 			Listen:   cfg.Listen,
 			Screen:   s.screen,
+			Screened: []string{state.Apps.Name()},
 			Services: &httpapi.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}

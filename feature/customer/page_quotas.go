@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/supervise"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -47,7 +48,10 @@ func (v *visit) addQuotas(ctx context.Context) {
 	details := make([]quotaDetail, len(vms))
 	var asked sync.WaitGroup
 	for i, vm := range vms {
-		asked.Go(func() { _ = json.Unmarshal(v.fleet.VMDetail(ctx, "quota", vm), &details[i]) }) // without a quota there is no document
+		asked.Go(func() {
+			defer supervise.Recover(ctx)
+			_ = json.Unmarshal(v.fleet.VMDetail(ctx, "quota", vm), &details[i]) // without a quota there is no document
+		})
 	}
 	asked.Wait()
 	listed := map[string]bool{}

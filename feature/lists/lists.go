@@ -49,7 +49,7 @@ func New() feature.Feature {
 				Look: func(time.Time) string { return l.Problem() },
 			}},
 			Routes: routes(maxContentBytes),
-			Screen: l.screen,
+			Screen: l.screen, Screened: []string{feature.ScreenedFeeds},
 		}
 	}}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -184,7 +185,10 @@ func (l *loader) start(ctx context.Context, now time.Time) {
 		}
 		if !l.busy[list.Name] && !f.due.After(now) {
 			l.busy[list.Name] = true
-			l.loads.Go(func() { l.load(ctx, list.Name, f, now) })
+			l.loads.Go(func() {
+				defer supervise.Recover(ctx)
+				l.load(ctx, list.Name, f, now)
+			})
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // A node whose firewall tracks connections (strict rules, br_netfilter, Proxmox VE's firewall) may drop packets of connections that it did
@@ -62,12 +63,18 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		view, now := m.node.View(), m.node.Now()
 		for vm := range view.VMsOn(m.node.ID) {
 			if copies, replace := copied(vm, m.node.ID, now); copies {
-				copying.Go(func() { m.copy(limited, vm.ID, vm.Migration.From, replace) })
+				copying.Go(func() {
+					defer supervise.Recover(ctx)
+					m.copy(limited, vm.ID, vm.Migration.From, replace)
+				})
 			}
 		}
 		for _, l := range state.Links(view) {
 			if l.Home.Node == m.node.ID && (now.Sub(l.Changed) < lastMoment || leftLately(view, &l, now)) { // this node may have taken over
-				copying.Go(func() { m.copy(limited, l.VM, l.Away.Node, false) })
+				copying.Go(func() {
+					defer supervise.Recover(ctx)
+					m.copy(limited, l.VM, l.Away.Node, false)
+				})
 			}
 		}
 		copying.Wait()

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is
@@ -99,6 +100,7 @@ func (m *mover) arrivesAt(ctx context.Context, node string, q protocol.HearQuest
 	defer cancel()
 	failed := make(chan error, 1)
 	go func() { // repeat the frame until the answer comes, because it is not known when the other node begins to listen
+		defer supervise.Recover(ctx)
 		err := send()
 		for err == nil && loop.Sleep(ctx, protocol.HearTime/20) {
 			err = send()

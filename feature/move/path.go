@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -52,6 +53,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 			}
 			received[oldest.Number] = s.RxPackets
 			wg.Go(func() {
+				defer supervise.Recover(ctx)
 				o := outage{why: m.testPath(ctx, oldest, s.RxPackets == before[oldest.Number])}
 				if o.why == "" {
 					return

@@ -22,7 +22,7 @@ const checkInterval = time.Second
 func (m *mover) Run(ctx context.Context) error {
 	defer m.extras.Wait()
 	defer m.tasks.Wait()
-	m.node.Links.Subscribe(func([]links.Change) {
+	m.node.Links.SubscribeUntil(ctx.Done(), func([]links.Change) {
 		m.ports.changed()
 		loop.Wake(m.wake)
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -68,6 +69,7 @@ func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit tim
 	var sender sync.WaitGroup
 	var err error
 	sender.Go(func() { // repeat the broadcast, because each node begins to listen at another moment
+		defer supervise.Recover(ctx)
 		for err == nil && loop.Sleep(listening, protocol.HearTime/10) {
 			_, err = ask(ctx, m, l.Home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: l.Home.Bridge, Token: t})
 		}

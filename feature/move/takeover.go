@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -41,7 +42,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 			used[l.Home.Node] = true
 			homes[l.Home.Node], places[l.Home] = cmp.Or(homes[l.Home.Node], &health{}), cmp.Or(places[l.Home], &health{})
 			if !usedPlaces[l.Home] && l.Home.Wiring != "" {
-				places[l.Home].check(&wg, placeInterval, func() bool { return m.inSegment(ctx, &l) })
+				places[l.Home].check(ctx, &wg, placeInterval, func() bool { return m.inSegment(ctx, &l) })
 			}
 			usedPlaces[l.Home] = true
 			failing, trouble := taskTakeOver+l.ID(), drained
@@ -74,7 +75,7 @@ func (m *mover) watchHomes(ctx context.Context) error {
 				continue
 			}
 			if n, known := view.Node(node); known {
-				h.check(&wg, 0, func() bool { return m.answers(ctx, n) })
+				h.check(ctx, &wg, 0, func() bool { return m.answers(ctx, n) })
 			}
 		}
 		return reconcile.Idle, nil
@@ -118,7 +119,7 @@ func (h *health) failed() bool {
 }
 
 // check runs a check in the background, unless one runs already, or has passed less than pause ago.
-func (h *health) check(wg *sync.WaitGroup, pause time.Duration, passes func() bool) {
+func (h *health) check(ctx context.Context, wg *sync.WaitGroup, pause time.Duration, passes func() bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.busy || time.Since(h.passed) < pause {
@@ -126,6 +127,7 @@ func (h *health) check(wg *sync.WaitGroup, pause time.Duration, passes func() bo
 	}
 	h.busy = true
 	wg.Go(func() {
+		defer supervise.Recover(ctx)
 		ok := passes()
 		h.mu.Lock()
 		defer h.mu.Unlock()

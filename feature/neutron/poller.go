@@ -42,6 +42,7 @@ func (p *poller) run(ctx context.Context) error {
 	defer p.reset()
 	return reconcile.Loop{
 		Node: p.node, Kinds: []string{connections.Name()}, Pause: time.Second, Retry: 2 * time.Second, OwnProblem: true, Reconcile: p.round,
+		Deadline: roundTimeout + time.Minute,
 	}.Run(ctx)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fanout"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -74,7 +75,10 @@ func (a *alone) look(ctx context.Context, now time.Time) {
 	var work sync.WaitGroup
 	for _, m := range a.messages {
 		if !m.done && !m.next.After(now) {
-			work.Go(func() { a.try(ctx, m, now) })
+			work.Go(func() {
+				defer supervise.Recover(ctx)
+				a.try(ctx, m, now)
+			})
 		}
 	}
 	work.Wait()

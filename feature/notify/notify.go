@@ -85,7 +85,7 @@ func New() feature.Feature {
 				Look:   h.problem,
 			}},
 			Routes: routes(),
-			Screen: (&screener{n}).screen,
+			Screen: (&screener{n}).screen, Screened: []string{kindGateway.Name(), kindRecipient.Name()},
 		}
 	}}
 }

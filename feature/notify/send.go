@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -156,7 +157,10 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 			continue
 		}
 		l.busy = true
-		s.work.Go(func() { s.send(ctx, l, messages) })
+		s.work.Go(func() {
+			defer supervise.Recover(ctx)
+			s.send(ctx, l, messages)
+		})
 	}
 }
 

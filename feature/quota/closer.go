@@ -57,7 +57,9 @@ func (c *closer) reset() {
 // Run works until ctx ends.
 func (c *closer) Run(ctx context.Context) error {
 	c.reset()
-	return reconcile.Loop{Node: &c.node, Delay: firstRetry, Every: closeEvery, While: mayHaveStatements, Reconcile: c.round}.Run(ctx)
+	return reconcile.Loop{
+		Node: &c.node, Delay: firstRetry, Every: closeEvery, While: mayHaveStatements, Deadline: 10 * time.Minute, Reconcile: c.round,
+	}.Run(ctx)
 }
 
 // mayHaveStatements reports whether the fleet has ever counted traffic. A restored state may have forgotten that.

@@ -292,6 +292,8 @@ func (m *meter) noteUnseen(view *fsm.View) (found bool) {
 			why = "it was not counted: " + passive.Why()
 		case g.Unseen != "" && slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return n.OnDevice() || !n.Enforceable() }):
 			why = "it was not counted: " + g.Unseen
+		case m.node.Scope.Off() != "" && g.Here:
+			why = "the feature quota was off on its node"
 		case slices.ContainsFunc(g.Devices, func(d fsm.Device) bool { return !d.Idle }):
 			why = uncountedDevices
 		default:

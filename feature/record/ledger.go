@@ -48,7 +48,9 @@ func (r *recorder) copyLedger(ctx context.Context) error {
 		return ledgerEvery, nil
 	}
 	formed := func(e *fsm.Event) bool { return e.Fleet != nil } // connect does nothing before
-	return reconcile.Loop{Node: &r.node, Events: formed, Retry: retryPause, OwnProblem: true, Reconcile: round}.Run(ctx)
+	return reconcile.Loop{
+		Node: &r.node, Events: formed, Retry: retryPause, OwnProblem: true, Deadline: databaseDeadline, Reconcile: round,
+	}.Run(ctx)
 }
 
 // readLedger returns the rows of all days, because traffic that passed while the agent was stopped is added to the day when it stopped.

@@ -9,6 +9,9 @@ import (
 	"github.com/palisade/palisade/internal/reconcile"
 )
 
+// databaseDeadline is the deadline for progress of a round that works through a backlog in the database.
+const databaseDeadline = time.Hour
+
 const (
 	// thinFirst is the time from the beginning of a leadership to the first search for old samples, thinEvery the time between two searches.
 	thinFirst, thinEvery = 10 * time.Minute, 6 * time.Hour
@@ -22,7 +25,7 @@ func (r *recorder) thin(ctx context.Context) error {
 	round := func(ctx context.Context) (time.Duration, error) {
 		return thinEvery, r.connect(ctx, func(db *sql.DB) error { return thinAll(ctx, db, r.cfg.Keep, time.Now()) })
 	}
-	return reconcile.Loop{Node: &r.node, Delay: thinFirst, Retry: thinFirst, Reconcile: round}.Run(ctx)
+	return reconcile.Loop{Node: &r.node, Delay: thinFirst, Retry: thinFirst, Deadline: databaseDeadline, Reconcile: round}.Run(ctx)
 }
 
 // thinAll goes through the samples one VM and one node after the other, so that each transaction is small and uses the primary key.

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // discarded counts the packets to a VM that were discarded by blocks, as a total or per second. These packets are missing from the
@@ -111,6 +112,7 @@ func (d *detector) readOnce(ctx context.Context, readings map[discardCounter]dis
 	var asked sync.WaitGroup
 	for node, vms := range d.counters() {
 		asked.Go(func() {
+			defer supervise.Recover(ctx)
 			answer := d.discardedOn(ctx, node, vms)
 			mu.Lock()
 			defer mu.Unlock()

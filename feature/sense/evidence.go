@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/addrscope"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Seen is what a look at the packets of an incident has shown.
@@ -63,6 +64,7 @@ func (e *evidence) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	for range lookers {
 		all.Go(func() {
+			defer supervise.Recover(ctx)
 			for {
 				select {
 				case l := <-e.looks:

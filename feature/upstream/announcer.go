@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -58,7 +59,7 @@ const askState fsm.Question[struct{}, Router] = "upstream"
 // run speaks to the router until ctx ends.
 func (k *announcer) run(ctx context.Context) error {
 	if k.cfg.Peer == "" {
-		<-ctx.Done() // a loop that returns earlier ends the agent
+		<-ctx.Done() // a loop that returns earlier counts as a failure
 		return nil
 	}
 	s := k.newSpeaker()
@@ -66,7 +67,11 @@ func (k *announcer) run(ctx context.Context) error {
 	k.speaker, k.doubt = s, "the agent has just started"
 	k.mu.Unlock()
 	done := make(chan struct{})
-	go func() { defer close(done); _ = s.Run(ctx) }()
+	go func() {
+		defer supervise.Recover(ctx)
+		defer close(done)
+		_ = s.Run(ctx)
+	}()
 	k.follow(ctx, s)
 	<-done
 	return nil

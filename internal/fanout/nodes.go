@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Call sends a query to one node, as feature.Node.Ask does. It must return when ctx ends.
@@ -50,6 +51,7 @@ func (n Nodes) Each(ctx context.Context, q fsm.Query, take func(node string, rep
 	var calls sync.WaitGroup
 	for _, node := range n.IDs {
 		calls.Go(func() {
+			defer supervise.Recover(ctx)
 			report, err := n.Call(ctx, node, q)
 			mu.Lock()
 			defer mu.Unlock()

@@ -15,6 +15,8 @@ import (
 
 	"github.com/osrg/gobgp/v4/pkg/packet/bgp"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -63,7 +65,10 @@ func (s *Speaker) talk(ctx context.Context) error {
 	}
 	s.begin()
 	heard := make(chan error, 1)
-	go func() { heard <- c.listen() }()
+	go func() {
+		defer supervise.Recover(ctx)
+		heard <- c.listen()
+	}()
 	err = c.serve(ctx, heard)
 	_ = conn.Close()
 	return err

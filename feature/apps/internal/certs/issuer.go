@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -217,6 +218,7 @@ func (i *Issuer) try(ctx context.Context, id string, j job, do func(context.Cont
 	}
 	current.busy = true
 	i.working.Go(func() {
+		defer supervise.Recover(ctx)
 		ctx, cancel := context.WithTimeout(ctx, issueTime)
 		defer cancel()
 		err := do(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/stall"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // AskPart asks a node for a piece of a file.
@@ -81,6 +82,7 @@ func (i *Store) fetch(ctx context.Context, digest string) error {
 		running = &fetch{done: make(chan struct{})}
 		i.fetching[digest] = running
 		go func() { // the download goes on for other callers if this one hangs up
+			defer supervise.Recover(ctx)
 			running.err = i.get(context.WithoutCancel(ctx), digest)
 			i.lock.Lock()
 			delete(i.fetching, digest)

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Cache keeps the catalog of this node up to date.
@@ -18,6 +19,8 @@ type Cache struct {
 	at   Endpoints
 	cur  atomic.Pointer[Catalog]
 	seen atomic.Uint64 // log index at which cur matches the state; cur may match at later ones, too
+
+	standby atomic.Pointer[catalogOfView] // see withoutRun
 
 	subscribers []chan struct{}
 	wasInUse    bool // only Run uses it
@@ -38,10 +41,29 @@ func (k *Cache) Subscribe() chan struct{} {
 
 // Now returns the present catalog.
 func (k *Cache) Now() *Catalog {
+	if k.node.Scope.Off() != "" {
+		return k.withoutRun()
+	}
 	if k.cur.Load() == nil { // Run has not begun
 		k.cur.CompareAndSwap(nil, k.read(k.node.View()))
 	}
 	return k.cur.Load()
+}
+
+// catalogOfView is a catalog with the state from which it was read.
+type catalogOfView struct {
+	view    *fsm.View
+	catalog *Catalog
+}
+
+// withoutRun returns the current catalog while the feature's loops are off. Backups and the pages of accounts still need it.
+func (k *Cache) withoutRun() *Catalog {
+	view, last := k.node.View(), k.standby.Load()
+	if last == nil || last.view != view {
+		last = &catalogOfView{view, k.read(view)}
+		k.standby.Store(last)
+	}
+	return last.catalog
 }
 
 // Index returns a log index at which the catalog matches the state.
@@ -75,12 +97,14 @@ func (k *Cache) Run(ctx context.Context) error {
 	k.seen.Store(v.Index())
 	for {
 		v, events, err := changes.Next(ctx)
-		switch {
-		case errors.Is(err, fsm.ErrCompacted), err == nil && slices.ContainsFunc(events, k.Now().concerns):
-			k.set(v)
-		case err != nil:
-			return nil //nolint:nilerr // the agent ends
+		if err != nil && !errors.Is(err, fsm.ErrCompacted) {
+			return nil // ctx has ended
 		}
+		_, done := supervise.Watch(ctx, "the catalog", 0)
+		if err != nil || slices.ContainsFunc(events, k.Now().concerns) {
+			k.set(v)
+		}
+		done()
 		k.seen.Store(v.Index())
 	}
 }

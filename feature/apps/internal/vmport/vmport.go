@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Options say whose packets a Relay passes.
@@ -60,7 +61,10 @@ func Open(o Options, policy func() Policy) (*Relay, error) {
 			return nil, errors.Join(err, r.Close())
 		}
 		r.sockets = append(r.sockets, socket)
-		r.readers.Go(func() { r.receive(ctx, socket) })
+		r.readers.Go(func() {
+			defer supervise.Recover(ctx)
+			r.receive(ctx, socket)
+		})
 	}
 	return r, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -91,7 +92,10 @@ func (g *Migrator) Run(ctx context.Context) error {
 		for o, move := range Moves.All(g.node.View()) {
 			if move.From == g.node.ID && move.Open() && !begun[move.VM].Equal(move.Began) {
 				begun[move.VM] = move.Began
-				g.moves.Go(func() { g.carryOut(ctx, &move, o) })
+				g.moves.Go(func() {
+					defer supervise.Recover(ctx)
+					g.carryOut(ctx, &move, o)
+				})
 			}
 		}
 		return reconcile.Idle, nil
@@ -128,6 +132,7 @@ func (g *Migrator) carryOut(ctx context.Context, move *Move, stored *fsm.Object)
 	followed := make(chan struct{})
 	following, stop := context.WithCancel(ctx)
 	go func() {
+		defer supervise.Recover(ctx)
 		defer close(followed)
 		r.follow(following)
 	}()

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -59,11 +60,16 @@ func newPinger(ctx context.Context, to netip.Addr) *pinger {
 	}
 	id := uint16(time.Now().UnixNano())
 	p.done.Go(func() {
+		defer supervise.Recover(ctx)
 		<-ctx.Done()
 		_ = conn.Close()
 	})
-	p.done.Go(func() { p.receive(conn, to, id) })
 	p.done.Go(func() {
+		defer supervise.Recover(ctx)
+		p.receive(conn, to, id)
+	})
+	p.done.Go(func() {
+		defer supervise.Recover(ctx)
 		tick := time.NewTicker(pingInterval)
 		defer tick.Stop()
 		for n := uint16(0); ctx.Err() == nil; n++ {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // Tasks are things to do for a VM that need other nodes and are tried until they succeed.
@@ -56,6 +58,7 @@ func (t *Tasks) Try(ctx context.Context, name string, f func(context.Context) er
 	}
 	entry.busy = true
 	t.wg.Go(func() {
+		defer supervise.Recover(ctx)
 		err := f(ctx)
 		t.mu.Lock()
 		defer t.mu.Unlock()
