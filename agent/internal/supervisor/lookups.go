@@ -1,0 +1,130 @@
+package supervisor
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/supervise"
+)
+
+// askTime is the time for a callback that asks other nodes during a request to one of the core's routes.
+const askTime = 5 * time.Second
+
+// addLookups adds the callbacks that the core's own routes use.
+func (f *Feature) addLookups(p *feature.Parts) {
+	if f.shape.Past != nil {
+		p.Past = past{f}
+	}
+	if f.shape.Upstream != nil {
+		p.Upstream = upstream{f}
+	}
+	if f.shape.Services != nil {
+		p.Services = f.services()
+	}
+	if f.shape.NeededBy != nil {
+		p.NeededBy = func(v *fsm.View) map[string][]string {
+			return lookUp(f, "NeededBy", func(p *feature.Parts) map[string][]string { return p.NeededBy(v) })
+		}
+	}
+	if f.shape.VMDetail != nil {
+		p.VMDetail = f.shape.VMDetail.Intercepted(f.describeVM)
+	}
+}
+
+// lookUp runs a callback that only reads the feature's data, which stays while the feature is off. It fails open, because blocks and
+// unblocks must not depend on it.
+func lookUp[T any](f *Feature, name string, do func(*feature.Parts) T) T {
+	return orZero(try(f, callback{name: name, standby: true}, do))
+}
+
+func (f *Feature) describeVM(ctx context.Context, describe func(context.Context, *httpapi.VMDetail)) bool {
+	err := f.perform(ctx, callback{name: request + "VMDetail", takes: askTime}, func(ctx context.Context, p *feature.Parts) error {
+		describe(ctx, p.VMDetail)
+		return nil
+	})
+	return err == nil
+}
+
+func (f *Feature) services() *httpapi.Services {
+	type change struct {
+		event   httpapi.ServiceEvent
+		account string
+	}
+	return &httpapi.Services{
+		Kind: f.shape.Services.Kind,
+		Of: func(account string) []wire.AccountService {
+			return lookUp(f, "Services.Of", func(p *feature.Parts) []wire.AccountService { return p.Services.Of(account) })
+		},
+		Running: func(ctx context.Context, account string) []string {
+			return orZero(call(ctx, f, callback{name: "Services.Running", takes: askTime},
+				func(ctx context.Context, p *feature.Parts) ([]string, error) {
+					return p.Services.Running(ctx, account), nil
+				}))
+		},
+		Change: func(before, after string) (httpapi.ServiceEvent, string) {
+			c := lookUp(f, "Services.Change", func(p *feature.Parts) (c change) {
+				c.event, c.account = p.Services.Change(before, after)
+				return c
+			})
+			return c.event, c.account
+		},
+	}
+}
+
+// past implements httpapi.Past.
+type past struct{ f *Feature }
+
+func (x past) Had(v *fsm.View, prefix netip.Prefix) []wire.Tenancy {
+	return lookUp(x.f, "Past.Had", func(p *feature.Parts) []wire.Tenancy { return p.Past.Had(v, prefix) })
+}
+
+func (x past) ChangedHands(v *fsm.View, t fsm.Target) []wire.Tenancy {
+	return lookUp(x.f, "Past.ChangedHands", func(p *feature.Parts) []wire.Tenancy { return p.Past.ChangedHands(v, t) })
+}
+
+func (x past) FormerOwners(v *fsm.View, at time.Time) map[string]string {
+	return lookUp(x.f, "Past.FormerOwners", func(p *feature.Parts) map[string]string { return p.Past.FormerOwners(v, at) })
+}
+
+func (x past) Then(v *fsm.View, vm string, at time.Time) (wire.Tenancy, bool) {
+	type result struct {
+		tenancy wire.Tenancy
+		known   bool
+	}
+	r := lookUp(x.f, "Past.Then", func(p *feature.Parts) (r result) {
+		r.tenancy, r.known = p.Past.Then(v, vm, at)
+		return r
+	})
+	return r.tenancy, r.known
+}
+
+// upstream implements httpapi.Upstream.
+type upstream struct{ f *Feature }
+
+func (u upstream) Check(ctx context.Context, fleet httpapi.Fleet, op fsm.AddBlock) error {
+	refusal, err := call(ctx, u.f, callback{name: "Upstream.Check", takes: askTime},
+		func(ctx context.Context, p *feature.Parts) (refusal, _ error) {
+			return p.Upstream.Check(ctx, fleet, op), nil
+		})
+	if err != nil {
+		return httpapi.RefuseField("body.upstream", true, "is not possible now: %s", err)
+	}
+	return refusal
+}
+
+func (u upstream) Announce(ctx context.Context, fleet httpapi.Fleet, b *fsm.Block) error {
+	return u.f.perform(ctx, callback{name: "Upstream.Announce", takes: supervise.UntilCanceled},
+		func(ctx context.Context, p *feature.Parts) error { return p.Upstream.Announce(ctx, fleet, b) })
+}
+
+func (u upstream) Routes(ctx context.Context, fleet httpapi.Fleet, b *fsm.Block, wait time.Duration) []wire.UpstreamRoute {
+	return orZero(call(ctx, u.f, callback{name: "Upstream.Routes", takes: wait + askTime, standby: true},
+		func(ctx context.Context, p *feature.Parts) ([]wire.UpstreamRoute, error) {
+			return p.Upstream.Routes(ctx, fleet, b, wait), nil
+		}))
+}

@@ -1,0 +1,84 @@
+package supervisor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+)
+
+// verdict is the result of feature.Parts.Screen.
+type verdict struct {
+	instead fsm.Op
+	refused *fsm.Error
+	err     error
+}
+
+// screen returns the proxy of Screen. While the feature is unavailable, it fails closed for the feature's own kinds, whose secrets nobody
+// would seal, and open for all other ops. It returns nil if the feature has nothing to check.
+func (f *Feature) screen() func(fsm.Op) (fsm.Op, *fsm.Error, error) {
+	own, hasScreen := f.ownKinds(), f.shape.Screen != nil
+	if len(own) == 0 && !hasScreen {
+		return nil
+	}
+	seesAll := hasScreen && len(f.shape.Screened) == 0
+	return func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
+		var v verdict
+		var unavailable error
+		kind := writtenKind(op)
+		if seesAll || hasScreen && slices.Contains(f.shape.Screened, kind) {
+			v, unavailable = f.callScreen(op)
+		} else if own[kind] {
+			_, unavailable = f.available(false)
+		}
+		if unavailable != nil && (own[kind] || isUndeclared(op)) {
+			// An error instead of a refusal would fail all commands that are appended together with this one, including blocks.
+			return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "the leader can't accept this now: " + unavailable.Error()}, nil
+		}
+		return v.instead, v.refused, v.err
+	}
+}
+
+func (f *Feature) callScreen(op fsm.Op) (verdict, error) {
+	return try(f, callback{name: request + "Screen"}, func(p *feature.Parts) (v verdict) {
+		v.instead, v.refused, v.err = p.Screen(op)
+		return v
+	})
+}
+
+// writtenKind returns what an op writes, in the terms of feature.Parts.Screened; "" for other ops.
+func writtenKind(op fsm.Op) string {
+	switch op := op.(type) {
+	case fsm.PutObject:
+		return op.Kind
+	case fsm.DescribeList:
+		if op.Source != nil && *op.Source != (fsm.ListSource{}) {
+			return feature.ScreenedFeeds
+		}
+	}
+	return ""
+}
+
+// isUndeclared reports whether an op writes an object of a feature outside this module, which can't declare its kinds.
+func isUndeclared(op fsm.Op) bool {
+	put, isPut := op.(fsm.PutObject)
+	_, declared := objects.Lookup(put.Kind)
+	return isPut && !declared
+}
+
+// ownKinds returns the kinds that the feature screens, and those whose types are in its folder. Shared kinds and settings of VMs are not
+// among them, because others write these in one batch with a block or an unblock.
+func (f *Feature) ownKinds() map[string]bool {
+	own := map[string]bool{}
+	for _, kind := range f.shape.Screened {
+		own[kind] = true
+	}
+	for kind := range objects.Kinds() {
+		if strings.Contains(kind.Types[0].PkgPath()+"/", "/feature/"+f.def.Name+"/") && !kind.Lifecycle.FollowsReinstall {
+			own[kind.Name()] = true
+		}
+	}
+	return own
+}
