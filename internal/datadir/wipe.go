@@ -23,7 +23,7 @@ func Wipe(dir string) error {
 		return err
 	}
 	data := []string{"audit", "copies", "public-traffic", "traffic-statements", "reports", "report-originals", "evidence", "record",
-		"apps/images", "apps/logs", "activity.json", "traffic.json", "usual.json"}
+		"apps/images", "apps/logs", "activity.json", "traffic.json", "usual.json", "crash.log", "crashes.json"}
 	if other := foreignDir(dir, data); other != "" {
 		return fmt.Errorf("%s also has %s, so other programs may use it; delete what is Palisade's by hand: %v", dir, other, data)
 	}

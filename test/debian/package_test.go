@@ -346,6 +346,9 @@ func (m *machine) sandbox() {
 		}
 	}
 	// This is the unit's setting, because the machine on which the tests run may not allow a process to lower its score.
+	if got := m.property("palisade.service", "MemoryMax"); got != "4294967296" {
+		m.t.Errorf("MemoryMax is %s", got)
+	}
 	if got := m.property("palisade.service", "OOMScoreAdjust"); got != "-900" {
 		m.t.Errorf("OOMScoreAdjust is %s", got)
 	}

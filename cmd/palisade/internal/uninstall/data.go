@@ -52,7 +52,7 @@ func deleteNodeFiles(root *os.Root) error {
 		}
 	}
 	return deleteMatches(root, "boot/times-blocks.json", "boot/times-lists.json", "raft", "raft.aside-*", "raft.fresh", ".forming-*",
-		"bypass", "bypass.ended", "watch-only", "formed", "restore.json", "seal.key", "seal.key.staged",
+		"bypass", "bypass.ended", "watch-only", "formed", "restore.json", "seal.key", "seal.key.staged", "crash.log", "crashes.json",
 		"identity", datadir.RetiredMark) // last, so that the step can be repeated
 }
 
