@@ -46,6 +46,8 @@ type NodeConfig struct {
 	Guards []configtype.Network `toml:"guards"`
 	// WatchOnly makes this node touch no packet, whatever the fleet's setting is.
 	WatchOnly bool `toml:"watch_only"`
+	// DisabledFeatures names the features that do not run on this node. Their data and their restrictions in the kernel stay.
+	DisabledFeatures []string `toml:"disabled_features"`
 }
 
 // ClusterConfig configures how this node communicates with the others.

@@ -41,6 +41,7 @@ func (c *Config) validate() error {
 			bad(fmt.Sprintf("node.guards[%d]", i), "%s has host bits set; the prefix would be %s", g, masked)
 		}
 	}
+	validateDisabled(c.Node.DisabledFeatures, c.Features, bad)
 	c.Cluster.validate(bad)
 	const mostDays = 36_500
 	if c.Audit.KeepDays < 1 || c.Audit.KeepDays > mostDays {

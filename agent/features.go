@@ -8,15 +8,18 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/palisade/palisade/agent/internal/lifecycle"
+	"github.com/palisade/palisade/agent/internal/supervisor"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -47,6 +50,20 @@ func section(cfg *Config, features []feature.Feature) (into any, done func()) {
 	return file.Interface(), func() {
 		for i, v := range from {
 			v.Set(file.Elem().Field(i))
+		}
+	}
+}
+
+// validateDisabled checks the names in node.disabled_features.
+func validateDisabled(disabled []string, features []feature.Feature, bad func(key, format string, args ...any)) {
+	var names []string
+	for _, f := range features {
+		names = append(names, f.Name)
+	}
+	slices.Sort(names)
+	for _, name := range disabled {
+		if !slices.Contains(names, name) {
+			bad("node.disabled_features", "%q is not one of %s", name, strings.Join(names, ", "))
 		}
 	}
 }
@@ -158,7 +175,7 @@ func (p *featureParts) arriving() func(ctx context.Context, vm inventory.VM, fro
 }
 
 // newFeatures creates the parts of all features.
-func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
+func (w *wiring) newFeatures(ctx context.Context, h *host, t *kernelTables) *featureParts {
 	out := &featureParts{answers: answers{}, details: map[string]*httpapi.VMDetail{}}
 	publish := func(s *feature.Samples) { // called by loops only, so all features are known by then
 		for _, take := range out.samples {
@@ -172,8 +189,9 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 	maps.Copy(out.answers, w.reports.Answers())
 	loops := reconcile.NewMonitor(w.metrics)
 	out.checks = append(out.checks, loops.Problem())
+	var all []*supervisor.Feature
 	for _, f := range append([]feature.Feature{lifecycle.New()}, w.cfg.Features...) {
-		p := f.New(feature.Node{
+		node := feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,
 			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports,
@@ -188,7 +206,14 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 			Hypervisor:   &out.host,
 			Steps:        func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
 			SettingKinds: out.settingKinds,
+		}
+		supervised := supervisor.New(ctx, f, supervisor.Options{
+			Node: node, Loops: loops, AsLeader: m.asLeader,
+			Disabled: slices.Contains(w.cfg.Node.DisabledFeatures, f.Name), SafeUntil: w.crashes.SafeUntil,
 		})
+		all = append(all, supervised)
+		w.planFeature(f.Name, supervised, h, t)
+		p := supervised.Parts()
 		maps.Copy(out.answers, p.Answers)
 		maps.Copy(limits.byKind, p.MaxObjects)
 		w.reports.Add(p.Reported)
@@ -232,19 +257,22 @@ func (w *wiring) newFeatures(h *host, t *kernelTables) *featureParts {
 		if p.VMDetail != nil {
 			out.details[f.Name] = p.VMDetail
 		}
-		for _, of := range p.Reconcilers {
-			w.plan.add(stageKernel, f.Name+" "+of.Tables, h.enforcer.Reconcile(of, w.log.With("room", f.Name)))
-		}
-		for _, r := range p.Restrictions {
-			w.addRestriction(r, h, t, w.log.With("room", f.Name))
-		}
 		out.checks = append(out.checks, p.Problems...)
-		for _, l := range p.Loops {
-			w.plan.add(stageFleet, f.Name+" "+l.Name, m.afterLoad(loops.Observe(f.Name, l)))
-		}
-		for _, l := range p.Leading {
-			w.plan.add(stageFleet, f.Name+" "+l.Name, m.asLeader(loops.Observe(f.Name, l)))
-		}
 	}
+	out.checks = append(out.checks, supervisor.Problems(all)...)
 	return out
+}
+
+// planFeature adds the loops of a feature to the plan.
+func (w *wiring) planFeature(name string, f *supervisor.Feature, h *host, t *kernelTables) {
+	log := w.log.With("room", name)
+	enforce := f.Enforcing(
+		func(r restrict.Any) func(context.Context) error { return w.restrictionLoop(r, h, t, log) },
+		func(r feature.Reconciler) func(context.Context) error { return h.enforcer.Reconcile(r, log) },
+	)
+	w.plan.add(stageBoot, name, f.Run)
+	if enforce != nil {
+		w.plan.add(stageKernel, name+" tables", enforce)
+	}
+	w.plan.add(stageFleet, name+" loops", w.member.afterLoad(f.RunLoops))
 }

@@ -49,6 +49,14 @@ func TestAFeatureHasASectionOfTheConfigFile(t *testing.T) {
 	}
 }
 
+func TestOnlyAKnownFeatureCanBeDisabled(t *testing.T) {
+	text := strings.Replace(goodConfig, "[node]\n", "[node]\ndisabled_features = ['paint', 'pain']\n", 1)
+	_, err := parseConfig([]byte(text), feature.Feature{Name: "paint"})
+	if err == nil || err.Error() != `node.disabled_features: "pain" is not one of paint` {
+		t.Errorf("%v", err)
+	}
+}
+
 func TestALoopRunsWhileItsNodeLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool

@@ -17,7 +17,6 @@ import (
 	"github.com/coreos/go-systemd/v22/activation"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/agent/certs"
 	"github.com/palisade/palisade/httpapi"
 )
 
@@ -38,66 +37,46 @@ func activated() []*os.File {
 
 // listenAPI opens the TCP listeners of the API, which all use TLS. They stay open after ctx ends. listenAPI leaves the passed sockets open,
 // so that the next call can use them.
-func listenAPI(ctx context.Context, address string, conf *tls.Config, passed []*os.File) ([]net.Listener, error) {
+func (w *wiring) listenAPI(ctx context.Context, conf *tls.Config) ([]net.Listener, error) {
 	var lns []net.Listener
-	for i, f := range passed {
+	for i, f := range w.passed {
 		ln, err := net.FileListener(f)
 		if err != nil {
 			closeAll(lns)
 			return nil, fmt.Errorf("socket %d passed by the service manager is not a listening socket: %w", i, err)
 		}
-		lns = append(lns, ln)
+		lns = append(lns, tls.NewListener(ln, conf))
 	}
-	if address != "" {
-		ln, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
-		if err != nil {
-			closeAll(lns)
-			return nil, fmt.Errorf("api.listen: %w", err)
-		}
-		lns = append(lns, ln)
-	}
-	for i, ln := range lns {
-		lns[i] = tls.NewListener(ln, conf)
+	if address := w.cfg.API.Listen; address != "" {
+		lns = append(lns, w.optional.listen(ctx, "api.listen", address, conf))
 	}
 	return lns, nil
 }
 
 // listenCallers opens the listeners that features have for their own kinds of callers, such as lent machines, and returns the callers of
-// all features. undo closes the listeners.
-func listenCallers(ctx context.Context, features []callersOf, conf *tls.Config) (all []*httpapi.Callers, undo func(), err error) {
-	var lns []net.Listener
-	undo = func() { closeAll(lns) }
+// all features.
+func (w *wiring) listenCallers(ctx context.Context, features []callersOf, conf *tls.Config) (all []*httpapi.Callers) {
 	for _, c := range features {
 		if c.address != "" {
-			ln, err := new(net.ListenConfig).Listen(ctx, "tcp", c.address)
-			if err != nil {
-				undo()
-				return nil, nil, fmt.Errorf("%s.listen: %w", c.feature, err)
-			}
-			c.Listener = tls.NewListener(ln, conf)
-			lns = append(lns, c.Listener)
+			c.Listener = w.optional.listen(ctx, c.feature+".listen", c.address, conf)
+			w.plan.undo = append(w.plan.undo, func() { _ = c.Listener.Close() })
 		}
 		all = append(all, c.Callers)
 	}
-	return all, undo, nil
+	return all
 }
 
 // listenCustomers opens the listener for the hoster's customers, if the config file asks for one. conf is used unless the listener has a
 // certificate of its own.
-func (w *wiring) listenCustomers(ctx context.Context, c *httpapi.Customers, conf *tls.Config) error {
+func (w *wiring) listenCustomers(ctx context.Context, c *httpapi.Customers, conf *tls.Config) {
 	if c == nil || c.Address == "" {
-		return nil
+		return
 	}
 	if c.TLSCert != "" {
-		conf = certs.TLS(certs.NewFile(w.log.With("room", "customer"), c.TLSCert, c.TLSKey).Get)
+		conf = w.certificate("customer", c.TLSCert, c.TLSKey)
 	}
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
-	if err != nil {
-		return fmt.Errorf("customer.listen: %w", err)
-	}
-	c.Listener = tls.NewListener(ln, conf)
-	w.plan.undo = append(w.plan.undo, func() { _ = ln.Close() })
-	return nil
+	c.Listener = w.optional.listen(ctx, "customer.listen", c.Address, conf)
+	w.plan.undo = append(w.plan.undo, func() { _ = c.Listener.Close() })
 }
 
 // listenSocket opens the Unix socket for the local command line, which only root can use. It replaces the socket file of a process that has

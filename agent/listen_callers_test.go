@@ -5,8 +5,10 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestAFeatureHasAListenerForItsCallers(t *testing.T) {
@@ -15,21 +17,29 @@ func TestAFeatureHasAListenerForItsCallers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	own, plain := &httpapi.Callers{Kind: "host"}, &httpapi.Callers{Kind: "guest"}
-	features := []callersOf{{own, "apps", "127.0.0.1:0"}, {plain, "guests", ""}}
-	all, undo, err := listenCallers(t.Context(), features, &tls.Config{})
-	if err != nil || len(all) != 2 || own.Listener == nil || plain.Listener != nil {
-		t.Fatalf("%v, %v", all, err)
+	busy, plain := &httpapi.Callers{Kind: "host"}, &httpapi.Callers{Kind: "guest"}
+	w, address := &wiring{}, taken.Addr().String()
+	all := w.listenCallers(t.Context(), []callersOf{{busy, "apps", address}, {plain, "guests", ""}}, &tls.Config{})
+	if len(all) != 2 || busy.Listener == nil || plain.Listener != nil {
+		t.Fatalf("%v", all)
 	}
-	undo()
-	if _, err := own.Listener.Accept(); err == nil {
+	go func() { _ = w.optional.run(t.Context()) }()
+	problem := func() string { return w.optional.problem().Look(time.Now()) }
+	wait.Until(t, "the busy port is reported", func() bool { return strings.HasPrefix(problem(), "apps.listen does not work: ") })
+	_ = taken.Close()
+	wait.Until(t, "the port is bound", func() bool { return problem() == "" })
+	client, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	accepted, err := busy.Listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer accepted.Close()
+	w.plan.discard()
+	if _, err := busy.Listener.Accept(); err == nil {
 		t.Error("the listener is still open")
-	}
-	features[1].address = taken.Addr().String()
-	if _, _, err := listenCallers(t.Context(), features, &tls.Config{}); err == nil || !strings.HasPrefix(err.Error(), "guests.listen: ") {
-		t.Errorf("an address that is in use: %v", err)
-	}
-	if _, err := own.Listener.Accept(); err == nil {
-		t.Error("the listener of the other feature is still open")
 	}
 }

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+	"crypto/x509"
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
@@ -47,29 +49,35 @@ func (c *OIDCConfig) validate(bad func(key, format string, args ...any)) {
 	}
 }
 
-// newOIDC returns nil if no provider is configured.
-func newOIDC(c OIDCConfig) (*login.OIDC, error) {
+// readFiles implements login.OIDCOptions.Load.
+func (c *OIDCConfig) readFiles() (secret string, roots *x509.CertPool, err error) {
+	if c.ClientSecretFile != "" {
+		if secret, err = files.ReadSecret(c.ClientSecretFile); err != nil {
+			return "", nil, fmt.Errorf("api.oidc.client_secret_file: %w", err)
+		}
+	}
+	if c.CAFile != "" {
+		if roots, err = files.ReadCertPool(c.CAFile); err != nil {
+			return "", nil, fmt.Errorf("api.oidc.ca_file: %w", err)
+		}
+	}
+	return secret, roots, nil
+}
+
+// newOIDC returns nil if no provider is configured. Its files are read, and the provider is contacted, as an optional part.
+func newOIDC(c OIDCConfig, optional *optionalParts) (*login.OIDC, error) {
 	if c.Issuer == "" {
 		return nil, nil //nolint:nilnil // no provider is a valid choice, and no error
 	}
 	o := c.options()
-	if c.ClientSecretFile != "" {
-		secret, err := files.ReadSecret(c.ClientSecretFile)
-		if err != nil {
-			return nil, fmt.Errorf("api.oidc.client_secret_file: %w", err)
-		}
-		o.ClientSecret = secret
-	}
-	if c.CAFile != "" {
-		roots, err := files.ReadCertPool(c.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf("api.oidc.ca_file: %w", err)
-		}
-		o.RootCAs = roots
-	}
+	o.Load = c.readFiles
 	p, err := login.NewOIDC(o)
 	if err != nil {
 		return nil, fmt.Errorf("api.oidc: %w", err)
 	}
+	optional.add("api.oidc", func(ctx context.Context) error {
+		_, _, err := p.Begin(ctx) // a login that is never finished leaves nothing behind
+		return err
+	})
 	return p, nil
 }

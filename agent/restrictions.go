@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // loadRestrictions brings the saved restrictions of all features into the kernel. One that fails does not stop the others.
@@ -25,7 +26,7 @@ func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error
 		all = append(all, f.New(feature.Node{}).Restrictions...)
 	}
 	for _, r := range all {
-		measures, failure := r.Boot(ctx, kernel.Open(r.Names().Table), cfg.bootDir())
+		measures, failure := bootRestriction(ctx, r, restrict.Options{Kernel: kernel.Open(r.Names().Table), Dir: cfg.bootDir(), Log: o.Logger})
 		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("load %s: %w", r.Names().Title, failure))
 		}
@@ -36,20 +37,28 @@ func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error
 	return errors.Join(err, kernel.Close())
 }
 
-// addRestriction makes the agent enforce a restriction of a feature.
-func (w *wiring) addRestriction(r restrict.Any, h *host, t *kernelTables, log *slog.Logger) {
-	name := r.Names().Table
-	w.plan.add(stageBoot, "saved "+name, r.Save)
-	w.plan.add(stageKernel, "restriction "+name, h.enforcer.Restrict(r, restrict.Options{
-		Kernel: passiveTable{t.declared.Open(name), t.passive}, Dir: w.cfg.bootDir(), Links: h.links, Now: time.Now, Log: log,
-	}))
+// bootRestriction loads one restriction. A saved measure on which the feature panics or hangs must not keep the agent from starting.
+func bootRestriction(ctx context.Context, r restrict.Any, o restrict.Options) (measures int, err error) {
+	scope := supervise.NewScope(r.Names().Table, o.Log) //nolint:contextcheck // it ends with this function
+	defer scope.Close()
+	return supervise.Call(ctx, scope, supervise.Callback{Name: "Boot", Takes: supervise.Deadline},
+		func(ctx context.Context) (int, error) { return r.Boot(ctx, o.Kernel, o.Dir) })
+}
+
+// restrictionLoop returns the loop that enforces a restriction.
+func (w *wiring) restrictionLoop(r restrict.Any, h *host, t *kernelTables, log *slog.Logger) func(context.Context) error {
+	return h.enforcer.Restrict(r, restrict.Options{
+		Kernel: passiveTable{t.declared.Open(r.Names().Table), t.passive}, Dir: w.cfg.bootDir(), Links: h.links, Now: time.Now, Log: log,
+	})
 }
 
 // addProxyPorts makes the agent apply blocks to the proxy devices of VMs.
 func (w *wiring) addProxyPorts(h *host, t *kernelTables) {
 	store := w.member.store
 	state := func() (*fsm.View, enforce.Local) { return store.View(), h.enforcer.Local() }
-	w.addRestriction(proxyports.New(state), h, t, w.log.With("room", "proxies"))
+	r := proxyports.New(state)
+	w.plan.add(stageBoot, "saved proxies", r.Save)
+	w.plan.add(stageKernel, "proxies", w.restrictionLoop(r, h, t, w.log.With("room", "proxies")))
 }
 
 // passiveTable makes the tables dormant or active, as the passive.Switch requires, before it changes those of a restriction.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent/certs"
 	"github.com/palisade/palisade/agent/guests"
+	"github.com/palisade/palisade/agent/internal/crashes"
 	"github.com/palisade/palisade/agent/schedule"
 	"github.com/palisade/palisade/agent/trail"
 	"github.com/palisade/palisade/agent/watchdog"
@@ -36,6 +37,9 @@ type wiring struct {
 	plan    plan            // what runs
 	vitals  watchdog.Vitals // functions that the watchdog calls; each step sets those of its own parts
 	metrics *prometheus.Registry
+
+	optional optionalParts
+	crashes  *crashes.Recorder
 }
 
 // wire creates all parts, each after those that it needs, and returns the plan by which they run. It starts none of them, but it begins to
@@ -52,6 +56,9 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	if err != nil {
 		return nil, err
 	}
+	w.crashes = crashes.Start(a.cfg.DataDir, a.log)
+	w.plan.closeLater(w.crashes)
+	w.plan.add(stageBoot, "memory", w.crashes.WatchMemory)
 	hooks := new(callbacks)
 	if w.member, err = w.newMember(id, hooks, fatal); err != nil {
 		return nil, err
@@ -68,7 +75,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		return nil, err
 	}
 	w.reports = w.newExchange()
-	features := w.newFeatures(h, t) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
+	features := w.newFeatures(ctx, h, t) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
 	hooks.screen = features.screen
 	observer, err := w.newObserver(h, features)
 	if err != nil {
@@ -84,7 +91,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		view: w.member.store.View, discarded: features.discarded,
 	}
 	hooks.answer = report.Report
-	provider, err := newOIDC(a.cfg.API.OIDC)
+	provider, err := newOIDC(a.cfg.API.OIDC, &w.optional)
 	if err != nil {
 		return nil, err
 	}
@@ -92,14 +99,9 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		cfg: a.cfg, version: a.version, member: w.member, host: h, tables: t, problems: health.Problems,
 		metrics: w.metrics, recent: a.recent, scrub: logs.NewScrubber(),
 	}
-	callers, hangUp, err := listenCallers(ctx, features.callers, certs.TLS(l.own.Get))
-	if err != nil {
-		return nil, err
-	}
-	w.plan.undo = append(w.plan.undo, hangUp)
-	if err := w.listenCustomers(ctx, features.customers, l.tls); err != nil {
-		return nil, err
-	}
+	callers := w.listenCallers(ctx, features.callers, certs.TLS(l.own.Get))
+	w.listenCustomers(ctx, features.customers, l.tls)
+	w.plan.add(stageAPI, "optional parts", w.optional.run)
 	m := w.member
 	api, err := httpapi.New(httpapi.Options{
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
@@ -135,16 +137,15 @@ func (w *wiring) openListeners(ctx context.Context) (l listeners, err error) {
 	if l.own, err = certs.NewFleet(filepath.Join(w.cfg.DataDir, identityDir)); err != nil {
 		return l, err
 	}
-	certificate := l.own.Get
+	l.tls = certs.TLS(l.own.Get)
 	if w.cfg.API.TLSCert != "" {
-		certificate = certs.NewFile(w.log.With("room", "api"), w.cfg.API.TLSCert, w.cfg.API.TLSKey).Get
+		l.tls = w.certificate("api", w.cfg.API.TLSCert, w.cfg.API.TLSKey)
 	}
 	if l.socket, err = listenSocket(ctx, w.cfg.API.Socket); err != nil {
 		return l, err
 	}
 	w.plan.undo = append(w.plan.undo, func() { _ = l.socket.Close() })
-	l.tls = certs.TLS(certificate)
-	if l.tcp, err = listenAPI(ctx, w.cfg.API.Listen, l.tls, w.passed); err != nil {
+	if l.tcp, err = w.listenAPI(ctx, l.tls); err != nil {
 		return l, err
 	}
 	w.plan.undo = append(w.plan.undo, func() { closeAll(l.tcp) })

@@ -42,6 +42,9 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 		if err := openNamedFiles(cfg, all); err != nil {
 			return fmt.Errorf("%s: %w", c.Config, err)
 		}
+		if err := checkOptionalParts(ctx, cfg); err != nil {
+			return fmt.Errorf("%s: %w", c.Config, err)
+		}
 		printf(g, "%s is valid\n", c.Config)
 		return nil
 	}
