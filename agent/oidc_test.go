@@ -37,7 +37,8 @@ func TestOIDCConfig(t *testing.T) {
 	if err := os.Chmod(secret, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := cfg.API.OIDC.readFiles(); err == nil || !strings.Contains(err.Error(), "chmod 600") || strings.Contains(err.Error(), "CANARY") {
+	_, _, err = cfg.API.OIDC.readFiles()
+	if err == nil || !strings.Contains(err.Error(), "chmod 600") || strings.Contains(err.Error(), "CANARY") {
 		t.Errorf("a secret that others can read: %v", err)
 	}
 	if err := os.WriteFile(secret, []byte("CANARY\nSECRET\n"), 0o600); err != nil {
