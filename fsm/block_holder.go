@@ -133,7 +133,7 @@ func (a *applier) noteHolderChange(old, vm *VM) {
 	}
 }
 
-// followHolders updates the blocks on the noted addresses. It runs at the end of the entry that changed the VMs. So no node ever has a state
+// followHolders updates the blocks on the noted addresses. It runs at the end of the entry that changed the VMs. So no node has a state
 // in which the block applies to the next customer, and the order of the ops in a batch does not matter.
 func (a *applier) followHolders() {
 	for _, p := range a.changedHands {

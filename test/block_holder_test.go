@@ -39,7 +39,7 @@ func TestABlockOnAnAddressLastsWhileItsCustomerHasIt(t *testing.T) {
 	run("vm", "set", "guest1", "--owner", "ann")
 	text := run("block", "add", guest.Addr.String(), "--while-held", "--wait", "--timeout", "60s")
 	blocked := time.Now()
-	if !strings.Contains(text, "while account ann has the address") {
+	if !strings.Contains(text, "while ann has the address") {
 		t.Errorf("the answer does not name the customer: %s", text)
 	}
 

@@ -384,6 +384,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // in virtual time: lets the requests for receipts time out
 	return fixtureAPI{server.Handler()}
 }
 

@@ -1,9 +1,12 @@
 package browser
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/palisade/palisade/httpapi/client"
 )
 
 func TestSlowABlockOnACustomersAddressIsForThatCustomerByDefault(t *testing.T) {
@@ -24,7 +27,11 @@ func TestSlowABlockOnACustomersAddressIsForThatCustomerByDefault(t *testing.T) {
 		}
 		b.click("Block now")
 		b.until("it is in force", `document.querySelector('dialog[open] [data-receipts=complete]')`)
-		if made := blocks(t, l, "active"); len(made) != 1 || (made[0].Holder != nil) != keepDefault {
+		var active struct{ Items []client.Block }
+		if err := l.Call(t.Context(), "node-1", http.MethodGet, "/v1/blocks?state=active", nil, &active); err != nil {
+			t.Fatal(err)
+		}
+		if made := active.Items; len(made) != 1 || (made[0].Holder != nil) != keepDefault {
 			t.Errorf("with the option %t, the blocks are %+v", keepDefault, made)
 		}
 		b.click("Close")
