@@ -63,6 +63,9 @@ func TestAnEntryArrivesThatTakesLongerThanTheTimeouts(t *testing.T) {
 				}
 			}).start().ready()
 			f.leader().appendPadded(1, 1500<<10)
+			if name == "voter" {
+				f.nodes[1].stop() // the next commit needs the slow voter's acknowledgement
+			}
 			f.agree(f.leader().propose(declare("vm", "alice")).Index)
 		})
 	}
