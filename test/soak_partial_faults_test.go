@@ -154,7 +154,7 @@ func (l *lab) impairNetwork(t *testing.T, node string, fault networkFault) {
 	if fault.backlog {
 		l.uploadBacklog(t, l.but(node)[0])
 	}
-	l.checkProgress(t, node, since)
+	t.Run("first block", func(t *testing.T) { l.checkProgress(t, node, since) }) // its flows must free their ports
 	// The first block may have slipped through a connection that had not timed out yet.
 	const connectionTimeout = 10 * time.Second
 	rest(connectionTimeout - time.Since(since))
