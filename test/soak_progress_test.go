@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,9 @@ const progressLimit = time.Minute
 // progressProblems say that a node may lack blocks. Others, such as a busy CPU, must not satisfy checkProgress.
 var progressProblems = []string{"node_silent", "no_quorum", "state_behind", "kernel_behind"}
 
+// progressChecks gives each check another sender, because a faulty node may have missed the end of the last block.
+var progressChecks atomic.Uint32
+
 // checkProgress blocks a new sender through a healthy node, while another node has had a fault since the given time. The block must work
 // on the healthy node. On the faulty one, it must work too, or the healthy node's status must name that node.
 func (l *lab) checkProgress(t *testing.T, faulty string, since time.Time) {
@@ -28,7 +32,7 @@ func (l *lab) checkProgress(t *testing.T, faulty string, since time.Time) {
 	healthy := l.but(faulty)[0]
 	api, f := l.Clients[healthy], l.Flows(t)
 	sender, _ := l.Ends(t, fleet.Outside)
-	sender.Addr = netip.MustParseAddr("192.0.2.98")
+	sender.Addr = netip.AddrFrom4([4]byte{192, 0, 2, byte(160 + progressChecks.Add(1)%32)})
 	prefix := sender.Addr.String() + "/32"
 	l.run(t, fleet.Outside, "ip", "address", "replace", prefix, "dev", "lo")
 	flowTo := func(node string) *probe.Flow { // no other node is on its path, so only this node's kernel can stop it
