@@ -119,7 +119,7 @@ func printVM(t feature.Terminal, v *client.VM) error {
 	}
 	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(text.Labelled(v.Name, v.Label)), v.State, location)
 	printf(t, "  owner      %s\n", cell(text.Labelled(v.Owner, v.OwnerLabel)))
-	if v.Unconfirmed {
+	if v.OwnerUnconfirmed {
 		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor ls\n")
 	}
 	if !v.ArchivedAt.IsZero() {

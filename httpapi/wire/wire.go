@@ -178,35 +178,35 @@ type Sighting struct {
 
 // VM is a virtual machine.
 type VM struct {
-	ID           string            `json:"id"`
-	Name         string            `json:"name"`
-	Kind         string            `json:"kind" doc:"kvm, openvz or netns; empty while only declared"`
-	Node         string            `json:"node" doc:"Node it runs or last ran on, empty if never seen"`
-	Destination  string            `json:"destination,omitempty" doc:"Node to which it is migrating"`
-	Migration    *Migration        `json:"migration,omitempty" doc:"The last migration; absent if there was none"`
-	Owner        string            `json:"owner"`
-	State        string            `json:"state" enum:"declared,running,migrating,stopped,lost,gone" doc:"lost: its node was retired. gone: its hypervisor no longer has it, and its addresses are free for others"`
-	GoneAt       time.Time         `json:"gone_at,omitzero" doc:"Since when it is gone"`
-	ArchivedAt   time.Time         `json:"archived_at,omitzero" doc:"Since when it is in the archive of deleted VMs"`
-	Life         uint64            `json:"life,omitempty" doc:"Changes when the id goes to another customer's VM. Missing for VMs that were registered before version 0.7"`
-	OriginalID   string            `json:"original_id,omitempty" doc:"The id that an archived VM had before another customer's VM got it"`
-	Unconfirmed  bool              `json:"unconfirmed,omitempty" doc:"It has the id of an earlier VM, whose blocks and settings apply until an owner or a person decides; see GET /v1/successors"`
-	Absent       bool              `json:"absent,omitempty" doc:"It is gone, but does not count as deleted: it may be shelved or powered off"`
-	Epoch        uint64            `json:"epoch"`
-	Revision     uint64            `json:"revision" doc:"Log index of the last change; the ETag"`
-	NICs         []NIC             `json:"nics" nullable:"false"`
-	Devices      []Device          `json:"devices,omitempty" nullable:"false" doc:"Other devices that can carry traffic. That traffic is not counted. Harmless devices are not listed"`
-	Addresses    []string          `json:"addresses" nullable:"false" doc:"All addresses: declared, assigned and observed"`
-	Declared     []string          `json:"declared" nullable:"false" doc:"Addresses and prefixes declared through the API"`
-	Assignments  []AssignedAddress `json:"assignments,omitempty" nullable:"false" doc:"Addresses that a platform has given to it"`
-	Overruled    []string          `json:"overruled,omitempty" nullable:"false" doc:"Declared addresses that have no effect, because a platform controls them"`
-	Label        string            `json:"label,omitempty" doc:"Its name on the platform. The customer chooses it, so it is never accepted as a target"`
-	OwnerLabel   string            `json:"owner_label,omitempty" doc:"The name of its project on the platform"`
-	Blocked      bool              `json:"blocked" doc:"At least one active block applies to it, completely or in part"`
-	Blocks       []string          `json:"blocks" nullable:"false" doc:"Ids of the active blocks that stop any of its packets: on the VM, on its account, on one of its addresses, or on another VM with one of its addresses"`
-	OtherReasons bool              `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's role may not read. These blocks are not in blocks, and their effects are not in restriction"`
-	Restriction  Restriction       `json:"restriction"`
-	Sighting     *Sighting         `json:"sighting,omitempty" doc:"Where it is by gossip, if that is newer than the log"`
+	ID               string            `json:"id"`
+	Name             string            `json:"name"`
+	Kind             string            `json:"kind" doc:"kvm, openvz or netns; empty while only declared"`
+	Node             string            `json:"node" doc:"Node it runs or last ran on, empty if never seen"`
+	Destination      string            `json:"destination,omitempty" doc:"Node to which it is migrating"`
+	Migration        *Migration        `json:"migration,omitempty" doc:"The last migration; absent if there was none"`
+	Owner            string            `json:"owner"`
+	State            string            `json:"state" enum:"declared,running,migrating,stopped,lost,gone" doc:"lost: its node was retired. gone: its hypervisor no longer has it, and its addresses are free for others"`
+	GoneAt           time.Time         `json:"gone_at,omitzero" doc:"Since when it is gone"`
+	ArchivedAt       time.Time         `json:"archived_at,omitzero" doc:"Since when it is in the archive of deleted VMs"`
+	Life             uint64            `json:"life,omitempty" doc:"Changes when the id goes to another customer's VM. Missing for VMs that were registered before version 0.7"`
+	OriginalID       string            `json:"original_id,omitempty" doc:"The id that an archived VM had before another customer's VM got it"`
+	OwnerUnconfirmed bool              `json:"owner_unconfirmed,omitempty" doc:"It has the id of an earlier VM, whose blocks and settings apply until an owner or a person decides; see GET /v1/successors"`
+	Absent           bool              `json:"absent,omitempty" doc:"It is gone, but does not count as deleted: it may be shelved or powered off"`
+	Epoch            uint64            `json:"epoch"`
+	Revision         uint64            `json:"revision" doc:"Log index of the last change; the ETag"`
+	NICs             []NIC             `json:"nics" nullable:"false"`
+	Devices          []Device          `json:"devices,omitempty" nullable:"false" doc:"Other devices that can carry traffic. That traffic is not counted. Harmless devices are not listed"`
+	Addresses        []string          `json:"addresses" nullable:"false" doc:"All addresses: declared, assigned and observed"`
+	Declared         []string          `json:"declared" nullable:"false" doc:"Addresses and prefixes declared through the API"`
+	Assignments      []AssignedAddress `json:"assignments,omitempty" nullable:"false" doc:"Addresses that a platform has given to it"`
+	Overruled        []string          `json:"overruled,omitempty" nullable:"false" doc:"Declared addresses that have no effect, because a platform controls them"`
+	Label            string            `json:"label,omitempty" doc:"Its name on the platform. The customer chooses it, so it is never accepted as a target"`
+	OwnerLabel       string            `json:"owner_label,omitempty" doc:"The name of its project on the platform"`
+	Blocked          bool              `json:"blocked" doc:"At least one active block applies to it, completely or in part"`
+	Blocks           []string          `json:"blocks" nullable:"false" doc:"Ids of the active blocks that stop any of its packets: on the VM, on its account, on one of its addresses, or on another VM with one of its addresses"`
+	OtherReasons     bool              `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's role may not read. These blocks are not in blocks, and their effects are not in restriction"`
+	Restriction      Restriction       `json:"restriction"`
+	Sighting         *Sighting         `json:"sighting,omitempty" doc:"Where it is by gossip, if that is newer than the log"`
 	// DoNotBlockUntil is zero if it was not set for the VM itself.
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused"`
 	SourceGuard     string    `json:"source_guard" enum:"on,off,inherit" doc:"Anti-spoofing: whether it can only use its registered addresses. inherit: as the fleet's settings say"`

@@ -97,7 +97,7 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipt
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
 		Owner: vm.ConfirmedOwner(), DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
 		State: string(vm.State), GoneAt: vm.GoneAt, Epoch: vm.Epoch, Revision: vm.Revision,
-		ArchivedAt: vm.ArchivedAt, Life: vm.Life, OriginalID: vm.OriginalID, Unconfirmed: vm.Predecessor != nil,
+		ArchivedAt: vm.ArchivedAt, Life: vm.Life, OriginalID: vm.OriginalID, OwnerUnconfirmed: vm.Predecessor != nil,
 		NICs:     make([]wire.NIC, 0, len(vm.NICs)),
 		Declared: Each(vm.Declared, PrefixText),
 		Blocks:   []string{},

@@ -75,7 +75,7 @@
     {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}
     {#if notClosed}<p class="notice warn"><Icon name="warn" /><bdi>{t().allVMs.notInForce(visible(notClosed, 200))}</bdi></p>{/if}
-    {#if vm.unconfirmed}<p class="notice warn"><Icon name="warn" /><span>{t().successors.unconfirmed}</span></p>{/if}
+    {#if vm.owner_unconfirmed}<p class="notice warn"><Icon name="warn" /><span>{t().successors.unconfirmed}</span></p>{/if}
     {#if vm.state === 'gone'}<p class="notice warn" data-vm-gone><Icon name="warn" /><span>{t().vms.goneMore} {#if vm.gone_at}<Time at={vm.gone_at} relative />{/if}</span></p>{/if}
     {#if vm.nics.some((n) => !n.enforceable)}<p class="notice bad"><Icon name="warn" /><span>{t().vms.unenforceable(vm.nics.filter((n) => !n.enforceable).map((n) => n.tap || n.mac).join(', '))}</span></p>{/if}
     {#if unenforceable.length}<p class="notice bad"><Icon name="warn" /><bdi>{t().vms.devicesUnenforceable(deviceNames(unenforceable))}</bdi></p>{/if}
