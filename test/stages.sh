@@ -58,7 +58,7 @@ raced() {
 without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
 without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
 without_race+='|AgainstModel|AgainstItsModel|^TestPrefixSet|OldCommandsMakeNothingNew|^Test(Objects|Lists)AreBounded|TheAuditTellsEverything'
-without_race+='|ManyBlocksOnAList|AYearWithoutAnAdmin'
+without_race+='|ManyBlocksOnAList|AYearWithoutAnAdmin|ACrashAfterEveryWrite|ACrashDuringTheRepair'
 # These run their own program in a container, which has no C library for the race detector.
 without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
 
