@@ -88,8 +88,8 @@ func (s *state) reassigned(b *Block) bool {
 
 // isOtherCustomer reports whether a VM that the holder does not own can't be a reinstall of the holder's VM. It fails closed.
 func (s *state) isOtherCustomer(h Holder, vm *VM) bool {
-	if h.Account != "" {
-		return vm.ConfirmedOwner() != ""
+	if h.Account != "" { // a platform's tenant and a billing system's account may be one customer
+		return vm.ConfirmedOwner() != "" && isTenant(vm.Owner) == isTenant(h.Account)
 	}
 	if vm.ID == h.VM {
 		return true // a later life

@@ -99,8 +99,21 @@ func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.Decla
 				account, api.TooNarrow(c, "to choose for which VMs it counts", api.Covering(api.ScopeOperator)))
 		}
 	}
+	if op.Owner != vm.Owner && holdsBlockedAddress(v, vm) {
+		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: op.Owner}
+		return api.ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
+			vm.ID, api.TooNarrow(c, "to change the owner", api.Covering(api.ScopeOperator)))
+	}
 	*op = fsm.DeclareVM{ID: op.ID, Owner: op.Owner, IfRevision: op.IfRevision, OwnerOnly: true}
 	return nil
+}
+
+// holdsBlockedAddress reports whether a sale of the VM would end a block on one of its addresses, see fsm.Block.Holder.
+func holdsBlockedAddress(v *fsm.View, vm *fsm.VM) bool {
+	owner := vm.ConfirmedOwner()
+	return owner != "" && slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool {
+		return slices.ContainsFunc(v.OpenOnAddresses(p), func(b *fsm.Block) bool { return b.Holder != nil && b.Holder.Account == owner })
+	})
 }
 
 // hasPolicy reports whether there is a policy for the VMs of one account.
