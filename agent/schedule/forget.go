@@ -49,7 +49,13 @@ func (f *Forgetter) forget(ctx context.Context, now time.Time) {
 		return
 	}
 	batch := fsm.Batch{Ops: ops[:min(len(ops), fsm.MaxBatchOps)], Atomic: true}
-	if _, err := f.Propose(ctx, fsm.Command{Actor: "schedule:forget", Op: batch}); err != nil && ctx.Err() == nil {
+	res, err := f.Propose(ctx, fsm.Command{Actor: "schedule:forget", Op: batch})
+	for _, r := range append(slices.Clone(res.Items), res) {
+		if r.Err != nil && r.Err.Code != fsm.CodeAborted {
+			err = r.Err
+		}
+	}
+	if err != nil && ctx.Err() == nil {
 		f.Logger.Warn("gone VMs could not be archived; trying again", "vms", len(groups), "after", forgetInterval, "err", err)
 	}
 }
