@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
@@ -102,19 +103,26 @@ func (rec *recorder) follow(ctx context.Context) error {
 			}
 			found = j.changes(events)
 		}
-		if now := rec.node.Now(); now.Sub(rec.tidied) > tidyEvery { // before the write, which needs room for its objects
-			if err := rec.tidy(ctx, now); err != nil {
-				return err
-			}
-			rec.tidied = now
-		}
-		if err := rec.write(ctx, view, found); err != nil {
+		if err := rec.store(ctx, view, found); err != nil {
 			return err
 		}
 		if !loop.Sleep(ctx, pause) {
 			return nil
 		}
 	}
+}
+
+// store tidies the history if that is due, and writes the changes.
+func (rec *recorder) store(ctx context.Context, view *fsm.View, found []tenancy.Change) error {
+	ctx, done := supervise.Watch(ctx, "the history of owners", 0)
+	defer done()
+	if now := rec.node.Now(); now.Sub(rec.tidied) > tidyEvery { // before the write, which needs room for its objects
+		if err := rec.tidy(ctx, now); err != nil {
+			return err
+		}
+		rec.tidied = now
+	}
+	return rec.write(ctx, view, found)
 }
 
 // begin reads the progress, and makes its object first if there is none.

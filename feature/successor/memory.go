@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/supervise"
 )
 
 // remembered is how long a node remembers that a VM came or went. A new VM can come before the old one counts as gone: some panels create
@@ -45,6 +46,7 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 		if err != nil && !errors.Is(err, fsm.ErrCompacted) {
 			return nil // ctx has ended
 		}
+		_, done := supervise.Watch(ctx, "the changes of VMs", 0)
 		news := false
 		if err != nil { // events are missing: compare everything
 			for vm := range view.VMs("") {
@@ -71,6 +73,7 @@ func (m *memory) run(ctx context.Context, n *feature.Node) error {
 			m.forget(view.Time())
 			loop.Wake(m.wake)
 		}
+		done()
 	}
 }
 
