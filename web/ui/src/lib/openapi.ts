@@ -378,6 +378,7 @@ export interface components {
             ends_at?: string;
             exceptions?: components["schemas"]["BlockException"][];
             grace_until?: string;
+            holder?: components["schemas"]["Target"];
             id: string;
             index: number;
             /** @enum {string} */
@@ -459,6 +460,7 @@ export interface components {
             starts_at?: string;
             target: components["schemas"]["Target"];
             upstream?: boolean;
+            while_held?: boolean;
         };
         BlockedBy: {
             block: string;
@@ -646,6 +648,7 @@ export interface components {
             nodes: number;
             pending_blocks: number;
             vms: number;
+            vms_archived?: number;
             vms_gone_expiring?: number;
             vms_gone_kept?: number;
             vms_without_address?: number;
@@ -1032,6 +1035,7 @@ export interface components {
             changed_hands?: components["schemas"]["Tenancy"][];
             count_vms: number;
             guards: components["schemas"]["Guarded"][];
+            holder?: components["schemas"]["Target"];
             names?: string[];
             nodes: string[];
             overlaps: components["schemas"]["Block"][];
@@ -1121,6 +1125,7 @@ export interface components {
             expires_at: string;
             id: string;
             node?: string;
+            remote?: boolean;
             /** @enum {string} */
             state: "open" | "used" | "expired";
             used?: number;
@@ -1132,6 +1137,7 @@ export interface components {
         JoinTokenRequest: {
             again?: boolean;
             node?: string;
+            remote?: boolean;
             ttl?: string;
             uses?: number;
             zone?: string;
@@ -1607,6 +1613,7 @@ export interface components {
             expires_at: string;
             id: string;
             node?: string;
+            remote?: boolean;
             /** @enum {string} */
             state: "open" | "used" | "expired";
             token: string;
@@ -1649,6 +1656,7 @@ export interface components {
             name: string;
             needed_by?: string[] | null;
             problem?: string;
+            remote?: boolean;
             revision: number;
             /** @enum {string} */
             role: "leader" | "voter" | "follower";
@@ -1697,6 +1705,9 @@ export interface components {
             running: number;
             stopped: number;
             vms: number;
+        };
+        NodePatch: {
+            remote: boolean;
         };
         NodeProblem: {
             code: string;
@@ -2671,6 +2682,7 @@ export interface components {
         VM: {
             absent?: boolean;
             addresses: string[];
+            archived_at?: string;
             assignments?: components["schemas"]["AssignedAddress"][];
             blocked: boolean;
             blocks: string[];
@@ -2685,14 +2697,17 @@ export interface components {
             id: string;
             kind: string;
             label?: string;
+            life?: number;
             migration?: components["schemas"]["Migration"];
             name: string;
             nics: components["schemas"]["NIC"][];
             node: string;
+            original_id?: string;
             other_reasons?: boolean;
             overruled?: string[];
             owner: string;
             owner_label?: string;
+            owner_unconfirmed?: boolean;
             restriction: components["schemas"]["Restriction"];
             revision: number;
             sighting?: components["schemas"]["Sighting"];
@@ -2708,6 +2723,7 @@ export interface components {
         VMDetail: {
             absent?: boolean;
             addresses: string[];
+            archived_at?: string;
             assignments?: components["schemas"]["AssignedAddress"][];
             blocked: boolean;
             blocks: string[];
@@ -2725,14 +2741,17 @@ export interface components {
             id: string;
             kind: string;
             label?: string;
+            life?: number;
             migration?: components["schemas"]["Migration"];
             name: string;
             nics: components["schemas"]["NIC"][];
             node: string;
+            original_id?: string;
             other_reasons?: boolean;
             overruled?: string[];
             owner: string;
             owner_label?: string;
+            owner_unconfirmed?: boolean;
             pending: components["schemas"]["Block"][];
             restriction: components["schemas"]["Restriction"];
             revision: number;
@@ -2786,6 +2805,7 @@ export interface components {
             node?: string;
             owner?: string;
             state: string;
+            unconfirmed?: boolean;
         };
         VMRequest: {
             addresses?: string[];
@@ -3221,6 +3241,7 @@ export type NodeCores = components["schemas"]["NodeCores"];
 export type NodeExplanation = components["schemas"]["NodeExplanation"];
 export type NodeHealth = components["schemas"]["NodeHealth"];
 export type NodeOverview = components["schemas"]["NodeOverview"];
+export type NodePatch = components["schemas"]["NodePatch"];
 export type NodeProblem = components["schemas"]["NodeProblem"];
 export type NodeRecord = components["schemas"]["NodeRecord"];
 export type NodeRouter = components["schemas"]["NodeRouter"];
