@@ -60,9 +60,9 @@ func TestObjectsEndAsTheirKindsDeclare(t *testing.T) {
 		wantEnded("they were written", "exception/late")
 
 		f.Apply(fsm.DeclareVM{ID: "sold", Owner: "bob"})
-		wantEnded("a sale", "exception/sold")
+		wantEnded("a sale", "exception/sold", "ceilings/vm:sold", "policy/sold")
 		f.Apply(fsm.ForgetVM{ID: "deleted"})
-		wantEnded("a deletion", "exception/deleted", "quota/vm:deleted", "ceilings/vm:deleted")
+		wantEnded("a deletion", "exception/deleted", "quota/vm:deleted", "ceilings/vm:deleted", "policy/deleted")
 		time.Sleep(time.Minute - time.Second)
 		wantEnded("59 seconds")
 		time.Sleep(time.Second)
