@@ -150,7 +150,7 @@ func TestEachProblemHasARussianName(t *testing.T) {
 		if name := string(code[1]); russianProblems()[name] == "" && name != codePeersSilent {
 			t.Errorf("the problem %s has no Russian name", name)
 		}
-		if !strings.Contains(string(page), "\n  "+string(code[1])+": '") {
+		if !regexp.MustCompile(`\n  ` + string(code[1]) + `:\s+'`).Match(page) {
 			t.Errorf("the page has no Russian text for the problem %s", code[1])
 		}
 	}
