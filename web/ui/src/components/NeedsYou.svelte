@@ -4,16 +4,17 @@
   import { get } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { quotas } from '../lib/incidents';
+  import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { linesOf, markOf, type Line } from '../lib/needs';
   import { fleet } from '../lib/state.svelte';
   import { toTheMinute } from '../lib/time';
   import type { FixedList, ListedAnswer, SeenList, Successors } from '../lib/types';
   import Icon from './Icon.svelte';
+  import Later from './Later.svelte';
   import NeedLine from './NeedLine.svelte';
   import Proposals from './policy/Proposals.svelte';
   import Problem from './Problem.svelte';
-  import Successor from './Successor.svelte';
   import UpgradeNote from './UpgradeNote.svelte';
   let maxLines = $state(8);
   const questions = new Live(async (signal) => {
@@ -61,7 +62,9 @@
   {/if}
   {#if questions.value || questions.error}{@render list(unseen)}{/if}
   <Proposals />
-  {#each successors.slice(0, maxLines) as s (s.gone)}<Successor of={s} ondone={() => questions.soon()} />{/each}
+  {#each successors.slice(0, maxLines) as s (s.gone)}
+    <Later load={later.successor} of={s} ondone={() => questions.soon()} />
+  {/each}
   {#if successors.length > maxLines}<p class="muted">{t().needs.more(successors.length - maxLines)}</p>{/if}
   <UpgradeNote />
   {#if seen.length}

@@ -22,6 +22,7 @@ export const later = {
   cells: () => import('../components/FleetCells.svelte'),
   exceptions: () => import('../components/Exceptions.svelte'),
   allowances: () => import('../components/Allowances.svelte'),
+  successor: () => import('../components/Successor.svelte'),
   case: () => import('../features/reports/Case.svelte'),
   moments: () => import('../features/timeline/Panel.svelte'),
 };
