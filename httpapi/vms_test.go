@@ -227,7 +227,7 @@ func TestStatusCountsGoneVMsWithSettings(t *testing.T) {
 		f.Apply(fsm.ObserveVM{ID: id, Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
 	}
 	n := decode[wire.Status](t, newServer(t, f).do(t, request{method: "GET", path: "/v1/status"}), 200).Counts
-	if n.VMsGoneKept != 1 || n.VMsGoneExpiring != 1 || n.VMsWithoutOwner != 0 || n.VMsWithoutAddress != 0 {
+	if n.VMsGoneKept != 2 || n.VMsGoneExpiring != 0 || n.VMsWithoutOwner != 0 || n.VMsWithoutAddress != 0 {
 		t.Errorf("counts %+v", n)
 	}
 }

@@ -154,6 +154,8 @@ func walkSample(rt route) request {
 	switch rt.ID {
 	case "add-block":
 		q.body = `{"target":{"vm":"vm-1"},"reason":"unpaid"}`
+	case "patch-node":
+		q.body = `{"remote":false}`
 	case "create-join-token":
 		q.body = `{}`
 	case "bulk-blocks":
