@@ -213,11 +213,11 @@ func (w *wiring) newFeatures(ctx context.Context, h *host, t *kernelTables) *fea
 		})
 		all = append(all, supervised)
 		w.planFeature(f.Name, supervised, h, t)
-		p := supervised.Parts()
+		p := supervised.Parts() //nolint:contextcheck // callbacks without a context have their own deadlines
 		maps.Copy(out.answers, p.Answers)
 		maps.Copy(limits.byKind, p.MaxObjects)
 		w.reports.Add(p.Reported)
-		out.files.Add(p.Stores, p.Blobs)
+		out.files.Add(p.Stores, p.Blobs) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
 		out.routes = append(out.routes, p.Routes...)
 		out.private = append(out.private, p.Private...)
 		out.steps = append(out.steps, p.Steps...)

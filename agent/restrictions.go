@@ -39,7 +39,7 @@ func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error
 
 // bootRestriction loads one restriction. A saved measure on which the feature panics or hangs must not keep the agent from starting.
 func bootRestriction(ctx context.Context, r restrict.Any, o restrict.Options) (measures int, err error) {
-	scope := supervise.NewScope(r.Names().Table, o.Log) //nolint:contextcheck // it ends with this function
+	scope := supervise.NewScope(r.Names().Table, o.Log)
 	defer scope.Close()
 	return supervise.Call(ctx, scope, supervise.Callback{Name: "Boot", Takes: supervise.Deadline},
 		func(ctx context.Context) (int, error) { return r.Boot(ctx, o.Kernel, o.Dir) })

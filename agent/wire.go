@@ -75,7 +75,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		return nil, err
 	}
 	w.reports = w.newExchange()
-	features := w.newFeatures(ctx, h, t) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
+	features := w.newFeatures(ctx, h, t)
 	hooks.screen = features.screen
 	observer, err := w.newObserver(h, features)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -130,11 +131,12 @@ func (h *hosting) cutOff(id string) bool {
 	return h.dropped["tap-"+id]
 }
 
-func (h *hosting) problems() (text string) {
+func (h *hosting) problems() string {
+	var text strings.Builder
 	for _, check := range h.checks {
-		text += check.Look(time.Now())
+		text.WriteString(check.Look(time.Now()))
 	}
-	return text
+	return text.String()
 }
 
 // setting returns the data of a VM's object, "" if it has none.

@@ -116,7 +116,7 @@ func (r *recording) verify() {
 	if t.Failed() || len(states) < 2 || len(r.crashes) < len(states) {
 		t.Fatalf("%d crashes were recorded; output:\n%s", len(r.crashes), strings.Join(states, "\n"))
 	}
-	dir, err := os.MkdirTemp("/dev/shm", "palisade-crash-") //nolint:usetesting // the crash is over, so real syncs would only cost time
+	dir, err := os.MkdirTemp("/dev/shm", "palisade-crash-") // the crash is over, so real syncs would only cost time
 	must(t, err)
 	defer func() { _ = os.RemoveAll(dir) }()
 	for _, c := range r.crashes {

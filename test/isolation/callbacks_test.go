@@ -178,7 +178,7 @@ func (in *injector) inject(callbacks []string, fault string) {
 
 // trigger makes the agent call a callback. It ignores errors, which the faults cause.
 func (in *injector) trigger(callback string) {
-	ctx, cancel := context.WithTimeout(in.t.Context(), 3*time.Second) // real time: a client that gives up; inject tries again
+	ctx, cancel := context.WithTimeout(in.t.Context(), 3*time.Second) // a client that gives up; inject tries again
 	defer cancel()
 	switch field := fieldOf(callback); {
 	case callback == "Restrictions.Enforces", callback == "Reconcilers.Receipt", callback == "Upstream.Routes":

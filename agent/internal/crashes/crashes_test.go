@@ -20,11 +20,11 @@ func start(t *testing.T, dir string) *Recorder {
 func TestOnlyRecentCrashesCount(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, crashFile)
-	for i, minutesAgo := range []time.Duration{200, 100, 30, 20, 10} {
+	for i, minutesAgo := range []int{200, 100, 30, 20, 10} {
 		if err := os.WriteFile(path, []byte("panic: bug\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Chtimes(path, time.Time{}, time.Now().Add(-minutesAgo*time.Minute)); err != nil {
+		if err := os.Chtimes(path, time.Time{}, time.Now().Add(-time.Duration(minutesAgo)*time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 		for range 5 { // all runs but the first follow a SIGKILL

@@ -78,7 +78,11 @@ func newScene(t *testing.T, leader string) *scene {
 	}
 	done := make(chan error)
 	go func() { done <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-done })
+	t.Cleanup(func() {
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
 	return s
 }
 

@@ -29,7 +29,7 @@ type instance struct {
 
 func (f *Feature) newInstance(ctx context.Context) *instance {
 	n := f.opts.Node
-	scope := supervise.NewScope(f.def.Name, n.Log) //nolint:contextcheck // Run ends it
+	scope := supervise.NewScope(f.def.Name, n.Log) // Run ends it
 	i := &instance{
 		scope: scope, metrics: &registerer{to: n.Metrics, scope: scope}, activated: make(chan struct{}), replaced: make(chan struct{}),
 	}

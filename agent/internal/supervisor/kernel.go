@@ -14,7 +14,7 @@ import (
 
 // Enforcing passes proxies of the feature's restrictions and reconcilers to the functions that return their loops. The result runs these
 // loops anew for each instance, even for one in standby. It is nil if there are none.
-func (f *Feature) Enforcing(restrictionLoop func(restrict.Any) runner, reconcilerLoop func(feature.Reconciler) runner) runner {
+func (f *Feature) Enforcing(restrictionLoop func(restrict.Any) Runner, reconcilerLoop func(feature.Reconciler) Runner) Runner {
 	var loops []feature.Loop
 	var restrictions []*restriction
 	for n, r := range f.shape.Restrictions {

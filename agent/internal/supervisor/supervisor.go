@@ -31,15 +31,15 @@ const (
 	offRestarting  = "is restarting after a failure"
 )
 
-// runner works until its context ends.
-type runner = func(context.Context) error
+// Runner works until its context ends.
+type Runner = func(context.Context) error
 
 // Options connect a feature with its node.
 type Options struct {
 	Node  feature.Node
 	Loops *reconcile.Monitor
 	// AsLeader returns a function that runs a loop whenever this node is the leader.
-	AsLeader func(runner) runner
+	AsLeader func(Runner) Runner
 	Disabled bool
 	// SafeUntil is the end of the agent's safe mode; zero if it is not in safe mode.
 	SafeUntil time.Time
@@ -77,8 +77,8 @@ func New(ctx context.Context, def feature.Feature, o Options) *Feature {
 	if first.scope.Err() != nil {
 		f.shape = def.New(feature.Node{}) // reads no state, and each build's tests call it
 	}
-	f.stores = f.sharedStores()
-	f.install(first)
+	f.stores = f.sharedStores() //nolint:contextcheck // callbacks without a context have their own deadlines
+	f.install(first)            //nolint:contextcheck // callbacks without a context have their own deadlines
 	return f
 }
 
@@ -92,14 +92,14 @@ func (f *Feature) Run(ctx context.Context) error {
 		i.scope.Close()
 		i.metrics.unregisterAll()
 		if ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // the agent stops
 		}
 		backoff := f.noteFailure(i.scope.Failure(), activeSince)
 		// Restrictions need the next instance at once. But if this one has failed even without its loops, the next one probably will too.
 		if activeSince.IsZero() && !loop.Sleep(ctx, backoff) {
 			return nil
 		}
-		f.install(f.newInstance(ctx))
+		f.install(f.newInstance(ctx)) //nolint:contextcheck // callbacks without a context have their own deadlines
 	}
 }
 

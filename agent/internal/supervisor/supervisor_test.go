@@ -54,7 +54,7 @@ func wantProblems(t *testing.T, f *Feature, want string) {
 	}
 }
 
-func withLoop(run runner) func(feature.Node) feature.Parts {
+func withLoop(run Runner) func(feature.Node) feature.Parts {
 	return func(feature.Node) feature.Parts {
 		return feature.Parts{Loops: []feature.Loop{{Name: "work", Run: run}}}
 	}
