@@ -26,7 +26,8 @@ func next(tb testing.TB, w *Watcher) (*View, []*Event, error) {
 // not touch views.
 func TestWatchersSeeEveryEventOnce(t *testing.T) {
 	const entries = 3000
-	s := newStore(limits{results: 50, items: 200, over: 20, events: 20 * entries})
+	small := limits{results: 50, items: 200, over: 20, events: 20 * entries}
+	s := newStore(small)
 	var wg sync.WaitGroup
 	for range 3 {
 		w := s.Watch(0)
@@ -64,7 +65,7 @@ func TestWatchersSeeEveryEventOnce(t *testing.T) {
 			if got := recomputed(v); got != v.sum {
 				t.Errorf("view %d changed while it was read", v.Index())
 			}
-			restored := newStore(s.limits)
+			restored := newStore(small)
 			var b bytes.Buffer
 			if err := errors.Join(v.WriteSnapshot(&b), restored.Restore(&b)); err != nil {
 				t.Errorf("view %d: %v", v.Index(), err)
