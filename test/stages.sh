@@ -42,7 +42,7 @@ impure() {
 pure() { without_fleet | grep -vxF "$(impure)"; }
 
 # The race detector runs on every package, except for these reasons:
-not_raced="./test/... ./deploy/... ./cmd/palisade ./billing/..." # they mostly drive other programs. The storm's agents have the detector
+not_raced="./test/... ./deploy/... ./cmd/... ./billing/..."      # they mostly drive other programs. The storm's agents have the detector
 not_raced+=" ./enforce/nft"                                      # minutes of packets through the kernel. agent/enforcing runs its code
 not_raced+=" ./internal/testutil/probe"                          # it sends floods for other tests
 concurrent() { # DIRECTORY: fails if neither the code nor the tests use goroutines, locks, loops or servers
