@@ -24,6 +24,7 @@ without_moves() {
 	awk '{
 		line = $0
 		sub(/internal\/incus\./, "inventory/incus.", line) # programs could not import it from its old place
+		sub(/ internal\/bridgeport\./, " feature/move/internal/bridgeport.", line) # they can import it from neither place
 		gsub(/[a-z\/]+\/internal\/[a-z]+\./, "", line)
 		gsub(/(httpapi|feature\/move)\./, "", line)
 		gsub(/\[A any\]/, "[A]", line)
