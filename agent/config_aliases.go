@@ -8,7 +8,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// keyAliases maps the standard names of config keys to the names in the structs' tags. docs/glossary.md lists all aliases.
+// keyAliases maps the standard names of config keys to the names in the structs' tags. docs/reference/glossary.md lists all aliases.
 func keyAliases() map[string]string {
 	return map[string]string{
 		"node.protected":      "node.guards",

@@ -54,7 +54,7 @@ func (w *wiring) prefixProblem() feature.Problem {
 	return feature.Problem{
 		Code: "vm_prefix_conflict", Severity: fsm.Warning,
 		After:  2 * registrarInterval, // the nodes of a cluster report its new CA one after the other
-		Advice: "Set inventory.proxmox.prefix to the same value on all nodes of a cluster, and to another one in each cluster (docs/hypervisors.md).",
+		Advice: "Set inventory.proxmox.prefix to the same value on all nodes of a cluster, and to another one in each cluster (docs/reference/hypervisors.md).",
 		Look: func(time.Time) string {
 			return idscope.Conflict(w.member.store.View(), w.cfg.Node.ID, w.cfg.Inventory.Proxmox.Prefix != "")
 		},

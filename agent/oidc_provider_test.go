@@ -77,7 +77,7 @@ func (p *realProvider) write(t *testing.T, name string, content []byte) {
 // example returns the config below a heading of the manual, with this provider in place of the real one.
 func (p *realProvider) example(t *testing.T, heading, secretFile string) OIDCConfig {
 	t.Helper()
-	manual, err := os.ReadFile("../docs/sso.md")
+	manual, err := os.ReadFile("../docs/guides/sso.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ final class Palisade
 
     /**
      * Reports the states of services. The fleet blocks the VMs of suspended ones and unblocks those of active ones, as
-     * docs/billing-services.md describes. It needs Palisade 0.7.
+     * docs/reference/billing-services.md describes. It needs Palisade 0.7.
      *
      * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string}> $services
      *     state: "active", "suspended", "ended" or "unmanaged".
@@ -220,7 +220,7 @@ final class Palisade
     /**
      * Sets the traffic quota of a VM, or with "account" of an account. What is used stays.
      *
-     * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/quotas.md
+     * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/guides/quotas.md
      * @param array{by?: string, owner?: string, account?: bool, key?: string, tag?: string, revision?: int} $options as for suspend(), and:
      *     tag: your own mark. The quota shows it to this token, until somebody else changes the terms.
      *     revision: if the quota has another one, the error has the status 412.
@@ -293,7 +293,7 @@ final class Palisade
     /**
      * Yields the statements of closed periods and their corrections, by "number". Store the last number, and pass it as "after" the next
      * time. A restore can close a period again under a new number, so also store what you have charged for each "key", as the loop in
-     * docs/billing.md does. The bytes of a statement with "also_in_account" are in that of its account, too.
+     * docs/guides/billing.md does. The bytes of a statement with "also_in_account" are in that of its account, too.
      *
      * @param array{after?: int, month?: string, account?: string} $filter
      *

@@ -17,7 +17,7 @@ return [
     // How many seconds a payment or another web request waits for the fleet in total. The next cron job does the rest.
     'event_timeout' => 5,
 
-    // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'. See docs/billing-panels.md, also for other panels.
+    // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'. See docs/guides/billing-panels.md, also for other panels.
     // "php check.php" in this folder shows what would be blocked.
     'panel' => '',
 
@@ -43,10 +43,10 @@ return [
     // With set_owners, a VM without addresses gets those in these fields, which are named like 'field'. Customers must not be able to
     // write them. For WHMCS: ['dedicatedip', 'assignedips'].
     'address_fields' => [],
-    // Setting addresses needs a second token, of the scope operator. Read in docs/billing.md what that allows.
+    // Setting addresses needs a second token, of the scope operator. Read in docs/guides/billing.md what that allows.
     'address_token' => '',
 
-    // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/quotas.md. For example:
+    // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/guides/quotas.md. For example:
     //     3 => ['bytes' => 2 * 10 ** 12, 'counts' => 'out', 'then' => 'limit', 'bits_per_second' => 10 ** 7],
     // Or your own function, which gets the number of the service and can return its billing day, too: static fn (int $service): ?array => ...
     // A quota that the module has set is removed when its service ends, or its product has none. So if your function
@@ -54,7 +54,7 @@ return [
     'quotas' => [],
 
     // Only for WHMCS: 'out', 'in', 'both' or 'larger' writes that traffic into each service's bandwidth usage, FROM WHICH WHMCS BILLS OVERAGE.
-    // A product with a quota counts the directions of its quota. Read "Overage in WHMCS" in docs/billing.md first.
+    // A product with a quota counts the directions of its quota. Read "Overage in WHMCS" in docs/guides/billing.md first.
     'usage' => false,
 
     // So many services may vanish from the database at once. If more do, and they are more than half, their blocks and quotas stay, because

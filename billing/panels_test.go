@@ -98,7 +98,7 @@ func (s *panelShop) cron(wantBlocked, wantLog string) {
 // example returns the first code block in a language below a heading of the manual.
 func (s *panelShop) example(heading, language string) string {
 	s.t.Helper()
-	page, err := os.ReadFile("../docs/billing-panels.md")
+	page, err := os.ReadFile("../docs/guides/billing-panels.md")
 	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
 	_, rest, _ := strings.Cut(section, "```"+language+"\n")
 	code, _, found := strings.Cut(rest, "```")

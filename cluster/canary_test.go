@@ -39,7 +39,7 @@ func leaks(text []byte, secrets map[string][]byte) (found []string) {
 	return found
 }
 
-// TestKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/access.md names, and in no other file
+// TestKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/guides/access.md names, and in no other file
 // or log of the nodes.
 func TestKeysAreInTheirFilesOnly(t *testing.T) {
 	t.Parallel()

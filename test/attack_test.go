@@ -10,18 +10,18 @@ import (
 	"github.com/palisade/palisade/feature/sense"
 )
 
-// TestSlowDrillUnderAttack runs the commands of docs/blocks.md for an attack, while a guest is flooded.
+// TestSlowDrillUnderAttack runs the commands of docs/guides/blocks.md for an attack, while a guest is flooded.
 func TestSlowDrillUnderAttack(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
-	page, err := os.ReadFile("../docs/blocks.md")
+	page, err := os.ReadFile("../docs/guides/blocks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, text, found := strings.Cut(string(page), "\n## Under attack\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	if !found {
-		t.Fatal("docs/blocks.md does not say what to do under attack")
+		t.Fatal("docs/guides/blocks.md does not say what to do under attack")
 	}
 	d.floods(t, "guest1", "guest3")
 	var all sense.Incidents

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/internal/overview"
 )
 
-// TestSlowAScheduledBackupRestores follows docs/backups.md on three voters that share a folder.
+// TestSlowAScheduledBackupRestores follows docs/guides/backups.md on three voters that share a folder.
 func TestSlowAScheduledBackupRestores(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
@@ -44,7 +44,7 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 		return files
 	}
 	run("node-1", "palisade block add 203.0.113.7 --reason abuse --wait")
-	d.follow(read(t, "../docs/backups.md"))
+	d.follow(read(t, "../docs/guides/backups.md"))
 	awaitBackups("*.age", 3)
 
 	// A second key makes a backup due, which the remaining voters write.

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
-// TestGettingStartedWithOneFile follows "Configure the fleet" in docs/start.md on a node that does not lead. After one edit and one
+// TestGettingStartedWithOneFile follows "Configure the fleet" in docs/getting-started/install.md on a node that does not lead. After one edit and one
 // command, a flood must lead to a proposal and a mail, and a backup must be readable.
 func TestGettingStartedWithOneFile(t *testing.T) {
 	t.Parallel()
@@ -42,7 +42,7 @@ func TestGettingStartedWithOneFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	page, err := os.ReadFile("../docs/start.md")
+	page, err := os.ReadFile("../docs/getting-started/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}

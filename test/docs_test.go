@@ -22,14 +22,14 @@ import (
 
 // manual has the pages with commands for a running fleet, in the order in which they run, and the blocks that each page leaves.
 var manual = []struct{ page, leaves string }{
-	{"start.md", "abuse drop lifted"},
-	{"operating.md", ""},
-	{"api.md", "unpaid drop active"},
+	{"getting-started/install.md", "abuse drop lifted"},
+	{"guides/operating.md", ""},
+	{"reference/api.md", "unpaid drop active"},
 	{"monitoring.md", ""},
-	{"blocks.md", "abuse ports lifted, abuse ports lifted, unpaid redirect lifted, attack limit lifted, attack drop active, attack drop active, attack drop active, " +
+	{"guides/blocks.md", "abuse ports lifted, abuse ports lifted, unpaid redirect lifted, attack limit lifted, attack drop active, attack drop active, attack drop active, " +
 		"abuse drop lifted, abuse drop active, abuse drop lifted, abuse limit lifted, abuse drop active, abuse drop lifted, abuse limit lifted, legal drop lifted"},
-	{"policies.md", ""},
-	{"access.md", "unpaid drop lifted"},
+	{"guides/policies.md", ""},
+	{"guides/access.md", "unpaid drop lifted"},
 }
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

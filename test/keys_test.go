@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// TestSlowDrillLostDisk follows docs/keys.md. The lost voter's disk holds the key that signs customers' URLs, so a URL from before the loss
+// TestSlowDrillLostDisk follows docs/guides/keys.md. The lost voter's disk holds the key that signs customers' URLs, so a URL from before the loss
 // stands for all that a thief can sign.
 func TestSlowDrillLostDisk(t *testing.T) {
 	t.Parallel()
@@ -45,7 +45,7 @@ func TestSlowDrillLostDisk(t *testing.T) {
 		return nil
 	})
 
-	page, err := os.ReadFile("../docs/keys.md")
+	page, err := os.ReadFile("../docs/guides/keys.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -274,7 +274,7 @@ func TestSharedAddressesAreAProblem(t *testing.T) {
 	if s := reported(b.n1) + reported(b.n2); s != "" {
 		t.Errorf("after one VM was removed: %q", s)
 	}
-	for _, id := range []string{"mallory", "victim"} { // as docs/anti-spoofing.md advises
+	for _, id := range []string{"mallory", "victim"} { // as docs/guides/anti-spoofing.md advises
 		b.apply(fsm.DeclareVM{ID: id, Addresses: []netip.Prefix{netip.MustParsePrefix("fe80::/64")}})
 	}
 	if s := reported(b.n1); s != "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
-// standardCommands maps the declared paths of commands to the names that the help shows. docs/glossary.md lists all aliases.
+// standardCommands maps the declared paths of commands to the names that the help shows. docs/reference/glossary.md lists all aliases.
 func standardCommands() map[string]string {
 	return map[string]string{
 		"palisade answer":            "response",

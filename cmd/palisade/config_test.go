@@ -192,7 +192,7 @@ func TestConfigExportIsIdenticalOnAnEmptyFleet(t *testing.T) {
 }
 
 func TestConfigExampleOfTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../docs/guides/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

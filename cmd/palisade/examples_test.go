@@ -56,6 +56,11 @@ func TestExamplesInTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	inFolders, err := filepath.Glob("../../docs/*/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages = append(pages, inFolders...)
 	examples := map[example]string{}
 	for _, page := range append(pages, "../../README.md") {
 		content, err := os.ReadFile(page)

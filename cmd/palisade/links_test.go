@@ -15,7 +15,7 @@ var (
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```")
 	inline  = regexp.MustCompile("`[^`\n]*`")
 	linked  = regexp.MustCompile(`\]\(([^()\s]+)\)`)
-	mention = regexp.MustCompile(`(https?://[^\s"'()]*)?\b(docs/[\w-]+\.md)(?:#([\w-]+))?`)
+	mention = regexp.MustCompile(`(https?://[^\s"'()]*)?\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	dropped = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -121,13 +121,10 @@ func TestLinksInGuides(t *testing.T) {
 	}
 	// Readers find a guide only if the index links to it.
 	index := filepath.Join(root, "docs", "README.md")
-	guides, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, guide := range guides {
-		if guide != index && !strings.Contains(pages[index], "("+filepath.Base(guide)) {
-			t.Errorf("docs/README.md has no link to %s", filepath.Base(guide))
+	for page := range pages {
+		name, inManual := strings.CutPrefix(page, filepath.Dir(index)+"/")
+		if inManual && page != index && !strings.Contains(pages[index], "("+name) {
+			t.Errorf("docs/README.md has no link to %s", name)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestTheReferenceIsCurrent(t *testing.T) {
 	}
 	var page bytes.Buffer
 	help.Reference(&page, parser.Model.Node)
-	const path = "../../docs/commands.md"
+	const path = "../../docs/reference/commands.md"
 	want := append(bytes.TrimSpace(page.Bytes()), '\n')
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -25,7 +25,7 @@ func TestTheReferenceIsCurrent(t *testing.T) {
 		}
 	}
 	if got, _ := os.ReadFile(path); !bytes.Equal(got, want) {
-		t.Error("docs/commands.md is not what the commands say; run: go test ./cmd/palisade -run Reference -update")
+		t.Error("docs/reference/commands.md is not what the commands say; run: go test ./cmd/palisade -run Reference -update")
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package allvms enforces blocks on all VMs, such as port 25 closed for everybody, and keeps the exceptions from them. See
-// docs/all-vms.md.
+// docs/guides/all-vms.md.
 package allvms
 
 import (

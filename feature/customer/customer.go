@@ -1,5 +1,5 @@
 // Package customer serves the hoster's customers at a listener of their own: a page for each account, behind a signed link, and the routes
-// that the token of an account may use. See docs/customers.md.
+// that the token of an account may use. See docs/guides/customers.md.
 package customer
 
 import (

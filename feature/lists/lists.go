@@ -1,6 +1,6 @@
 // Package lists has the API of lists of prefixes, and fills lists from feeds: the leader fetches each feed at its interval and replaces the
 // content of its list. The lists, with the URLs of their feeds, are part of the replicated state, and blocks on them are enforced like all
-// blocks; see docs/lists.md.
+// blocks; see docs/guides/lists.md.
 package lists
 
 import (

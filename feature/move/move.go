@@ -1,5 +1,5 @@
 // Package move lets a VM keep its address and its connections when it migrates to a node in another subnet: a link stretches its home
-// segment to the new node, for this VM alone. docs/move.md describes it for users, and DESIGN.md has the reasons for the design.
+// segment to the new node, for this VM alone. docs/guides/move.md describes it for users, and DESIGN.md has the reasons for the design.
 package move
 
 import (
@@ -120,7 +120,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	p.Arriving = m.Arriving
 	p.Problems = []feature.Problem{{
 		Code: "vm_not_connected", Severity: fsm.Critical, After: 2 * time.Second,
-		Advice: "Check that the VM's home node runs, and that the nodes reach each other at the UDP port move.port (docs/move.md).",
+		Advice: "Check that the VM's home node runs, and that the nodes reach each other at the UDP port move.port (docs/guides/move.md).",
 		Look:   func(time.Time) string { return cmp.Or(m.tasks.Failing(), m.brokenPaths(), m.firewallProblem()) },
 	}, {
 		Code: "vm_left_segment", Severity: fsm.Warning,
@@ -132,7 +132,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		Look:   m.unrequestedLinks,
 	}, {
 		Code: "second_address", Severity: fsm.Warning, After: time.Minute,
-		Advice: "See docs/move.md. Check pool and dns in the section [move] of this node's config.",
+		Advice: "See docs/guides/move.md. Check pool and dns in the section [move] of this node's config.",
 		Look:   func(time.Time) string { return m.extras.Failing() },
 	}}
 	return p

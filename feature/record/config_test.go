@@ -104,11 +104,11 @@ func encrypted(t *testing.T, cfg *Config) error {
 	return nil
 }
 
-// TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/nodes.md, with names and folders of this machine.
+// TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/guides/nodes.md, with names and folders of this machine.
 func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	t.Parallel()
 	testenv.NeedPrograms(t, "openssl")
-	docs, err := os.ReadFile("../../docs/nodes.md")
+	docs, err := os.ReadFile("../../docs/guides/nodes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -285,7 +285,7 @@ func TestTheExamplesOfTheDocsRun(t *testing.T) {
 		})
 	}
 	s.has("vm101|100", "SELECT vm, COUNT(*) FROM traffic GROUP BY vm")
-	docs, err := os.ReadFile("../../docs/nodes.md")
+	docs, err := os.ReadFile("../../docs/guides/nodes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -304,7 +304,7 @@ func TestTheExamplesOfTheDocsRun(t *testing.T) {
 	}
 }
 
-// TestTheUserForReportsReadsNoNotes creates the user for reports as docs/nodes.md says, and reads every table that this user may read.
+// TestTheUserForReportsReadsNoNotes creates the user for reports as docs/guides/nodes.md says, and reads every table that this user may read.
 func TestTheUserForReportsReadsNoNotes(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())

@@ -1,5 +1,5 @@
 // Package report takes in abuse reports, checks them against what the nodes have counted, and keeps one incident, a case, for each VM and
-// kind of abuse. See docs/reports.md and DESIGN.md.
+// kind of abuse. See docs/guides/reports.md and DESIGN.md.
 package report
 
 import (

@@ -51,7 +51,7 @@ func generated(r *rand.Rand, busy, idle float64) [][]float64 {
 }
 
 // TestTheChainAgainstSimplerPredictors predicts the mean load until the next change of masks, and compares the errors (root mean square)
-// with those of the last value and of the mean of as many steps. docs/nodes.md has the figures.
+// with those of the last value and of the mean of as many steps. docs/guides/nodes.md has the figures.
 func TestTheChainAgainstSimplerPredictors(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, c := range []struct {

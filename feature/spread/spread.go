@@ -22,7 +22,7 @@ const (
 
 // Config is the section [spread] of the config file.
 type Config struct {
-	// Mode is "off", "hash" or "load"; see docs/nodes.md.
+	// Mode is "off", "hash" or "load"; see docs/guides/nodes.md.
 	Mode string `toml:"mode"`
 	// Interfaces whose packets are spread. Empty: physical network cards with fewer receive queues than cores.
 	Interfaces []string `toml:"interfaces"`
@@ -63,7 +63,7 @@ func New() feature.Feature {
 			Answers: map[string]fsm.Answerer{topic: answer},
 			Problems: []feature.Problem{{
 				Code: "spread_failing", Severity: fsm.Warning,
-				Advice: "If another program or an administrator has set the cores, either take the interface out of the section [spread] of the config, or write 0 to the file that docs/nodes.md names. If the agent may not write that file, restart the agent.",
+				Advice: "If another program or an administrator has set the cores, either take the interface out of the section [spread] of the config, or write 0 to the file that docs/guides/nodes.md names. If the agent may not write that file, restart the agent.",
 				Look:   s.Problem,
 			}},
 			Routes: []httpapi.Route{

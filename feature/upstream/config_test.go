@@ -25,9 +25,9 @@ func read(text string) (*Config, error) {
 	return file.Upstream, file.Upstream.Validate()
 }
 
-// TestTheConfigOfTheManual checks that the example in docs/upstream.md is valid, and that the communities in it are the defaults.
+// TestTheConfigOfTheManual checks that the example in docs/guides/upstream.md is valid, and that the communities in it are the defaults.
 func TestTheConfigOfTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/upstream.md")
+	page, err := os.ReadFile("../../docs/guides/upstream.md")
 	if err != nil {
 		t.Fatal(err)
 	}

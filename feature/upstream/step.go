@@ -68,7 +68,7 @@ func (k *announcer) take(ctx context.Context, id, vm, parameter string) error {
 
 func first[A, B any](a A, _ B) A { return a }
 
-var errNoSpeaker = errors.New("no node that answers speaks BGP with a router; see docs/upstream.md")
+var errNoSpeaker = errors.New("no node that answers speaks BGP with a router; see docs/guides/upstream.md")
 
 // askWait is how long the leader waits for the other nodes before a step.
 const askWait = time.Second

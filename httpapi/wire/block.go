@@ -31,7 +31,7 @@ type BlockRequest struct {
 
 	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer"`
 
-	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/upstream.md. Needs the role operator"`
+	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/guides/upstream.md. Needs the role operator"`
 }
 
 // UpstreamRoute is a route by which a router outside of the fleet discards packets.

@@ -1,5 +1,5 @@
 // Package exec is the inventory driver for hypervisors that have no driver of their own. It reads the output of any program that lists the
-// VMs, one JSON object in each line. See docs/hypervisors.md for the format.
+// VMs, one JSON object in each line. See docs/reference/hypervisors.md for the format.
 package exec
 
 import (

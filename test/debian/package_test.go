@@ -75,7 +75,7 @@ func (m *machine) form() {
 	}
 }
 
-// page is the address of the machine's web page for other machines, as in docs/start.md.
+// page is the address of the machine's web page for other machines, as in docs/getting-started/install.md.
 const page = "https://10.99.1.1:8440/"
 
 // reachable opens the web page from another machine, and verifies it with the fleet's authority.

@@ -30,7 +30,7 @@ func TestEveryCell(t *testing.T) {
 		}
 		tell(t, e.String()+", all lifted", block{}, b.walk(block{}, list))
 	}
-	table.check(t, "../../docs/packets.md")
+	table.check(t, "../../docs/design/packets.md")
 }
 
 // TestSlowEveryKindOfBlock walks the matrix with blocks of one direction, with blocks that answer the sender, and with blocks that are in

@@ -31,7 +31,7 @@ var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```")
 // Scripts returns the shell blocks below a heading. replacements are pairs of a text in the guide and the rig's text for it.
 func (g Guide) Scripts(t *testing.T, heading string, replacements ...string) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(debroot.Checkout(t), "docs", string(g)))
+	page, err := os.ReadFile(filepath.Join(debroot.Checkout(t), "docs", "getting-started", string(g)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 // The OpenAPI document names an alias only where the server has attached it to a route or a field.
 func TestTheAPIHasTheAliasesOfTheGlossary(t *testing.T) {
-	table := regexp.MustCompile(`(?s)\| API paths.*?\n\n`).FindString(read(t, "docs/glossary.md"))
+	table := regexp.MustCompile(`(?s)\| API paths.*?\n\n`).FindString(read(t, "docs/reference/glossary.md"))
 	if table == "" {
 		t.Fatal("the glossary has no aliases of the API")
 	}

@@ -42,7 +42,7 @@ var (
 	notProse = regexp.MustCompile("(?s)```.*?```|`[^`]*`|\\]\\([^)]*\\)|\\$\\{[^}]*\\}")
 )
 
-// The help and the API's descriptions are checked in docs/commands.md and docs/openapi.json, which other tests keep current.
+// The help and the API's descriptions are checked in docs/reference/commands.md and docs/openapi.json, which other tests keep current.
 func TestTextsUseStandardTerms(t *testing.T) {
 	avoided := map[*regexp.Regexp]string{}
 	for pattern, term := range standardTerms {
@@ -52,6 +52,7 @@ func TestTextsUseStandardTerms(t *testing.T) {
 		"README.md":                      wholeFile,
 		"SECURITY.md":                    wholeFile,
 		"docs/*.md":                      wholeFile,
+		"docs/*/*.md":                    wholeFile,
 		"docs/openapi.json":              apiDescription,
 		"deploy/debian/palisade.toml":    configComment,
 		"web/ui/src/texts/*.ts":          scriptString,

@@ -50,7 +50,7 @@ func write(t *testing.T, path, text string) string {
 // example returns the manual's config for a router, with the addresses of the test network.
 func example(t *testing.T, router string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/upstream.md")
+	page, err := os.ReadFile("../../../docs/guides/upstream.md")
 	_, text, found := strings.Cut(string(page), "```"+router+"\n")
 	if err != nil || !found {
 		t.Fatalf("the manual has no example for %s: %v", router, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// pathAlias returns the second path of a route, in standard terms, or "" if it has none. docs/glossary.md lists all aliases.
+// pathAlias returns the second path of a route, in standard terms, or "" if it has none. docs/reference/glossary.md lists all aliases.
 func pathAlias(route string) string {
 	for original, standard := range map[string]string{
 		"/v1/answers":         "/v1/responses",

@@ -88,7 +88,7 @@ func All(w io.Writer, root *kong.Node) {
 	}
 }
 
-// Reference prints docs/commands.md.
+// Reference prints docs/reference/commands.md.
 func Reference(w io.Writer, root *kong.Node) {
 	fmt.Fprintf(w, "# Commands\n\nThis page is generated: `go test ./cmd/palisade -run Reference -update`.\n\n%s\n\n", root.Help)
 	fmt.Fprintf(w, "`add` and `create` mean the same, and so do `rm`, `remove` and `delete`, and `ls` and `list`. A noun can be in the plural, "+

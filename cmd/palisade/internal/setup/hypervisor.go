@@ -22,7 +22,7 @@ func (c *checker) hypervisor(ctx context.Context, root fs.FS) {
 	switch installed := Hypervisor(root); {
 	case !slices.Contains(drivers, "none"):
 	case installed == "none":
-		c.add("hypervisor", Warning, "none was found, so addresses can be blocked here, but no VMs; see docs/hypervisors.md")
+		c.add("hypervisor", Warning, "none was found, so addresses can be blocked here, but no VMs; see docs/reference/hypervisors.md")
 	default:
 		c.add("hypervisor", Warning, "%s is installed, but inventory.driver is \"none\", so no VM is seen here", installed)
 	}
@@ -35,7 +35,7 @@ func (c *checker) hypervisor(ctx context.Context, root fs.FS) {
 }
 
 func (c *checker) driver(ctx context.Context, name string, section inventory.Section) {
-	advice := "see docs/hypervisors.md"
+	advice := "see docs/reference/hypervisors.md"
 	relay := relayUnit(&c.Config.Inventory, name)
 	if c.GrantsAccess && (relay != "" || name == "proxmox") {
 		return
@@ -75,7 +75,7 @@ func (c *checker) platform(ctx context.Context, driver inventory.Driver) {
 		c.add("platform", OK, "%s names the owners of the VMs", found)
 	default:
 		c.add("platform", Warning, "%s names the owners of the VMs; to use them, set platform = %[1]q in [inventory]. "+
-			"A billing module can't suspend VMs with such owners, so with one, leave it out; see docs/platforms.md", found)
+			"A billing module can't suspend VMs with such owners, so with one, leave it out; see docs/getting-started/opennebula.md", found)
 	}
 }
 

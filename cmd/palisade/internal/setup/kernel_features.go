@@ -48,7 +48,7 @@ func (c *checker) runProbes(probes []kernelProbe) {
 	var present []string
 	for _, p := range probes {
 		if err := p.try(); err != nil {
-			c.add("features", p.result, "can't use %s, so %s; see docs/systems.md (%v)", p.name, p.effect, err)
+			c.add("features", p.result, "can't use %s, so %s; see docs/reference/systems.md (%v)", p.name, p.effect, err)
 		} else {
 			present = append(present, p.name)
 		}

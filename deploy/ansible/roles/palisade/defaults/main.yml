@@ -12,7 +12,7 @@ palisade_hosts: "{{ groups['palisade'] }}"
 # Restart libvirtd or virtqemud once, so that it finds Palisade's hook. VMs keep running, but a migration in progress may fail.
 palisade_restart_libvirt: true
 
-# The fleet's configuration file on the machine that runs Ansible; see docs/configuration.md. Empty: none is applied.
+# The fleet's configuration file on the machine that runs Ansible; see docs/guides/configuration.md. Empty: none is applied.
 palisade_config: ""
 # Its secrets: files that are copied beside it, and the values of variables. Both can be in Ansible Vault.
 palisade_config_files: []
