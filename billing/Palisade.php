@@ -293,7 +293,7 @@ final class Palisade
     /**
      * Yields the statements of closed periods and their corrections, by "number". Store the last number, and pass it as "after" the next
      * time. A restore can close a period again under a new number, so also store what you have charged for each "key", as the loop in
-     * docs/guides/billing.md does. The bytes of a statement with "also_in_account" are in that of its account, too.
+     * docs/reference/billing-api.md does. The bytes of a statement with "also_in_account" are in that of its account, too.
      *
      * @param array{after?: int, month?: string, account?: string} $filter
      *

@@ -8,7 +8,7 @@ import (
 
 func TestTheManualsLoopChargesALineOnce(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../docs/guides/billing.md")
+	manual, err := os.ReadFile("../docs/reference/billing-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,24 +4,18 @@ import (
 	"errors"
 	"net/http"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/feature/sense"
 )
 
-// TestSlowDrillUnderAttack runs the commands of docs/guides/blocks.md for an attack, while a guest is flooded.
+// TestSlowDrillUnderAttack runs the commands of docs/guides/under-attack.md while a guest is flooded.
 func TestSlowDrillUnderAttack(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
-	page, err := os.ReadFile("../docs/guides/blocks.md")
+	page, err := os.ReadFile("../docs/guides/under-attack.md")
 	if err != nil {
 		t.Fatal(err)
-	}
-	_, text, found := strings.Cut(string(page), "\n## Under attack\n")
-	text, _, _ = strings.Cut(text, "\n## ")
-	if !found {
-		t.Fatal("docs/guides/blocks.md does not say what to do under attack")
 	}
 	d.floods(t, "guest1", "guest3")
 	var all sense.Incidents
@@ -40,7 +34,7 @@ func TestSlowDrillUnderAttack(t *testing.T) {
 		return errors.New("its packets are not known")
 	})
 	d.means = map[string]string{"$VM": "guest3", "$INCIDENT": all.Items[0].ID}
-	d.follow(text)
+	d.follow(string(page))
 	d.saw("palisade incident ls", "guest3 .*udp_flood")
 	d.saw("palisade traffic --order packets_in", "(?s)VM.*\nguest3 ") // the busiest is in the first row
 	d.saw("palisade incident export $INCIDENT /root/evidence", "evidence")

@@ -26,8 +26,11 @@ var manual = []struct{ page, leaves string }{
 	{"guides/operating.md", ""},
 	{"reference/api.md", "unpaid drop active"},
 	{"monitoring.md", ""},
-	{"guides/blocks.md", "abuse ports lifted, abuse ports lifted, unpaid redirect lifted, attack limit lifted, attack drop active, attack drop active, attack drop active, " +
-		"abuse drop lifted, abuse drop active, abuse drop lifted, abuse limit lifted, abuse drop active, abuse drop lifted, abuse limit lifted, legal drop lifted"},
+	{"guides/blocks.md", "unpaid drop lifted, abuse ports lifted, attack limit lifted, unpaid redirect lifted, attack drop active"},
+	{"guides/lists.md", "attack drop active"},
+	{"reference/blocks.md", "abuse drop lifted, abuse drop active, abuse drop active, abuse limit lifted, abuse ports lifted, " +
+		"attack drop active, abuse drop active, abuse drop active, abuse limit lifted"},
+	{"guides/support.md", ""},
 	{"guides/policies.md", ""},
 	{"guides/access.md", "unpaid drop lifted"},
 }

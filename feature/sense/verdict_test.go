@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/guides/incidents.md")
+var update = flag.Bool("update", false, "write the table of docs/reference/detection.md")
 
 // use is an attack or an ordinary use of a VM. has returns the traffic in each second since its beginning.
 type use struct {
@@ -138,9 +138,9 @@ func verdict(t *testing.T, u *use, seconds int) string {
 	return "none |"
 }
 
-// TestTheTableOfVerdicts compares the table in docs/guides/incidents.md with what the detector says.
+// TestTheTableOfVerdicts compares the table in docs/reference/detection.md with what the detector says.
 func TestTheTableOfVerdicts(t *testing.T) {
-	const path, begin, end = "../../docs/guides/incidents.md", "| what a VM has | incident after | kind |\n|---|---|---|\n", "\n\n"
+	const path, begin, end = "../../docs/reference/detection.md", "| what a VM has | incident after | kind |\n|---|---|---|\n", "\n\n"
 	var table strings.Builder
 	for _, u := range attacksOfTheTable() {
 		result := verdict(t, &u, 120)

@@ -22,8 +22,8 @@ const (
 )
 
 const syncDescription = "The body has the id, name or address of a VM, or an account, on each line. It can also be a table, see " +
-	"docs/guides/billing.md. Afterwards exactly these are blocked by the sync for the reason. Blocks of other callers and for other reasons " +
-	"stay as they are, and so do those that a person has made by hand. " +
+	"docs/reference/billing-api.md. Afterwards exactly these are blocked by the sync for the reason. Blocks of other callers and for " +
+	"other reasons stay as they are, and so do those that a person has made by hand. " +
 	"Sending the same list again changes nothing, so a retry needs no Idempotency-Key."
 
 type syncInput struct {
