@@ -220,7 +220,8 @@ final class Palisade
     /**
      * Sets the traffic quota of a VM, or with "account" of an account. What is used stays.
      *
-     * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms see docs/guides/quotas.md
+     * @param array{bytes: int, counts?: string, day?: int, zone?: string, then?: string, bits_per_second?: int} $terms
+     *     see docs/guides/quotas.md
      * @param array{by?: string, owner?: string, account?: bool, key?: string, tag?: string, revision?: int} $options as for suspend(), and:
      *     tag: your own mark. The quota shows it to this token, until somebody else changes the terms.
      *     revision: if the quota has another one, the error has the status 412.

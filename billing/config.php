@@ -17,7 +17,8 @@ return [
     // How many seconds a payment or another web request waits for the fleet in total. The next cron job does the rest.
     'event_timeout' => 5,
 
-    // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'. See docs/guides/billing-panels.md, also for other panels.
+    // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'.
+    // See docs/guides/billing-panels.md, also for other panels.
     // "php check.php" in this folder shows what would be blocked.
     'panel' => '',
 

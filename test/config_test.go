@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
-// TestGettingStartedWithOneFile follows "Configure the fleet" in docs/getting-started/install.md on a node that does not lead. After one edit and one
-// command, a flood must lead to a proposal and a mail, and a backup must be readable.
+// TestGettingStartedWithOneFile follows "Configure the fleet" in docs/getting-started/install.md on a node that does not lead. After one
+// edit and one command, a flood must lead to a proposal and a mail, and a backup must be readable.
 func TestGettingStartedWithOneFile(t *testing.T) {
 	t.Parallel()
 	l, dir := newLab(t, fleet.Options{}), t.TempDir()

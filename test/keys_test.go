@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// TestSlowDrillLostDisk follows docs/guides/keys.md. The lost voter's disk holds the key that signs customers' URLs, so a URL from before the loss
-// stands for all that a thief can sign.
+// TestSlowDrillLostDisk follows docs/guides/keys.md. The lost voter's disk holds the key that signs customers' URLs, so a URL from before
+// the loss stands for all that a thief can sign.
 func TestSlowDrillLostDisk(t *testing.T) {
 	t.Parallel()
 	d := drillOn(t, fleet.Options{GuestsPerNode: 1, Config: "[customer]\nlisten = \"127.0.0.1:8443\"\n"})

@@ -1,6 +1,6 @@
-// Package antispoof lets VMs send only from their registered hardware addresses and IP addresses, see docs/guides/anti-spoofing.md. In flags and
-// in the API, it is called the source guard. Which VMs are restricted is part of the replicated state: a setting of the fleet, and a field
-// of each VM.
+// Package antispoof lets VMs send only from their registered hardware addresses and IP addresses, see docs/guides/anti-spoofing.md. In
+// flags and in the API, it is called the source guard. Which VMs are restricted is part of the replicated state: a setting of the fleet,
+// and a field of each VM.
 package antispoof
 
 import (

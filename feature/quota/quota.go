@@ -1,4 +1,5 @@
-// Package quota counts the public traffic of VMs, and carries out the traffic quotas of VMs and accounts. See docs/guides/quotas.md and DESIGN.md.
+// Package quota counts the public traffic of VMs, and carries out the traffic quotas of VMs and accounts. See docs/guides/quotas.md and
+// DESIGN.md.
 package quota
 
 import (

@@ -137,8 +137,8 @@ func (n *node) api(t *testing.T) *client.Client {
 
 // awaitVM waits until the node's agent has a VM on this node in a state, and the node's kernel is up to date.
 //
-// A VM that has left its hypervisor's list loses its rules until an agent has seen it again (docs/reference/hypervisors.md). So the rigs wait for
-// that before they start a VM that was restored from a backup, or has migrated while it was stopped.
+// A VM that has left its hypervisor's list loses its rules until an agent has seen it again (docs/reference/hypervisors.md). So the rigs
+// wait for that before they start a VM that was restored from a backup, or has migrated while it was stopped.
 func (n *node) awaitVM(t *testing.T, id, state string) {
 	t.Helper()
 	n.Must(t, "touch", "/run/palisade/look") // saves the driver's interval
