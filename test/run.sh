@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the test suite. test/stages.sh has the stages, and CONTRIBUTING.md says what belongs to which tier.
+# Runs the test suite. test/stages.sh has the stages, and test/README.md says what belongs to which tier.
 #
 #   test/run.sh check            no root: format, vet, the tests that need no root
 #   test/run.sh changed          no root: of these tests, those of changed packages and their importers
