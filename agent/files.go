@@ -32,7 +32,7 @@ func (w *wiring) newReplicator(parts *featureParts) *filestore.Replicator {
 		Advice: "Free or repair this node's disk. Do not reboot the node before the problem is gone, or the unsaved traffic is lost.",
 	}, feature.Problem{
 		Code: "files_damaged", Severity: fsm.Warning, After: 30 * time.Second, Look: r.Damaged,
-		Advice: "Check this node's disk, and start the nodes that are down: they may have an intact replica. Otherwise see docs/guides/recovery.md.",
+		Advice: "Check this node's disk, and start the nodes that are down: they may have an intact replica. Otherwise see docs/reference/recovery.md.",
 	})
 	return r
 }

@@ -39,8 +39,8 @@ func leaks(text []byte, secrets map[string][]byte) (found []string) {
 	return found
 }
 
-// TestKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/guides/access.md names, and in no other file
-// or log of the nodes.
+// TestKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/reference/security.md names, and in
+// no other file or log of the nodes.
 func TestKeysAreInTheirFilesOnly(t *testing.T) {
 	t.Parallel()
 	var log lockedLog

@@ -298,8 +298,8 @@ func (s *stuckStream) Receive() (*peerpb.FollowUp, error) {
 	return nil, errCut
 }
 
-// TestANodeWithoutAVoteCanMakeAnAdmin shows that whoever has stolen a non-voter can create an admin's token. Therefore docs/guides/access.md asks
-// for more than retiring the node. If the fleet refuses such a token one day, the page must be changed.
+// TestANodeWithoutAVoteCanMakeAnAdmin shows that whoever has stolen a non-voter can create an admin's token. Therefore
+// docs/guides/theft.md asks for more than retiring the node. If the fleet refuses such a token one day, the page must be changed.
 func TestANodeWithoutAVoteCanMakeAnAdmin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := treeFleet(t, 1, 1)

@@ -419,13 +419,13 @@ func TestTheAuditHasNoSecretOfAFeed(t *testing.T) {
 
 // TestTheGuideNamesEveryAction: the guide explains each action in the audit.
 func TestTheGuideNamesEveryAction(t *testing.T) {
-	guide, err := os.ReadFile("../docs/guides/access.md")
+	guide, err := os.ReadFile("../docs/reference/audit.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, event := range eventTypes() {
 		if action := auditAction(event); action != "" && !strings.Contains(string(guide), "`"+action+"`") {
-			t.Errorf("docs/guides/access.md does not say what %s is", action)
+			t.Errorf("docs/reference/audit.md does not say what %s is", action)
 		}
 	}
 }

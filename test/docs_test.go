@@ -33,6 +33,7 @@ var manual = []struct{ page, leaves string }{
 	{"guides/support.md", ""},
 	{"guides/policies.md", ""},
 	{"guides/access.md", "unpaid drop lifted"},
+	{"guides/theft.md", ""},
 }
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

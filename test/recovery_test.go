@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// drill runs the commands of docs/guides/recovery.md on the nodes of a fleet. In their text, it replaces only addresses, paths and ids.
+// drill runs the commands of the manual's drills on the nodes of a fleet. In their text, it replaces only addresses, paths and ids.
 type drill struct {
 	*lab
 	t       *testing.T
@@ -28,14 +28,11 @@ type drill struct {
 	outputs map[string]string // output of each command, by its text
 }
 
-// drillText returns the text below a heading of docs/guides/recovery.md.
+// drillText returns the text below a heading of docs/guides/recovery.md or docs/guides/node-repair.md.
 func drillText(t *testing.T, heading string) string {
 	t.Helper()
-	b, err := os.ReadFile("../docs/guides/recovery.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, ok := strings.Cut(string(b), "\n### "+heading+"\n")
+	pages := read(t, "../docs/guides/recovery.md") + read(t, "../docs/guides/node-repair.md")
+	_, text, ok := strings.Cut(pages, "\n### "+heading+"\n")
 	if !ok {
 		t.Fatalf("there is no drill %q", heading)
 	}

@@ -96,7 +96,7 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "state_differs", Severity: fsm.Critical, Look: func(time.Time) string { return v.StateDiffers() },
 			Advice: "The node may enforce the wrong blocks. Stop its agent, move data_dir/raft aside and start the agent again: it gets the state from the other nodes. Keep the moved directory for a bug report."},
 		{Code: "state_disputed", Severity: fsm.Critical, Look: v.stateDisputed,
-			Advice: "It is not known which state is right, so keep every node's store. Start the voters that are down. If all run, compare the blocks of the nodes (docs/guides/recovery.md)."},
+			Advice: "It is not known which state is right, so keep every node's store. Start the voters that are down. If all run, compare the blocks of the nodes (docs/reference/recovery.md)."},
 		{Code: "kernel_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.kernelBehind(now, l) },
 			Advice: "Later changes of blocks are not in force on this node. The agent tries again; see its log."},
 		{Code: "lists_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.listsBehind(now, l) },

@@ -104,15 +104,15 @@ func encrypted(t *testing.T, cfg *Config) error {
 	return nil
 }
 
-// TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/guides/nodes.md, with names and folders of this machine.
+// TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/guides/database.md, with names and folders of this machine.
 func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	t.Parallel()
 	testenv.NeedPrograms(t, "openssl")
-	docs, err := os.ReadFile("../../docs/guides/nodes.md")
+	docs, err := os.ReadFile("../../docs/guides/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, script, _ := strings.Cut(string(docs), "### A database on another machine")
+	_, script, _ := strings.Cut(string(docs), "## A database on another machine")
 	_, script, _ = strings.Cut(script, "```sh\n")
 	script, _, _ = strings.Cut(script, "```")
 	dir := t.TempDir()

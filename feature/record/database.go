@@ -86,7 +86,7 @@ func migrate(ctx context.Context, db *sql.DB) error {
 	version, err := schemaVersion(ctx, db)
 	for n := version + 1; n <= newest && err == nil; n++ {
 		if err = apply(ctx, db, n); err != nil {
-			err = fmt.Errorf("migration %d of the schema (see docs/guides/nodes.md for the rights that it needs): %w", n, err)
+			err = fmt.Errorf("migration %d of the schema (see docs/guides/database.md for the rights that it needs): %w", n, err)
 		}
 	}
 	return err

@@ -30,14 +30,14 @@ const password = `p'"\ ☃`
 
 // template returns the directory of a server that has never run, which all tests copy: to create one takes seconds.
 var template = sync.OnceValues(func() (string, error) {
-	docs, err := os.ReadFile("../../docs/guides/nodes.md")
+	docs, err := os.ReadFile("../../docs/guides/database.md")
 	if err != nil {
 		return "", err
 	}
 	_, after, found := strings.Cut(string(docs), "```sql\n   CREATE DATABASE")
 	script, _, ended := strings.Cut(after, "```")
 	if !found || !ended {
-		return "", errors.New("docs/guides/nodes.md does not say how to create the database")
+		return "", errors.New("docs/guides/database.md does not say how to create the database")
 	}
 	script = strings.NewReplacer("\n   ", "\n", "CREATE USER", "CREATE USER IF NOT EXISTS", "'a long password'", `'p''"\\ ☃'`).Replace(script)
 	if templateDir, err = os.MkdirTemp("", "palisade-record-"); err != nil {
@@ -71,7 +71,7 @@ func newServer(t testing.TB, dir string, options ...string) *server {
 	return s
 }
 
-// config returns the config of an agent that writes to the server as docs/guides/nodes.md says.
+// config returns the config of an agent that writes to the server as docs/guides/database.md says.
 func (s *server) config() *Config {
 	s.t.Helper()
 	cfg := defaults()

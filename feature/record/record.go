@@ -61,7 +61,7 @@ func newRecorder(cfg *Config, n feature.Node) *recorder {
 func (r *recorder) problems() []feature.Problem {
 	return []feature.Problem{{
 		Code: "record_held", Severity: fsm.Warning, After: 2 * time.Minute,
-		Advice: "The data is queued, and nothing else is affected. Check that the database runs, has space, and accepts the agent's login (docs/guides/nodes.md).",
+		Advice: "The data is queued, and nothing else is affected. Check that the database runs, has space, and accepts the agent's login (docs/guides/database.md).",
 		Look:   func(time.Time) string { why, _ := r.state.held(); return why },
 	}, {
 		Code: "record_lost", Severity: fsm.Warning,

@@ -285,11 +285,11 @@ func TestTheExamplesOfTheDocsRun(t *testing.T) {
 		})
 	}
 	s.has("vm101|100", "SELECT vm, COUNT(*) FROM traffic GROUP BY vm")
-	docs, err := os.ReadFile("../../docs/guides/nodes.md")
+	docs, err := os.ReadFile("../../docs/reference/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, examples, _ := strings.Cut(string(docs), "\n### Examples\n")
+	_, examples, _ := strings.Cut(string(docs), "\n## Examples\n")
 	parts := strings.Split(examples, "```")
 	if len(parts) < 9 {
 		t.Fatalf("the docs have %d examples", len(parts)/2)
@@ -304,7 +304,8 @@ func TestTheExamplesOfTheDocsRun(t *testing.T) {
 	}
 }
 
-// TestTheUserForReportsReadsNoNotes creates the user for reports as docs/guides/nodes.md says, and reads every table that this user may read.
+// TestTheUserForReportsReadsNoNotes creates the user for reports as docs/reference/database.md says, and reads every table that this user
+// may read.
 func TestTheUserForReportsReadsNoNotes(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
