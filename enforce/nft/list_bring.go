@@ -95,7 +95,7 @@ func (k *Lists) bring(ctx context.Context, c ListChange) error {
 // switchRules switches the rules to the new sets, and then removes what the new content lacks.
 func (k *Lists) switchRules(w *listWriter, c ListChange, deltas map[listlayout.Base]*listDelta, p listPlan, rules []listlayout.Set) error {
 	want := listlayout.Declare(k.families, rules, k.coarse...)
-	w.Replace(k.tables, want)
+	w.Replace(w.Create(k.tables, want), want)
 	if c.Remove {
 		for b, d := range deltas {
 			if p.after[b] == nil {

@@ -150,6 +150,9 @@ func Declare(families ruleset.Families, sets []Set, coarse ...CoarseSet) ruleset
 		t := r[c.Family]
 		spec := &ruleset.Chain{Rules: ruleset.MarshalRules(c.Family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
 		if c.hooked() {
+			if len(spec.Rules) == 0 {
+				continue // even an empty hook costs each packet time
+			}
 			spec.Type, spec.Hook, spec.Priority, spec.Policy = "filter", c.hook, c.priority, ruleset.PolicyAccept
 		}
 		t.Chains[c.name] = spec

@@ -96,9 +96,13 @@ func Find(families ruleset.Families, r ruleset.Ruleset) Found {
 	looked := make(map[ruleset.NameIn]bool)
 	names := make(map[string]bool)
 	declared := Declare(families, nil)
+	ours := make(map[ruleset.NameIn]bool)
+	for _, c := range Chains(families) {
+		ours[ruleset.NameIn{Family: c.Family, Name: c.name}] = true
+	}
 	for f, t := range r {
 		for name, c := range t.Chains {
-			if declared[f].Chains[name] == nil {
+			if !ours[ruleset.NameIn{Family: f, Name: name}] {
 				delete(t.Chains, name) // the chain of a device, or of another program
 				continue
 			}
