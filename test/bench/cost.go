@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 )
@@ -12,7 +13,8 @@ import (
 func (b *bench) cost(ctx context.Context) error {
 	return b.costAfter(ctx, (*costs).ofNoise, (*costs).ofStatefulRule, row("nothing blocked", "<= 1.15"),
 		(*costs).addBlocks, row("1,000 blocks, 20,000 prefixes", "bridged <= 1.25"), (*costs).ofIPSet, (*costs).ofTCP, (*costs).ofFlood,
-		(*costs).closeMail, (*costs).addQuotas, row("the same with mail closed for all and quotas", "bridged <= 1.35, routed <= 1.50"),
+		(*costs).closeMail, (*costs).addQuotas,
+		row("the same with mail closed for all and quotas", "bridged <= 1.61, br_netfilter <= 1.68, routed <= 1.70"),
 		(*costs).ofOtherTools)
 }
 
@@ -44,7 +46,7 @@ func (b *bench) costAfter(ctx context.Context, steps ...costStep) (err error) {
 		}
 	}()
 	for _, prefix := range []string{"palcostb", "palcosti", "palcostw"} {
-		o := fleet.Options{Prefix: prefix, Nodes: 1, GuestsPerNode: 5, RoutedGuests: 1}
+		o := fleet.Options{Prefix: prefix, Nodes: 1, GuestsPerNode: bridgedGuests, RoutedGuests: routedGuests}
 		err := b.upOf(ctx, o)
 		if b.fleet != nil { // also one that is half built
 			nodes, b.fleet = append(nodes, &costNode{Fleet: b.fleet, outside: prefix + "-n0"}), nil
@@ -145,27 +147,29 @@ func (c *costs) onEachPath(ctx context.Context, what string, n *costNode, target
 		if err := errors.Join(n.useNetfilter(ctx, needed), c.bare.useNetfilter(ctx, path.netfilter)); err != nil {
 			return err
 		}
-		ratio, err := c.meanOfWays(path.name, n, path.guest)
+		ratio, bare, err := c.meanOfWays(path.name, n, path.guest)
 		if err != nil {
 			return fmt.Errorf("%s, %s: %w", what, path.name, err)
 		}
 		c.report(what+", "+path.name, ratio, "x", target)
+		c.report(what+", "+path.name+", added", (ratio-1)*bare.Seconds()*1e6, "cores/Mpps", "")
 		all = append(all, ratio)
 	}
 	c.report(what+", all paths", mean(all), "x", "")
 	return nil
 }
 
-func (c *costs) meanOfWays(path string, n *costNode, g int) (float64, error) {
+// meanOfWays returns the cost of a packet on n as a ratio to the node without a filter, and the time of a packet on that node.
+func (c *costs) meanOfWays(path string, n *costNode, g int) (ratio float64, bare time.Duration, err error) {
 	before, err := n.monitorTime()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	var ratios, nanos []float64
 	for _, w := range []way{{outsideHost, g, false}, {g, outsideHost, false}, {outsideHost, g, true}, {g, outsideHost, true}} {
 		r, err := compare(n, c.bare, w.smallPackets)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		ratios, nanos = append(ratios, r.ratio), append(nanos, float64(r.without)/packetsPerTurn)
 	}
@@ -175,7 +179,7 @@ func (c *costs) meanOfWays(path string, n *costNode, g int) (float64, error) {
 	if n.monitor != nil {
 		c.say("%s: FastNetMon's own process adds %.2f", path, inMonitor)
 	}
-	return mean(ratios) + inMonitor, err
+	return mean(ratios) + inMonitor, time.Duration(mean(nanos)), err
 }
 
 func mean(list []float64) float64 {

@@ -15,7 +15,8 @@ import (
 // The node of a costNode, and its guests by their order. Two more are blocked after blockedGuest.
 const (
 	costHost                                         = "node-1"
-	freeGuest, blockedGuest, secondFree, routedGuest = 0, 1, 4, 5
+	bridgedGuests, routedGuests                      = 50, 50
+	freeGuest, blockedGuest, secondFree, routedGuest = 0, 1, 4, bridgedGuests
 	outsideHost                                      = -1
 )
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -25,24 +26,65 @@ func (c *costs) ofIPSet(ctx context.Context) error {
 	return c.onEachPath(ctx, "the same in ipset", c.ipset, "")
 }
 
-// ofOtherTools measures what Palisade replaces: ipset, a rule for port 25, a counting rule for each address and direction, and FastNetMon.
+// ofOtherTools measures what Palisade replaces: ipset, a rule for port 25, accounting for each VM, and FastNetMon. Accounting is measured
+// in its fastest form, and in its usual one.
 func (c *costs) ofOtherTools(ctx context.Context) (err error) {
 	n := c.ipset
-	for i, program := range []string{"iptables", "ip6tables"} {
-		err = errors.Join(err, n.forwardRule(ctx, program, "-p tcp --dport 25 -j DROP"))
-		for _, g := range n.Guests() {
-			err = errors.Join(err, n.forwardRule(ctx, program, "-s "+g.Addresses[i]), n.forwardRule(ctx, program, "-d "+g.Addresses[i]))
-		}
-	}
-	if err != nil {
-		return err
-	}
 	const noAlarm = 1 << 30 // packets a second; as with avoidIncidents
 	if n.monitor, err = c.startFastNetMon(ctx, n.Fleet, costHost, noAlarm); err != nil {
 		return err
 	}
 	defer n.monitor.stop()
-	return c.onEachPath(ctx, "the same with iptables, ipset and FastNetMon", n, "above ours")
+	if err := n.loadAccounting(ctx, accountingBySets); err != nil {
+		return err
+	}
+	if err := c.onEachPath(ctx, "iptables, FastNetMon, ipset counters", n, ""); err != nil {
+		return err
+	}
+	if err := errors.Join(n.checkSetsHaveCounted(ctx), n.loadAccounting(ctx, accountingByRules)); err != nil {
+		return err
+	}
+	return c.onEachPath(ctx, "iptables, FastNetMon, accounting rules", n, "above ours")
+}
+
+// These scripts count the packets from and to each address in their arguments.
+const (
+	accountingByRules = `for address; do $iptables -A FORWARD -s $address; $iptables -A FORWARD -d $address; done`
+	accountingBySets  = `for side in src dst; do
+		ipset create ${family}_$side hash:ip family $family counters
+		printf "add ${family}_$side %s\n" "$@" | ipset restore
+		$iptables -A FORWARD -m set --match-set ${family}_$side $side
+	done`
+)
+
+// loadAccounting replaces the FORWARD chains with the rule for port 25 and the rules of an accounting script.
+func (n *costNode) loadAccounting(ctx context.Context, script string) error {
+	const closeMail = "$iptables -F FORWARD; $iptables -A FORWARD -p tcp --dport 25 -j DROP; "
+	for i, variables := range []string{"iptables=iptables family=inet; ", "iptables=ip6tables family=inet6; "} {
+		command := []string{"sh", "-ec", variables + closeMail + script, "accounting"}
+		for _, g := range n.Guests() {
+			command = append(command, g.Addresses[i])
+		}
+		if _, err := n.Exec(ctx, costHost, command...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSetsHaveCounted fails if the sets of accountingBySets have missed the packets of the measured guests.
+func (n *costNode) checkSetsHaveCounted(ctx context.Context) error {
+	saved, err := n.Exec(ctx, costHost, "ipset", "save")
+	if err != nil {
+		return err
+	}
+	for _, address := range slices.Concat(n.Guests()[freeGuest].Addresses, n.Guests()[routedGuest].Addresses) {
+		entry := " " + address + " packets "
+		if !strings.Contains(string(saved), entry) || strings.Contains(string(saved), entry+"0 ") {
+			return fmt.Errorf("ipset has not counted the packets of %s in both directions", address)
+		}
+	}
+	return nil
 }
 
 func (n *costNode) forwardRule(ctx context.Context, program, rule string) error {

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"slices"
 	"syscall"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -46,8 +47,8 @@ func (c *costs) closeMail(ctx context.Context) error {
 }
 
 func (c *costs) addQuotas(ctx context.Context) error {
-	for _, guest := range []int{freeGuest, secondFree, routedGuest} {
-		if _, err := c.ours.Palisade(ctx, "quota", "set", c.ours.Guests()[guest].VM, "100TB"); err != nil {
+	for _, guest := range slices.Backward(c.ours.Guests()) { // awaitCounting watches the first guests, so they come last
+		if _, err := c.ours.Palisade(ctx, "quota", "set", guest.VM, "100TB"); err != nil {
 			return err
 		}
 	}

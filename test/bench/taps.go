@@ -40,5 +40,8 @@ func (c *costs) overTaps(ctx context.Context, what string, n *costNode) error {
 	}
 	report(what+", 1 GB of TCP", tcp, 1e9/bytesPerTurn)
 	report(what+", a million packets", udp, 1e6/packetsPerTurn)
+	added := func(r comparison) float64 { return (r.ratio - 1) * r.without.Seconds() }
+	c.report(what+", added for 10 Gbit/s of TCP", added(tcp)*10e9/8/bytesPerTurn, "cores", "")
+	c.report(what+", added for small packets", added(udp)*1e6/packetsPerTurn, "cores/Mpps", "")
 	return nil
 }
