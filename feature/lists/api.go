@@ -135,6 +135,8 @@ type entriesInput struct {
 	httpapi.ReadInput
 	ListInput
 	Within string `query:"within" maxLength:"64" doc:"Address or CIDR: only the entries that overlap it" example:"192.0.2.7"`
+	Offset int    `query:"offset" minimum:"0" doc:"How many entries to skip"`
+	Limit  int    `query:"limit" minimum:"0" doc:"The largest number of entries to return; 0 or missing: all"`
 }
 
 func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.ResponseWriter, _ *http.Request) error {
@@ -164,7 +166,15 @@ func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.
 	head.Set("Palisade-Age-Ms", strconv.FormatInt(h.Age, 10))
 	out := bufio.NewWriterSize(w, 64<<10)
 	var line []byte
+	position := 0
 	for p := range entries {
+		position++
+		if position <= in.Offset {
+			continue
+		}
+		if in.Limit > 0 && position-in.Offset > in.Limit {
+			break
+		}
 		line = append(line[:0], p.String()...)
 		if p.IsSingleIP() {
 			line = p.Addr().AppendTo(line[:0])

@@ -135,6 +135,17 @@ func TestAListIsPutAndRead(t *testing.T) {
 	if got := entries(t, s, "/v1/lists/drop/entries?within=198.51.0.0/16"); !slices.Equal(got, []string{"198.51.100.0/24"}) {
 		t.Errorf("the entries inside a prefix: %v", got)
 	}
+	for query, want := range map[string][]string{
+		"limit=2":                   {"192.0.2.0/24", "198.51.100.0/24"},
+		"offset=1&limit=1":          {"198.51.100.0/24"},
+		"offset=2":                  {"2001:db8::/32"},
+		"offset=3&limit=1":          nil,
+		"offset=1&within=0.0.0.0/0": {"198.51.100.0/24"},
+	} {
+		if got := entries(t, s, "/v1/lists/drop/entries?"+query); !slices.Equal(got, want) {
+			t.Errorf("%s returns %v, want %v", query, got, want)
+		}
+	}
 
 	// The output of a read can be written again, and changes nothing.
 	before := f.View().Index()
