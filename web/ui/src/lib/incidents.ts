@@ -135,7 +135,7 @@ export interface Chapter {
 /** What happened, in the order of time. */
 export function chaptersOf({ details, blocks, claims, moves, asked, seconds }: Story): Chapter[] {
   const x = t().incidents.story;
-  const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: details.case ? kindName(details.kind) : x.began(kindName(details.kind)) }];
+  const out: Chapter[] = [{ at: details.began, icon: 'siren', look: 'bad', text: details.case ? t().incidents.began : x.began(kindName(details.kind)) }];
   if (details.seen) out.push({ at: details.seen.at, icon: 'search', look: 'muted', text: details.seen.packets ? x.looked(details.seen.packets, visible(details.seen.node, 40)) : x.notLooked(visible(details.seen.problem ?? '', 200)) });
   for (const m of moves) out.push({ at: m.at, icon: 'move', look: 'move', text: x.moved(visible(m.node ?? '', 40)) });
   if (asked) out.push({ at: asked.began, icon: 'move', look: 'move', text: x.asked(visible(asked.to, 40)), by: asked.by });

@@ -73,8 +73,10 @@
         <dl class="facts body">
           {#if i.node}<dt>{t().vms.node}</dt><dd><a href={href('nodes', i.node)}><Name text={i.node} /></a></dd>{/if}
           {#if i.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', i.owner)}><Name text={i.owner} /></a>{#if i.owner_now}{' '}<span class="warn">{t().past.ownerNow} <a href={href('accounts', i.owner_now)}><Name text={i.owner_now} /></a></span>{/if}</dd>{/if}
-          <dt>{t().incidents.began}</dt><dd><Time at={i.began} /> (<Time at={i.began} relative />)</dd>
-          <dt>{t().incidents.ended}</dt><dd>{#if i.ended}<Time at={i.ended} />{:else}{t().incidents.goesOn}{/if}</dd>
+          {#if !i.case}
+            <dt>{t().incidents.began}</dt><dd><Time at={i.began} /> (<Time at={i.began} relative />)</dd>
+            {#if i.ended}<dt>{t().incidents.ended}</dt><dd><Time at={i.ended} /></dd>{/if}
+          {/if}
           <dt>{t().incidents.lasted}</dt><dd class="num">{span(Math.max(1, Math.round(lasted)) * 1000, t().time.units)}</dd>
           {#if !i.case}
             <dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd>
@@ -115,4 +117,5 @@
   ol li { display: flex; gap: 10px; padding: 7px 14px; border-bottom: 1px solid var(--line); align-items: baseline; }
   ol li:last-child { border-bottom: 0; }
   .shares { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 220px), 1fr)); gap: 16px 24px; }
+  .shares:has(:global(.long)) { grid-template-columns: repeat(auto-fit, minmax(min(100%, 440px), 1fr)); }
 </style>

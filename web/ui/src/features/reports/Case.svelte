@@ -28,6 +28,9 @@
   const answer = $derived(answers.value?.items.find((a) => a.incident === i.id));
   const unfounded = $derived(!i.ended && of.check !== 'confirmed' && !of.confirmed_by);
   const scope = $derived(i.kind === 'report_child_abuse' ? 'admin' : 'operator');
+  // The node's explanation may begin with the count that the result already shows: "42 connections in five minutes, which reaches …".
+  const showsCount = $derived(of.check !== 'not_measurable' || i.peak > 0);
+  const evidence = $derived(showsCount ? of.why?.replace(new RegExp(`^${Math.round(i.peak)} [^,]+, `), '') : of.why);
   let closing = $state(false);
   let confirming = $state<CaseURLs | null>(null);
   const openConfirm = () => get<CaseURLs>(path('incidents', i.id, 'urls')).then((found) => (confirming = found), (e) => ui.fail(e));
@@ -44,10 +47,15 @@
     {#if !i.ended}<Do {scope} onclick={() => (closing = true)}><Icon name="x" />{texts.close}</Do>{/if}
   </header>
   <dl class="facts body">
-    <dt>{texts.result}</dt><dd><strong><bdi>{checkText(i)}</bdi></strong>{#if unfounded}<br /><span class="muted">{texts.unfounded}</span>{/if}</dd>
-    {#if of.why}<dt>{texts.why}</dt><dd lang="en">{of.why}</dd>{/if}
-    {#if of.check !== 'not_measurable' || i.peak > 0}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
-    <dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>
+    <dt>{texts.result}</dt>
+    <dd>
+      <strong><bdi>{checkText({ ...i, case: { ...of, confirmed_by: '' } })}</bdi></strong>
+      {#if evidence}<p lang="en">{evidence}</p>{/if}
+      {#if of.confirmed_by}<p><strong><Name text={t().incidents.confirmedBy(who(of.confirmed_by))} /></strong></p>{/if}
+      {#if unfounded}<p class="muted">{texts.unfounded}</p>{/if}
+    </dd>
+    {#if showsCount}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
+    {#if !reports.value?.items.length}<dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>{/if}
     {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />{#if !answer.deadline && !answer.on_trial}: {t().policies.states[answer.state]}{/if}<Deadline {answer} /></dd>{/if}
     {#if of.returned}<dt>{texts.returned}</dt><dd><Time at={of.returned} /></dd>{/if}
     {#if of.closed_by}<dt>{texts.closedBy}</dt><dd><Name text={who(of.closed_by)} /></dd>{/if}
@@ -57,7 +65,7 @@
 {#if reports.value}
   <section class="panel">
     <header><h2>{own(en).nav}</h2></header>
-    <Rows list={reports.value} />
+    <Rows list={reports.value} inCase={of} />
     {#if !reports.value.items.length}<p class="muted body">{texts.empty}</p>{/if}
   </section>
 {/if}
