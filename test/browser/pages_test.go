@@ -31,6 +31,7 @@ func pages(vm, block string) map[string]string {
 		"lists":         "/lists", "list": "/lists/feed", "nodes": "/nodes", "node": "/nodes/node-1", "apps": "/apps", "audit": "/audit",
 		"access": "/access", "settings": "/settings", "explain": "/explain", "not-found": "/nowhere",
 		"accounts": "/accounts", "bills": "/bills", "reports": "/reports", "all-vms": "/all-vms", "exemptions": "/exemptions",
+		"networks": "/networks", "backups": "/backups",
 	}
 }
 

@@ -15,6 +15,8 @@
   // Links to other nodes, the voters first.
   const rank = (n: Node) => (n.leader ? 0 : n.voter ? 1 : 2);
   const others = $derived(fleet.members.filter((n) => n.id !== s?.node && n.api).sort((a, b) => rank(a) - rank(b)).slice(0, 6));
+  // Loading fails only if the node is unreachable, which has its own banner.
+  const watchBanner = import('../features/watch/WatchBanner.svelte').catch(() => null);
 </script>
 
 {#snippet elsewhere()}
@@ -42,6 +44,7 @@
       <div class="grow"><strong>{t().banner.stale(s.node)}</strong> {t().banner.staleMore(s.age_ms < 0 ? '' : span(s.age_ms, t().time.units))}</div>
     </div>
   {/if}
+  {#if fleet.sees('viewer')}{#await watchBanner then loaded}{#if loaded}<loaded.default />{/if}{/await}{/if}
   {#if fleet.restarted}
     <div class="notice" data-banner="restored">
       <Icon name="info" />

@@ -24,7 +24,7 @@
       {:else if checklist.value?.open_incidents}<a href="/incidents">{texts.open(checklist.value.open_incidents)}</a>
       {:else if checklist.value}{texts.noneOpen}{/if}
     </dd>
-    <dt>{texts.backups}</dt>
+    <dt><a href="/backups">{texts.backups}</a></dt>
     <dd data-backups={backups.value?.state}>
       {#if backups.error}{texts.unknown}
       {:else if backups.value}

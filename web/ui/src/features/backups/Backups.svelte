@@ -1,0 +1,77 @@
+<script lang="ts">
+  // The backup schedule, and each voter's last backup or error.
+  import Loading from '../../components/Loading.svelte';
+  import Name from '../../components/Name.svelte';
+  import Problem from '../../components/Problem.svelte';
+  import Said from '../../components/Said.svelte';
+  import Time from '../../components/Time.svelte';
+  import { get } from '../../lib/api';
+  import { Live } from '../../lib/live.svelte';
+  import { fleet } from '../../lib/state.svelte';
+  import { bytes } from '../../lib/text';
+  import type { BackupStatus } from '../../lib/types';
+  import { checklistTexts } from '../checklist/texts';
+  import { backupTexts } from './texts';
+  const texts = $derived(backupTexts());
+  const refresh = { since: () => fleet.rev.objects, everyMs: 30_000 }; // a backup becomes overdue without an event
+  const live = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), refresh);
+  const status = $derived(live.value);
+  const looks = { off: 'warn', pending: 'pending', ok: 'ok', failing: 'bad', overdue: 'bad' };
+</script>
+
+<div class="page">
+  <div class="title">
+    <h1>
+      {checklistTexts().backups}
+      {#if status}<span class="badge {looks[status.state]}">{checklistTexts().states[status.state]}</span>{/if}
+    </h1>
+  </div>
+  {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !status}<Loading />{/if}
+  {#if status?.schedule}
+    {@const { every, keep, folder } = status.schedule}
+    <div class="panel">
+      <dl class="facts body">
+        <dt>{texts.last}</dt>
+        <dd><Time at={status.last_at} relative /></dd>
+        {#if status.due_at}<dt>{texts.next}</dt>
+          <dd><Time at={status.due_at} /></dd>{/if}
+        {#if every}<dt>{texts.every}</dt>
+          <dd>{every}</dd>{/if}
+        {#if keep}<dt>{texts.keep}</dt>
+          <dd>{texts.perNode(keep)}</dd>{/if}
+        {#if folder}<dt>{texts.folder}</dt>
+          <dd><Name text={folder} max={200} mono /></dd>{/if}
+      </dl>
+    </div>
+  {:else if status}
+    <p>{texts.setUp}</p>
+    <div class="code stack">
+      <code>palisade backup keygen backup.key &gt; backup.pub</code>
+      <code>palisade backup schedule --recipient "$(cat backup.pub)"</code>
+    </div>
+  {/if}
+  {#if status?.nodes.length}
+    <div class="panel scroll">
+      <table class="cards">
+        <thead><tr><th>{texts.node}</th><th>{texts.status}</th><th>{texts.last}</th><th>{texts.size}</th><th>{texts.file}</th></tr></thead>
+        <tbody>
+          {#each status.nodes as n (n.node)}
+            <tr data-backup={n.node}>
+              <td data-label={texts.node} class="nowrap"><Name text={n.node} max={30} /></td>
+              <td data-label={texts.status}>
+                <span>
+                  {#if n.error}<span class="badge bad">{texts.failed}</span> <Said text={n.error} />
+                  {:else if n.missing}<span class="badge warn">{texts.incomplete}</span> <Said text={n.missing} />
+                  {:else}<span class="badge">{texts.ok}</span>{/if}
+                </span>
+              </td>
+              <td data-label={texts.last}><Time at={n.at} /></td>
+              <td data-label={texts.size} class="nowrap">{n.bytes ? bytes(n.bytes) : '–'}</td>
+              <td data-label={texts.file}><Name text={n.file ?? '–'} max={200} mono /></td>
+            </tr>
+          {/each}
+        </tbody>
+      </table>
+    </div>
+  {/if}
+</div>

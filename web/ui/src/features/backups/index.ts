@@ -1,0 +1,10 @@
+import type { Feature } from '../../lib/features';
+
+export const feature: Feature = {
+  icon: 'copy',
+  scope: 'viewer',
+  after: 'networks',
+  under: 'nodes',
+  page: () => import('./Backups.svelte'),
+  texts: { en: { nav: 'Backups' }, ru: async () => ({ default: { nav: 'Резервные копии' } }) },
+};

@@ -1,0 +1,10 @@
+import type { Feature } from '../../lib/features';
+
+export const feature: Feature = {
+  icon: 'globe',
+  scope: 'viewer',
+  after: 'nodes',
+  under: 'nodes',
+  page: () => import('./Networks.svelte'),
+  texts: { en: { nav: 'Networks' }, ru: async () => ({ default: { nav: 'Сети' } }) },
+};

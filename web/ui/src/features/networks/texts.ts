@@ -1,0 +1,39 @@
+// The texts of the page Networks. They are loaded on demand, so that the first page stays small.
+import { language, type Lang } from '../../lib/i18n.svelte';
+
+const en = {
+  title: 'Networks',
+  network: 'Network',
+  type: 'Type',
+  setBy: 'Set by',
+  changed: 'Changed',
+  types: { ours: 'Ours', shared: 'Shared', private: 'Private' },
+  meanings: {
+    ours: 'One of your public networks. It is also shared.',
+    shared: 'Each address is one machine, and is blocked on all nodes with its VM.',
+    private: 'Several customers may use the same address.',
+  },
+  rule: 'The most specific network applies. All other addresses are shared.',
+  change: 'To add or change a network:',
+};
+
+const ru: typeof en = {
+  title: 'Сети',
+  network: 'Сеть',
+  type: 'Тип',
+  setBy: 'Кто задал',
+  changed: 'Изменена',
+  types: { ours: 'Наша', shared: 'Общая', private: 'Частная' },
+  meanings: {
+    ours: 'Одна из ваших публичных сетей. Она также общая.',
+    shared: 'Каждый адрес принадлежит одной машине и блокируется вместе с ней на всех узлах.',
+    private: 'Один адрес может быть у нескольких клиентов.',
+  },
+  rule: 'Действует самая узкая сеть. Все остальные адреса общие.',
+  change: 'Добавить или изменить сеть:',
+};
+
+const all: Record<Lang, typeof en> = { en, ru };
+
+/** The texts in the present language. */
+export const networkTexts = () => all[language.lang];
