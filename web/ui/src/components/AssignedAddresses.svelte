@@ -2,6 +2,7 @@
   // Rows for the facts of a VM: the addresses that platforms have assigned to it, and the declarations that they overrule.
   import { t } from '../lib/i18n.svelte';
   import type { VM } from '../lib/types';
+  import Unbroken from './Unbroken.svelte';
   let { vm }: { vm: VM } = $props();
   const limit = 40;
   const texts = $derived(t().vms.assigned);
@@ -12,7 +13,7 @@
   <dd data-assigned>
     {#each vm.assignments.slice(0, limit) as a (a.source + a.use + a.address)}
       <div>
-        <span class="mono">{a.address}</span>
+        <span class="mono"><Unbroken text={a.address} /></span>
         <span class="small muted">{texts.uses[a.use] ?? a.use} · {texts.sources[a.source] ?? a.source}</span>
       </div>
     {/each}
@@ -21,5 +22,5 @@
 {/if}
 {#if vm.overruled?.length}
   <dt>{texts.overruled}</dt>
-  <dd><span class="mono">{vm.overruled.join(', ')}</span> <span class="small warn">{texts.overruledWhy}</span></dd>
+  <dd><span class="mono"><Unbroken text={vm.overruled.join(', ')} /></span> <span class="small warn">{texts.overruledWhy}</span></dd>
 {/if}

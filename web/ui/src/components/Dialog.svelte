@@ -3,6 +3,7 @@
   import type { Snippet } from 'svelte';
   import { t } from '../lib/i18n.svelte';
   import Icon from './Icon.svelte';
+  import Unbroken from './Unbroken.svelte';
   let { title, onclose, wide = false, children, footer }: { title: string; onclose: () => void; wide?: boolean; children: Snippet; footer?: Snippet } = $props();
   const id = $props.id();
   let el: HTMLDialogElement;
@@ -34,7 +35,7 @@
 
 <dialog bind:this={el} class:wide aria-labelledby="{id}-title" oncancel={(e) => { e.preventDefault(); onclose(); }}>
   <header>
-    <h2 id="{id}-title">{title}</h2>
+    <h2 id="{id}-title"><Unbroken text={title} /></h2>
     <button type="button" class="btn quiet icon-only" onclick={onclose} aria-label={t().common.close}><Icon name="x" /></button>
   </header>
   <div class="content">{@render children()}</div>

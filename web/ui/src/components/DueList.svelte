@@ -6,6 +6,7 @@
   import { fleet } from '../lib/state.svelte';
   import { nameOf, visible } from '../lib/text';
   import { withWeekday } from '../lib/time';
+  import Unbroken from './Unbroken.svelte';
   const renews = watchRenewals();
   const due = $derived(fleet.due.filter((d) => d.what !== 'unconfirmed' && !renews(d.block)));
 </script>
@@ -16,7 +17,7 @@
     <ul>
       {#each due.slice(0, 5) as d (d.block.id + d.what)}
         {@const sentence = t().due.next[d.what === 'start' ? 'start' : 'end']}
-        <li><a href={href('blacklist', d.block.id)}><bdi>{sentence(visible(nameOf(d.only ? { target: d.only } : d.block), 40), withWeekday(d.at, language.lang))}</bdi></a></li>
+        <li><a href={href('blacklist', d.block.id)}><bdi><Unbroken text={sentence(visible(nameOf(d.only ? { target: d.only } : d.block), 40), withWeekday(d.at, language.lang))} /></bdi></a></li>
       {/each}
     </ul>
   </section>

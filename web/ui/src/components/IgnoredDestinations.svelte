@@ -10,6 +10,7 @@
   import Ask from './Ask.svelte';
   import Do from './Do.svelte';
   import Name from './Name.svelte';
+  import Unbroken from './Unbroken.svelte';
   let list = $state.raw<IgnoredList | null>(null);
   let destination = $state('');
   let kinds = $state(['mail']);
@@ -33,7 +34,7 @@
       {@const prefix = item.destination ?? ''}
       <div class="row" data-ignored>
         <div class="grow">
-          <span class="mono">{prefix}</span>: {item.kinds.map(kindName).join(', ')}
+          <span class="mono"><Unbroken text={prefix} /></span>: {item.kinds.map(kindName).join(', ')}
           {#if item.note}<div class="small muted"><Name text={item.note} max={200} /></div>{/if}
         </div>
         <Do scope="admin" look="small" label="{t().common.delete} {prefix}" onclick={() => void remove(prefix)}>{t().common.delete}</Do>

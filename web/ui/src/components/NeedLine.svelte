@@ -20,6 +20,7 @@
   import NoteField from './NoteField.svelte';
   import Time from './Time.svelte';
   import Wrong from './Wrong.svelte';
+  import Unbroken from './Unbroken.svelte';
   let { line, mark, onchange }: { line: Line; mark?: SeenMark | undefined; onchange: () => void } = $props();
   const texts = $derived(t().needs);
   const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock', problem: 'warn' } as const;
@@ -51,7 +52,7 @@
     <span class="small muted"><Time at={i.began} relative /></span>
     {#if i.case}<p class="small muted"><bdi>{sentence(checkText(i))}</bdi></p>{/if}
   {:else if line.kind === 'unconfirmed'}
-    <strong><bdi>{texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))}</bdi></strong>
+    <strong><bdi><Unbroken text={texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))} /></bdi></strong>
   {:else}<strong><Name text={line.problem.node} />:</strong> <Wrong p={line.problem} shorten={withoutCommands} />{/if}
   {#if mark}<p class="small muted">{texts.seenBy(who(mark.by))}</p>{/if}
   {#snippet buttons()}

@@ -5,6 +5,7 @@
   import { otherAddresses, short, visible } from '../lib/text';
   import type { VM } from '../lib/types';
   import Icon from './Icon.svelte';
+  import Unbroken from './Unbroken.svelte';
   let { address, vms }: { address: string; vms: string[] } = $props();
   let found = $state.raw<VM[]>([]);
   const few = 3;
@@ -20,5 +21,5 @@
 </script>
 
 {#each open as x (x.vm.id)}
-  <p class="notice warn" data-open-addresses={x.vm.id}><Icon name="info" /><span>{t().block.staysOpen(visible(x.vm.name || x.vm.id, 60), x.list.slice(0, 6).join(', ') + (x.list.length > 6 ? ' …' : ''))}</span></p>
+  <p class="notice warn" data-open-addresses={x.vm.id}><Icon name="info" /><span><Unbroken text={t().block.staysOpen(visible(x.vm.name || x.vm.id, 60), x.list.slice(0, 6).join(', ') + (x.list.length > 6 ? ' …' : ''))} /></span></p>
 {/each}

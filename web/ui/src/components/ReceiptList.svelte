@@ -16,6 +16,7 @@
   import Outlasted from './Outlasted.svelte';
   import StillBlocked from './StillBlocked.svelte';
   import Time from './Time.svelte';
+  import Unbroken from './Unbroken.svelte';
   /** began: performance.now() of the click; without it no time is shown. told: the page around it already names the VMs that are not cut off. */
   let { block, began = 0, told = false }: { block: Block; began?: number; told?: boolean } = $props();
   let r = $state.raw<Receipts | null>(null);
@@ -66,7 +67,7 @@
   {#if block.state === 'pending'}
     <p class="notice ok"><Icon name="clock" /><span>{t().receipts.agreed} <Time at={block.starts_at} /> (<Time at={block.starts_at} relative />)</span></p>
   {:else if r?.complete && !r.unconfirmed.some((x) => x.why)}
-    <p class="notice ok big"><Icon name="check" /><span><strong>{lifted ? over : t().receipts.inAll(visible(nameOf(block), 60), effectOf(block))}</strong> {#if took}({span(took, t().time.units)}){/if}</span></p>
+    <p class="notice ok big"><Icon name="check" /><span><strong><Unbroken text={lifted ? over : t().receipts.inAll(visible(nameOf(block), 60), effectOf(block))} /></strong> {#if took}({span(took, t().time.units)}){/if}</span></p>
   {:else}
     <p class="notice"><Icon name="pulse" /><span>{t().receipts.waiting(r?.receipts.length ?? 0, (r?.receipts.length ?? 0) + (r?.unconfirmed.length ?? fleet.nodes.length))}</span></p>
   {/if}

@@ -10,6 +10,7 @@
   import Name from './Name.svelte';
   import NodeName from './NodeName.svelte';
   import Time from './Time.svelte';
+  import Unbroken from './Unbroken.svelte';
   const live = new Live((signal) => get<Upstream>('/v1/upstream', undefined, { signal }), { since: () => fleet.rev.blocks, everyMs: 10_000 });
   const texts = $derived(t().routers);
   let editing = $state(false);
@@ -31,13 +32,13 @@
         <tbody>
           {#each now.nodes as n (n.node + n.peer)}
             <tr>
-              <td data-label={texts.router}><span class="mono">{n.peer} · AS{n.peer_as}</span></td>
+              <td data-label={texts.router}><span class="mono"><Unbroken text={n.peer} /> · AS{n.peer_as}</span></td>
               <td data-label={t().nodes.node}><NodeName id={n.node} /></td>
               <td data-label={texts.session}><span>{#if n.since}<Time at={n.since} relative />{/if} <span class="warn"><Name text={n.why ?? ''} max={200} /></span></span></td>
               <td data-label={texts.routes}>
                 <ul>
                   {#each n.routes as r (r.route)}
-                    <li><span class="mono">{r.route}</span> <span class="small muted">{r.by.join(', ')}</span> <span class="warn"><Name text={r.why ?? ''} max={200} /></span></li>
+                    <li><span class="mono"><Unbroken text={r.route} /></span> <span class="small muted">{r.by.join(', ')}</span> <span class="warn"><Name text={r.why ?? ''} max={200} /></span></li>
                   {:else}<li>–</li>{/each}
                 </ul>
               </td>

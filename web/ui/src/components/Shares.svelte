@@ -20,4 +20,5 @@
   ul { display: grid; gap: 8px; margin-top: 6px; }
   li { display: grid; grid-template-columns: minmax(0, 1fr) auto auto; gap: 2px 8px; }
   li > :global(svg) { grid-column: 1 / -1; }
+  @media (max-width: 640px) { .mono:has(:global(.long)) { grid-column: 1 / -1; } }
 </style>

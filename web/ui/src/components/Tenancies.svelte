@@ -6,6 +6,7 @@
   import type { Tenancy } from '../lib/types';
   import Name from './Name.svelte';
   import Time from './Time.svelte';
+  import Unbroken from './Unbroken.svelte';
   let { of, max = 5 }: { of: Tenancy[]; max?: number } = $props();
 </script>
 
@@ -13,7 +14,7 @@
   {#each of.slice(0, max) as x, i (x.vm + x.from + i)}
     <li data-had={x.vm}>
       {#if x.owner}<a href={href('accounts', x.owner)}><Name text={x.owner} max={40} /></a>{:else}{t().past.nobody}{/if}:
-      {#if x.vm}<Name text={x.name || x.vm} max={40} />{/if}{#if x.addresses.length}{x.vm ? ', ' : ''}<span class="mono">{x.addresses.slice(0, 2).map(short).join(', ')}</span>{/if},
+      {#if x.vm}<Name text={x.name || x.vm} max={40} />{/if}{#if x.addresses.length}{x.vm ? ', ' : ''}<span class="mono"><Unbroken text={x.addresses.slice(0, 2).map(short).join(', ')} /></span>{/if},
       {#if !x.earlier}<Time at={x.from} />{/if} – {#if x.until}<Time at={x.until} />{:else}{t().past.now}{/if}
     </li>
   {/each}

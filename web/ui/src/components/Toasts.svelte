@@ -3,11 +3,12 @@
   import { ui } from '../lib/ui.svelte';
   import Icon from './Icon.svelte';
   import Undo from './Undo.svelte';
+  import Unbroken from './Unbroken.svelte';
 </script>
 
 <div class="toasts" role="log" aria-live="polite" aria-label={t().common.messages}>
   {#each ui.toasts as x (x.id)}
-    <div class="notice {x.kind}"><Icon name={x.kind === 'ok' ? 'check' : 'warn'} /><div class="grow"><bdi>{x.text.slice(0, 400)}</bdi></div>
+    <div class="notice {x.kind}"><Icon name={x.kind === 'ok' ? 'check' : 'warn'} /><div class="grow"><bdi><Unbroken text={x.text.slice(0, 400)} /></bdi></div>
       {#if x.undo}<Undo of={x} />{/if}
       <button type="button" class="btn quiet icon-only small" aria-label={t().common.close} onclick={() => ui.drop(x.id)}><Icon name="x" /></button></div>
   {/each}

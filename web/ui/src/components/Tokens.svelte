@@ -19,6 +19,7 @@
   import ScopeField from './ScopeField.svelte';
   import TimeField from './TimeField.svelte';
   import Time from './Time.svelte';
+  import Unbroken from './Unbroken.svelte';
   import { who } from '../lib/who';
   const list = new Paged<Token>('/v1/tokens', 100, () => fleet.rev.access);
   void list.load({});
@@ -58,7 +59,7 @@
             <div class="small">{tokenTexts().oldSecret} <Time at={old.last_used} relative /> <Name text={old.last_from ?? ''} max={40} /></div>
           {/each}
         </td>
-        <td data-label={t().access.onlyFrom} class="mono small">{x.from?.join(' ') ?? '–'}</td>
+        <td data-label={t().access.onlyFrom} class="mono small"><Unbroken text={x.from?.join(' ') ?? '–'} /></td>
         <td data-label={t().access.created}><Time at={x.created_at} /></td>
         <td data-label={t().access.by}><Name text={who(x.actor)} max={30} /></td>
         <td class="actions">

@@ -81,7 +81,7 @@
             <tr><td colspan="7"><div class="stack">
               {#if r.asked !== undefined}<div><h3>{t().audit.asked}</h3><pre>{visible(JSON.stringify(r.asked, null, 1), 6000)}</pre></div>{/if}
               {#if r.before !== undefined || r.after !== undefined}
-                <dl class="facts">{#each diff(r.before, r.after) as d (d.key)}<dt class="mono small">{visible(d.key, 60)}</dt><dd class="mono small">{#if d.before !== undefined}<del>{visible(d.before, 300)}</del>{/if} {#if d.after !== undefined}<ins>{visible(d.after, 300)}</ins>{/if}</dd>{/each}</dl>
+                <dl class="facts">{#each diff(r.before, r.after) as d (d.key)}<dt class="mono small">{visible(d.key, 60)}</dt><dd class="mono small">{#if d.before !== undefined}<del><Name text={d.before} max={300} /></del>{/if} {#if d.after !== undefined}<ins><Name text={d.after} max={300} /></ins>{/if}</dd>{/each}</dl>
               {/if}
               <p class="small muted"><span class="mono">{r.prev.slice(0, 16)}…</span></p>
             </div></td></tr>

@@ -162,12 +162,13 @@
   .rows tbody tr { content-visibility: auto; contain-intrinsic-block-size: auto 56px; }
   @media (min-width: 641px) {
     .filters select { max-width: 176px; }
-    .rows { display: block; min-width: 1034px; --time: 132px; }
+    .rows { display: block; min-width: calc(850px + var(--target)); --target: 184px; --time: 132px; }
+    .rows:has(:global(.target .long)) { --target: 352px; }
     .rows:lang(ru) { --time: 152px; }
     .rows thead, .rows tbody { display: block; }
     .rows tr {
       display: grid;
-      grid-template-columns: 36px minmax(184px, 3fr) minmax(156px, 1.4fr) minmax(114px, 1.4fr) var(--time) var(--time) 94px 146px;
+      grid-template-columns: 36px minmax(var(--target), 3fr) minmax(156px, 1.4fr) minmax(114px, 1.4fr) var(--time) var(--time) 94px 146px;
     }
     .rows td { overflow: hidden; }
   }

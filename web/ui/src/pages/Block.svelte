@@ -18,6 +18,7 @@
   import Time from '../components/Time.svelte';
   import AddExemption from '../features/exemptions/AddExemption.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
+  import Unbroken from '../components/Unbroken.svelte';
   import { get, path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
@@ -72,7 +73,7 @@
           <dt>{t().blocks.until}</dt><dd>{#if b.lifted_at}<Time at={b.lifted_at} /> · <Name text={who(b.lifted_by ?? '')} />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} /> (<Time at={b.ends_at} relative />){:else}{t().block.ends['']}{/if}</dd>
           {#if b.unblock_note}<dt>{t().unblock.note}</dt><dd data-unblock-note><Name text={b.unblock_note} max={4096} lines /></dd>{/if}
           {#if b.counters}<dt>{t().blocks.dropped}</dt><dd class="num">{num(b.counters.packets, language.lang)} ({bytes(b.counters.bytes)})</dd>{/if}
-          {#each b.upstream ?? [] as r, i (i)}<dt>{t().blocks.upstream}</dt><dd><span class="mono">{r.route}</span> {r.at ? t().blocks.discards(r.peer ?? '', r.node ?? '') : (r.why ?? '')}</dd>{/each}
+          {#each b.upstream ?? [] as r, i (i)}<dt>{t().blocks.upstream}</dt><dd><span class="mono"><Unbroken text={r.route} /></span> {r.at ? t().blocks.discards(r.peer ?? '', r.node ?? '') : (r.why ?? '')}</dd>{/each}
         </dl>
       </section>
       <section class="panel">

@@ -13,6 +13,7 @@
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
   import UpToDate from '../components/UpToDate.svelte';
+  import Unbroken from '../components/Unbroken.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
@@ -54,7 +55,7 @@
         <header><h2>{t().nodes.about}</h2></header>
         <dl class="facts body">
           <dt>{t().vms.id}</dt><dd class="mono"><Name text={n.id} max={100} /></dd>
-          <dt>{t().nodes.addresses}</dt><dd class="mono">{n.addresses.join(', ') || '–'}</dd>
+          <dt>{t().nodes.addresses}</dt><dd class="mono"><Unbroken text={n.addresses.join(', ') || '–'} /></dd>
           {#if n.api}<dt>{t().nodes.page}</dt><dd>{#if n.id === fleet.status?.node}{t().nodes.here}{:else}<a href="https://{n.api}/" target="_blank" rel="noopener noreferrer"><Name text={n.api} /></a>{/if}</dd>{/if}
           {#if n.remote}<dt>{t().nodes.remote}</dt><dd>{t().nodes.remoteMeans}</dd>{/if}
           {#if n.zone}<dt>{t().nodes.zone}</dt><dd><Name text={n.zone} /></dd>{/if}

@@ -18,6 +18,7 @@
   import Time from '../components/Time.svelte';
   import TrafficPanel from '../components/TrafficPanel.svelte';
   import Verdict from '../components/Verdict.svelte';
+  import Unbroken from '../components/Unbroken.svelte';
   import { get, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
@@ -94,7 +95,7 @@
               {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
               {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
               <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>
-              <dt>{t().vms.columns.addresses}</dt><dd class="mono">{vm.addresses.slice(0, 40).map(short).join(', ') || '–'}{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
+              <dt>{t().vms.columns.addresses}</dt><dd class="mono"><Unbroken text={vm.addresses.slice(0, 40).map(short).join(', ') || '–'} />{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
               <AssignedAddresses {vm} />
               {#if vm.source_guard !== 'inherit' || vm.guarded_source}
                 <dt>{t().source.title}</dt>
@@ -116,7 +117,7 @@
                 <dd data-home={l.home}>
                   {l.bridge} · <NodeName id={l.home} /> <span class="small muted">{t().links.through} <Time at={l.since} relative />{#if l.delay_ms !== undefined}, {t().links.cost(l.delay_ms.toFixed(1))}{/if}{#if l.carried}, {bytes(l.carried.bytes)}{/if}</span><br />
                   <span class="small {l.spares.length ? '' : 'warn'}">{l.spares.length ? t().links.spares(l.spares.map((s) => visible(s, 30)).join(', ')) : t().links.alone}</span>
-                  {#if l.second}<br /><span class="small">{t().links.second} <span class="mono">{short(l.second)}</span></span>{/if}
+                  {#if l.second}<br /><span class="small">{t().links.second} <span class="mono"><Unbroken text={short(l.second)} /></span></span>{/if}
                   {#if l.why}<br /><span class="warn"><Icon name="warn" /> <bdi>{visible(l.why, 300)}</bdi></span>{/if}
                 </dd>
               {/each}
@@ -175,7 +176,7 @@
           <div class="panel scroll">
             <table>
               <thead><tr><th>MAC</th><th>{t().vms.tap}</th><th>{t().vms.network}</th><th>{t().vms.columns.addresses}</th></tr></thead>
-              <tbody>{#each vm.nics as n, i (n.mac + i)}<tr><td class="mono">{n.mac || '–'}</td><td class="mono"><Name text={n.tap || '–'} max={24} /></td><td>{#if !n.enforceable}<span class="badge bad"><Icon name="warn" />{n.network}</span>{:else}{n.network ?? '–'}{/if}</td><td class="mono">{n.addresses.map(short).join(', ') || '–'}</td></tr>{/each}</tbody>
+              <tbody>{#each vm.nics as n, i (n.mac + i)}<tr><td class="mono"><Unbroken text={n.mac || '–'} /></td><td class="mono"><Name text={n.tap || '–'} max={24} /></td><td>{#if !n.enforceable}<span class="badge bad"><Icon name="warn" />{n.network}</span>{:else}{n.network ?? '–'}{/if}</td><td class="mono"><Unbroken text={n.addresses.map(short).join(', ') || '–'} /></td></tr>{/each}</tbody>
             </table>
           </div>
         {/if}

@@ -3,6 +3,7 @@
   import Ask from '../../components/Ask.svelte';
   import Do from '../../components/Do.svelte';
   import Time from '../../components/Time.svelte';
+  import Unbroken from '../../components/Unbroken.svelte';
   import { path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { num, visible } from '../../lib/text';
@@ -41,7 +42,7 @@
         <tbody>
           {#each sources as s, i (s.mac || s.address || i)}
             <tr>
-              <td class:mono={s.mac || s.address}>{sourceLabel(s)}</td>
+              <td class:mono={s.mac || s.address}><Unbroken text={sourceLabel(s)} /></td>
               <td>{num(s.packets, language.lang)}</td>
               <td><Time at={s.last_seen} relative /></td>
               <td>
@@ -64,7 +65,7 @@
     {#if detail.allowed_macs?.length}<h3>{texts.allowedMACs}</h3>{/if}
     {#each detail.allowed_macs ?? [] as a, i (a.mac || i)}
       <div class="row" data-allowed-mac>
-        <span class="mono">{a.mac || texts.kinds.mac}</span>
+        <span class="mono"><Unbroken text={a.mac || texts.kinds.mac} /></span>
         <span class="grow small muted"><bdi>{visible(a.note ?? '', 200)}</bdi> <Time at={a.since} /></span>
         {#if a.suspended}<span class="warn">{texts.suspended}: <bdi>{visible(a.suspended, 200)}</bdi></span>{/if}
         <Do scope="admin" onclick={() => (removing = a.mac)}>{texts.remove}</Do>

@@ -15,6 +15,7 @@
   import Invite from './Invite.svelte';
   import { byNeed, hostName, size } from './shown';
   import State from './State.svelte';
+  import Unbroken from '../../components/Unbroken.svelte';
   let { hosts }: { hosts: ListedHost[] } = $props();
   const texts = $derived(own(en));
   const items = $derived(byNeed(hosts));
@@ -34,7 +35,7 @@
       <thead><tr><th>{texts.name}</th><th>{texts.role}</th><th>{texts.state}</th><th>{texts.owner}</th><th>{texts.lends}</th><th>{texts.apps}</th><th>{texts.month}</th><th>{texts.heard}</th><th></th></tr></thead>
       <tbody>{#each items as h (h.id)}
         <tr data-host={hostName(h)}>
-          <td data-label={texts.name}><span><strong><Name text={hostName(h)} /></strong>{#if h.address}<br /><span class="small muted">{h.address}</span>{/if}</span></td>
+          <td data-label={texts.name}><span><strong><Name text={hostName(h)} /></strong>{#if h.address}<br /><span class="small muted"><Unbroken text={h.address} /></span>{/if}</span></td>
           <td data-label={texts.role}>{texts.roles[h.role]}</td>
           <td data-label={texts.state}><State state={h.state} /></td>
           <td data-label={texts.owner}>{#if h.owner}<Name text={h.owner} />{/if} {#if h.own}<span class="small muted">({texts.ownHost})</span>{/if}</td>

@@ -5,6 +5,7 @@
   import Icon from '../../components/Icon.svelte';
   import Name from '../../components/Name.svelte';
   import Said from '../../components/Said.svelte';
+  import Unbroken from '../../components/Unbroken.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
@@ -25,9 +26,9 @@
     <tbody>{#each app.links ?? [] as l (l.name)}
       <tr>
         <td data-label={texts.linkName}><strong><Name text={l.name} /></strong></td>
-        <td data-label={texts.vm}><span><a href={href('vms', l.vm)}><Name text={l.vm} /></a> <span class="small muted">{l.address}</span></span></td>
+        <td data-label={texts.vm}><span><a href={href('vms', l.vm)}><Name text={l.vm} /></a> <span class="small muted"><Unbroken text={l.address} /></span></span></td>
         <td data-label={texts.ports} class="num">{l.ports.join(', ')}</td>
-        <td data-label={texts.comesFrom} class="num">{l.from ?? '–'}</td>
+        <td data-label={texts.comesFrom} class="num"><Unbroken text={l.from ?? '–'} /></td>
         <td data-label={texts.state}><span><span class="badge {look(l.state)}">{texts.linkStates[l.state]}</span>{#if l.reason}<br /><span class="small"><Said text={l.reason} max={300} /></span>{/if}</span></td>
         <td class="actions"><Do look="small" scope="operator" onclick={() => (ending = l.name)}><Icon name="trash" />{texts.unlink}</Do></td>
       </tr>

@@ -20,6 +20,7 @@
   import AddExemption from './AddExemption.svelte';
   import BlockLinks from './BlockLinks.svelte';
   import ExemptionList from './ExemptionList.svelte';
+  import Unbroken from '../../components/Unbroken.svelte';
   import { exemptionTexts } from './texts';
   import { report } from './write';
   let { search }: { search: string } = $props();
@@ -60,14 +61,14 @@
   {#if outside || bans.items.length}
     <section class="panel" data-bans={bans.items.length}>
       <header>
-        <h2>{texts.title(short(prefix))}</h2>
+        <h2><Unbroken text={texts.title(short(prefix))} /></h2>
         {#if outside}<AddExemption subject={{ prefix }} duration="30m" text={texts.allow} />{/if}
         {#if bans.items.length}<Do onclick={ask}>{texts.lift}</Do>{/if}
       </header>
       <ul class="body stack">
         {#each bans.items as b (b.id)}
           <li class="row">
-            <a class="mono" href={href('blacklist', b.id)}>{nameOf(b)}</a>
+            <a class="mono" href={href('blacklist', b.id)}><Unbroken text={nameOf(b)} /></a>
             <BlockState block={b} />
             <span class="small muted"><Name text={[who(b.actor), oneLine(b.note ?? '')].filter(Boolean).join(' · ')} /></span>
           </li>

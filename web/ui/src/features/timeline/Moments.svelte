@@ -4,6 +4,7 @@
   import More from '../../components/More.svelte';
   import Name from '../../components/Name.svelte';
   import Problem from '../../components/Problem.svelte';
+  import Unbroken from '../../components/Unbroken.svelte';
   import { language, own } from '../../lib/i18n.svelte';
   import type { Paged } from '../../lib/paged.svelte';
   import { clockTime, dayOf, utc } from '../../lib/time';
@@ -16,7 +17,7 @@
   const day = (m: Moment | undefined) => (m ? dayOf(m.at, language.lang) : '');
 </script>
 
-{#snippet words(text: string, to: string)}{#if to && text.length > 1}<a class="what" href={to}>{text}</a>{:else}{text}{/if}{/snippet}
+{#snippet words(text: string, to: string)}{#if to && text.length > 1}<a class="what" href={to}><Unbroken {text} /></a>{:else}<Unbroken {text} />{/if}{/snippet}
 
 {#if list.error}<div class="body"><Problem error={list.error} /></div>{/if}
 {#if list.items.length}
@@ -30,7 +31,7 @@
         <span class={s.look}><Icon name={s.icon} /></span>
         <div class="grow">
           {@render words(before, s.more)}<svelte:element this={s.to ? 'a' : 'span'} class="subject" href={s.to || undefined}><Name text={s.subject} max={50} /></svelte:element>{@render words(after, s.more)}
-          {#if s.note}<q class="muted"><bdi>{s.note}</bdi></q>{/if}
+          {#if s.note}<q class="muted"><bdi><Unbroken text={s.note} /></bdi></q>{/if}
           <bdi class="author muted small">{authorOf(m)}</bdi>
         </div>
       </li>
@@ -50,4 +51,6 @@
   .what { color: var(--text); }
   .body { padding: 14px; }
   time { flex: none; }
+  li:has(:global(.long)) { flex-wrap: wrap; row-gap: 0; }
+  .grow:has(:global(.long)) { flex-basis: 340px; }
 </style>
