@@ -5,6 +5,7 @@
   import Icon from '../../components/Icon.svelte';
   import Said from '../../components/Said.svelte';
   import Import from './Import.svelte';
+  import Prefixes from './Prefixes.svelte';
   import Loading from '../../components/Loading.svelte';
   import Name from '../../components/Name.svelte';
   import Problem from '../../components/Problem.svelte';
@@ -24,9 +25,6 @@
   const l = $derived(live.value);
   const error = $derived(live.error);
   let act = $state<'' | 'import' | 'patch' | 'source' | 'unsource' | 'remove'>('');
-  let within = $state('');
-  let found = $state<string | null>(null);
-  let findError = $state.raw<unknown>(null);
   let add = $state('');
   let remove = $state('');
   let url = $state('https://');
@@ -44,16 +42,6 @@
     return send('PUT', path('lists', name, 'source'), source, { key });
   }
   const words = (s: string) => s.split(/[\s,]+/).filter(Boolean);
-  async function look(e: SubmitEvent) {
-    e.preventDefault();
-    findError = null;
-    found = null;
-    try {
-      found = (await get<string | undefined>(path('lists', name, 'entries'), { within: within.trim() })) ?? '';
-    } catch (x) {
-      findError = x;
-    }
-  }
   async function patch(key: string) {
     const r = await send<ListResult>('PATCH', path('lists', name), { add: words(add), remove: words(remove) }, { contentType: 'application/merge-patch+json', key });
     ui.say(texts.patched(r.added, r.removed));
@@ -90,15 +78,8 @@
         </dl>
         {#if l.source?.last_error}<p class="notice bad m"><Icon name="warn" /><Said text={l.source.last_error} max={400} /></p>{/if}
       </section>
-      <section class="panel">
-        <header><h2>{texts.within}</h2><a class="small" href="{path('lists', l.name, 'entries')}" download="{l.name}.txt">{texts.download}</a></header>
-        <form class="body stack" onsubmit={look}>
-          <div class="row"><input class="grow mono" type="text" aria-label={texts.withinLabel} placeholder="192.0.2.7" bind:value={within} maxlength="64" required /><button class="btn" type="submit">{texts.lookUp}</button></div>
-          {#if findError}<Problem error={findError} />{/if}
-          {#if found !== null}{#if found.trim()}<p class="warn">{texts.inList}</p><pre class="entries">{found.slice(0, 4000)}</pre>{:else}<p class="ok">{texts.notInList}</p>{/if}{/if}
-        </form>
-      </section>
     </div>
+    <Prefixes list={l} />
     {#if act === 'import'}<Import name={l.name} revision={l.revision} onclose={() => (act = '')} />{/if}
     {#if act === 'patch'}
       <Ask title={texts.patch} word={t().common.save} scope="operator" run={patch} onclose={() => (act = '')}>
@@ -131,5 +112,4 @@
 
 <style>
   .m { margin: 0 14px 14px; }
-  .entries { max-height: 200px; overflow: auto; padding: 10px; background: var(--bg); border-radius: 6px; }
 </style>
