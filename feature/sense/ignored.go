@@ -1,6 +1,7 @@
 package sense
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -102,9 +103,11 @@ func putIgnored(ctx context.Context, f httpapi.Fleet, in *ignoreInput) (*feature
 	}
 	body := in.Body
 	body.Destination, body.Kinds = p.String(), slices.Compact(slices.Sorted(slices.Values(body.Kinds)))
-	others := slices.DeleteFunc(allIgnored(f.View()), func(i ignoredDestination) bool { return i.Destination == body.Destination })
-	if len(others) >= maxIgnored {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%d destinations are ignored already; remove some, or name a wider prefix", len(others))
+	all := allIgnored(f.View())
+	if i := slices.IndexFunc(all, func(d ignoredDestination) bool { return d.Destination == body.Destination }); i >= 0 {
+		body.Note = cmp.Or(body.Note, all[i].Note) // each kind has its own exemption, so a new kind would have no note
+	} else if len(all) >= maxIgnored {
+		return nil, httpapi.Refuse(wire.CodeConflict, "%d destinations are ignored already; remove some, or name a wider prefix", len(all))
 	}
 	ops := stopIgnoring(f.View(), p, body.Kinds)
 	var abuses []string

@@ -199,6 +199,20 @@ func TestAnIgnoredDestination(t *testing.T) {
 	s.wantOpen("no longer ignored", "mail")
 }
 
+func TestAnIgnoredDestinationKeepsItsNote(t *testing.T) {
+	s := newScene(t)
+	for _, step := range []struct{ body, note string }{
+		{`{"kinds":["mail"],"note":"relay"}`, "relay"},
+		{`{"kinds":["udp_flood_out"]}`, "relay"},
+		{`{"kinds":["mail","udp_flood_out"],"note":"syslog"}`, "syslog"},
+	} {
+		s.request("root", "PUT "+ignoredPath+"/"+ownServer+" "+step.body, http.StatusOK)
+		if got := s.request("root", "GET "+ignoredPath, http.StatusOK); !strings.Contains(got, step.note) {
+			t.Errorf("after %s, the note %q is missing: %s", step.body, step.note, got)
+		}
+	}
+}
+
 func TestDailyJobsOutlastRestartsButNotSalesOrAbuse(t *testing.T) {
 	for _, c := range []struct {
 		then fsm.Op
