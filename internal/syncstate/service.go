@@ -59,6 +59,22 @@ func (s *Service) Unbind() {
 	s.Name, s.Match, s.VM, s.Life, s.Appeared = "", Unmatched, "", 0, time.Time{}
 }
 
+// WasBoundTo reports whether the VM that has the id s.VM now is the one to which the service was bound, and not a later one.
+func (s *Service) WasBoundTo(vm *fsm.VM) bool {
+	if vm.Predecessor != nil {
+		return vm.Life == s.Life && vm.Predecessor.Since.Equal(s.Appeared)
+	}
+	return vm.Life == s.Life || !s.Appeared.IsZero() && vm.IDReusedAt.Equal(s.Appeared)
+}
+
+// HasServices reports whether the fleet stores a service of any billing system.
+func HasServices(view *fsm.View) bool {
+	for range kindService.Objects(view) {
+		return true
+	}
+	return false
+}
+
 // Services iterates over the stored services of this sync's billing system, sorted by id.
 func (s *State) Services() iter.Seq2[*fsm.Object, Service] { return s.ServicesAfter("") }
 

@@ -34,7 +34,8 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		Find: func(name string) []*fsm.VM {
 			return api.Each(names.meanings(name), func(t fsm.Target) *fsm.VM { vm, _ := v.VM(t.VM); return vm })
 		},
-		NotFound: func(name string) string { return names.unknown(name).Detail },
+		NotFound:         func(name string) string { return names.unknown(name).Detail },
+		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
 	}, &r.report)
 	r.planBlocks(changes)
 	r.out.Kept = max(0, changes.kept-r.out.Blocked-r.out.Changed) // an earlier attempt may have done some

@@ -85,7 +85,7 @@ func (s *service) namesNewVM(now time.Time) bool {
 // boundVM returns the VM to which a service was bound, or its confirmed successor. It returns nil if that VM is deleted.
 func (p *planner) boundVM(s *service) *fsm.VM {
 	vm, known := p.View.VM(s.VM)
-	if !known || !s.wasBoundTo(vm) {
+	if !known || !s.WasBoundTo(vm) {
 		return nil
 	}
 	const maxReinstalls = 16 // between two reports; also ends a cycle
@@ -101,13 +101,6 @@ func (p *planner) boundVM(s *service) *fsm.VM {
 		return nil
 	}
 	return vm
-}
-
-func (s *service) wasBoundTo(vm *fsm.VM) bool {
-	if vm.Predecessor != nil {
-		return vm.Life == s.Life && vm.Predecessor.Since.Equal(s.Appeared)
-	}
-	return vm.Life == s.Life || !s.Appeared.IsZero() && vm.IDReusedAt.Equal(s.Appeared)
 }
 
 // keepVM lets a service count for a VM in this plan, without changing its stored binding. vm may be nil.
@@ -188,6 +181,8 @@ func (p *planner) bindNew(s *service, earlier *fsm.VM) {
 		s.fail(syncstate.Unmatched, "VM %s is gone", named[0].ID)
 	case ownedByOther(named[0], client):
 		s.fail(syncstate.Unmatched, otherOwner, named[0].ID, named[0].Owner, client)
+	case p.needsOwner(s, name, named[0]):
+		s.failPrivate(name, named[0])
 	case p.mayPredate(s, named[0]):
 		s.failUncertain(named[0])
 	default:
@@ -244,6 +239,8 @@ func (p *planner) rebind(s *service) {
 		s.Match = syncstate.Reassigned
 	case ownedByOther(named[0], s.Client):
 		s.fail(syncstate.Unmatched, otherOwner, named[0].ID, named[0].Owner, s.Client)
+	case p.needsOwner(s, s.Name, named[0]):
+		s.failPrivate(s.Name, named[0])
 	default:
 		s.failUncertain(named[0])
 	}
@@ -253,7 +250,7 @@ func (p *planner) rebind(s *service) {
 // claims the VM. Panels don't reinstall suspended services, and they reuse ids and addresses, but rarely a name within an hour.
 func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 	switch {
-	case s.State == syncstate.Ended || p.rival(s, vm) != nil || ownedByOther(vm, s.Client):
+	case s.State == syncstate.Ended || p.rival(s, vm) != nil || ownedByOther(vm, s.Client), p.needsOwner(s, s.Name, vm):
 		return false
 	case ownedBy(vm, s.Client):
 		return true

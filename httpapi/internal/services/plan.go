@@ -27,6 +27,8 @@ type Fleet struct {
 	// Find returns the VMs that have an id, name or address. NotFound explains an empty result.
 	Find     func(name string) []*fsm.VM
 	NotFound func(name string) string
+	// IsPrivateAddress reports whether a name is an address that VMs of different customers may have.
+	IsPrivateAddress func(name string) bool
 }
 
 // Plan has the changes that make the fleet agree with a report.

@@ -1,0 +1,33 @@
+package services
+
+import (
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+// needsOwner reports whether only a private address connects a service to a VM. Any customer's network can have that address, and the
+// fleet may not know it for the service's real VM.
+func (p *planner) needsOwner(s *service, name string, vm *fsm.VM) bool {
+	if !p.IsPrivateAddress(name) || ownedBy(vm, s.Client) {
+		return false
+	}
+	// An older module may have blocked the VM for this address. The service must take that block over, or its payment would not lift it.
+	for b := range p.View.OpenOn(fsm.Target{VM: vm.ID}) {
+		line := p.State.Lines[b.ID]
+		if (line == "" || line == syncstate.Digest(name)) && slices.Contains(p.Blocks, b) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *service) failPrivate(name string, vm *fsm.VM) {
+	if s.Client == "" {
+		s.fail(syncstate.Uncertain, "%s is a private address, so the service needs a client who owns VM %s", name, vm.ID)
+		return
+	}
+	s.fail(syncstate.Uncertain, "%s is a private address, so VM %s may be another customer's. If it is the service's VM, run: "+
+		"palisade vm set %[2]s --owner %[3]q", name, vm.ID, s.Client)
+}
