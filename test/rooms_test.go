@@ -316,7 +316,7 @@ func mayImport() map[string][]string {
 		"feature/apps/tunnel": {"feature/apps/hostapi", "internal/netdump", "internal/namespace"},
 
 		"internal/vmdevice":         {"fsm"},
-		"agent/internal/lifecycle":  {"fsm", "feature"},
+		"agent/internal/lifecycle":  {"fsm", "feature", "internal/text"},
 		"agent/internal/passive":    {"fsm", "feature", "enforce/nft", "internal/loop", "internal/text"},
 		"feature/watch":             {"fsm", "feature", "httpapi", "internal/loop", "internal/text"},
 		"agent/internal/standin":    {"fsm", "feature", "internal/loop", "internal/netdump", "internal/packetsock"},

@@ -40,13 +40,14 @@ func New() feature.Feature {
 			reached.Store(problem(view, &past, time.Now()))
 			return checkEvery, nil
 		}
+		unbilledLoop, unbilled := unbilledVMs(&n)
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
 				leads.Store(true)
 				defer leads.Store(false)
 				defer reached.Store("")
 				return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
-			}}},
+			}}, unbilledLoop},
 			Problems: []feature.Problem{{
 				Code: "billing_limit", Severity: fsm.Warning,
 				Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
@@ -71,7 +72,7 @@ func New() feature.Feature {
 					}
 					return stoppedSyncs(n.View(), now)
 				},
-			}},
+			}, unbilled},
 			Routes: slices.Concat(routes(), syncRoutes(), serviceRoutes()),
 		}
 	}}
@@ -111,11 +112,15 @@ func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 func refusedSyncs(v *fsm.View) string {
 	var out []string
 	for run := range syncstate.Runs(v) {
-		if deleted := strings.HasPrefix(run.Actor, "token:") && scopeOf(v, run.Actor) == ""; run.Refusal != "" && !deleted {
+		if run.Refusal != "" && !isDeletedToken(v, run.Actor) {
 			out = append(out, fmt.Sprintf("the last sync of %s for %s: %s", run.Actor, run.Reason, run.Refusal))
 		}
 	}
 	return strings.Join(out, "; ")
+}
+
+func isDeletedToken(v *fsm.View, actor string) bool {
+	return strings.HasPrefix(actor, "token:") && scopeOf(v, actor) == ""
 }
 
 // scopeOf returns the scope of a token or user, "" if there is none.

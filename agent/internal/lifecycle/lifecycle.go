@@ -17,7 +17,11 @@ import (
 // New returns a feature that every agent runs. It has a loop on the leader for each kind whose objects can end.
 func New() feature.Feature {
 	return feature.Feature{Name: "lifecycle", New: func(n feature.Node) feature.Parts {
-		return feature.Parts{Leading: append(newLoops(&n), exemptionLoop(&n)), Problems: []feature.Problem{exceptionsFull(&n)}}
+		coverageLoop, ineffective := ineffectiveExemptions(&n)
+		return feature.Parts{
+			Leading:  append(newLoops(&n), exemptionLoop(&n), coverageLoop),
+			Problems: []feature.Problem{exceptionsFull(&n), ineffective},
+		}
 	}}
 }
 
