@@ -15,6 +15,7 @@ import (
 type HookCmd struct {
 	Libvirt HookLibvirtCmd `cmd:"" help:"Called by libvirt: let a VM migrate here only if this node's kernel has all blocks that apply to it."`
 	Incus   HookIncusCmd   `cmd:"" hidden:"" help:"Called by systemd: let the agent list the instances of Incus or LXD, and nothing else."`
+	Wait    HookWaitCmd    `cmd:"" hidden:"" help:"Called by systemd: delay the hypervisor at boot until the agent can block VMs."`
 }
 
 // HookIncusCmd is the program of palisade-incus.service. Its standard input is the listening socket.

@@ -27,6 +27,9 @@ contents:
   - src: palisade-boot.service
     dst: ${UNITS}/palisade-boot.service
     file_info: {mode: 0644}
+  - src: palisade-wait.service
+    dst: ${UNITS}/palisade-wait.service
+    file_info: {mode: 0644}
   - src: palisade-incus.socket
     dst: ${UNITS}/palisade-incus.socket
     file_info: {mode: 0644}

@@ -187,6 +187,7 @@ func TestSlowPackage(t *testing.T) {
 	})
 	lossless(t, "watchdog, stop and upgrade", unblocked)
 	t.Run("boot", func(t *testing.T) { m.reboot(t, f, victims, since) })
+	t.Run("autostart", func(t *testing.T) { m.autostart(t, f, victims, since) })
 	t.Run("remove", func(t *testing.T) {
 		unblocked := f.start("10.99.1.3", "10.99.2.3")
 		m.passing(unblocked)
@@ -242,6 +243,7 @@ func (m *machine) files() {
 		"/usr/bin/palisade-libvirt-hook":                      "755 root:root",
 		"/lib/systemd/system/palisade.service":                "644 root:root",
 		"/lib/systemd/system/palisade-boot.service":           "644 root:root",
+		"/lib/systemd/system/palisade-wait.service":           "644 root:root",
 		"/lib/systemd/system/palisade-incus.socket":           "644 root:root",
 		"/lib/systemd/system/palisade-incus.service":          "644 root:root",
 		"/lib/systemd/system/palisade-openvz.socket":          "644 root:root",
@@ -288,8 +290,9 @@ func (m *machine) files() {
 // units checks the units with systemd, and their exposure level: 0 is the best, and 10 a unit without any protection.
 func (m *machine) units() {
 	m.t.Helper()
-	if out, err := m.Try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", "palisade-openvz.socket",
-		"palisade-openvz-events.socket", "palisade-kernel-log.socket", "palisade-incus.socket"); err != nil || strings.Contains(out, "palisade") {
+	if out, err := m.Try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", waitUnit,
+		"palisade-openvz.socket", "palisade-openvz-events.socket",
+		"palisade-kernel-log.socket", "palisade-incus.socket"); err != nil || strings.Contains(out, "palisade") {
 		m.t.Errorf("systemd-analyze verify: %s %v", out, err)
 	}
 	for unit, limit := range map[string]float64{"palisade.service": 2.3, "palisade-boot.service": 1.6} {
@@ -465,6 +468,9 @@ func (m *machine) reboot(t *testing.T, f *flows, victims []*probe.Flow, since ti
 	unblocked := f.start("10.99.1.3", "10.99.2.3")
 	m.passing(unblocked)
 	silent(t, "booted, no agent", victims, since)
+	if s := m.property(waitUnit, "ActiveState"); s != "inactive" {
+		t.Errorf("the agent is masked, but %s is %s", waitUnit, s)
+	}
 	if s := m.property("palisade-boot.service", "Result"); s != "success" {
 		t.Errorf("palisade-boot: %s\n%s", s, m.must("journalctl", "-b", "--no-pager", "-u", "palisade-boot"))
 	}

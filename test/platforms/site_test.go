@@ -117,6 +117,8 @@ func (n *node) powerCycle(t *testing.T) {
 	command.Must(t, "ip", "netns", "del", n.Netns)
 	command.Must(t, "ip", "netns", "add", n.Netns)
 	n.powerOn(t)
+	// The agent must get ready without the hypervisor, which waits for it.
+	n.sh(t, "systemctl start palisade-wait; test ! -e /run/palisade-wait/expired")
 }
 
 // sh runs a script on the node.
