@@ -2,6 +2,10 @@ package when
 
 import "time"
 
+// NearDays is how many days a date without a year may lie on the wrong side of today. Such a date was typed late, or comes from another
+// time zone, so it must not move by a year.
+const NearDays = 2
+
 // resolve fills in the parts that the text leaves out.
 func (f *fields) resolve(now time.Time, direction Direction) (Result, *Error) {
 	zone, err := f.location(now.Location())
@@ -31,7 +35,8 @@ func (f *fields) resolve(now time.Time, direction Direction) (Result, *Error) {
 	}
 }
 
-// date returns the day that the text means, as midnight in UTC. If several days fit, it is the nearest one in the direction.
+// date returns the day that the text means, as midnight in UTC. If several days fit, it is the nearest one in the direction, except
+// as NearDays says.
 func (f *fields) date(now time.Time, direction Direction) (date time.Time, exists bool) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	switch {
@@ -48,8 +53,8 @@ func (f *fields) date(now time.Time, direction Direction) (date time.Time, exist
 	if laterToday == (direction == Future) && !f.has(hasDirection) {
 		first = 0
 	}
-	if f.has(hasDate) && !f.has(hasClock) { // today's date means today, not a year from now
-		first = 0
+	if f.has(hasDate) {
+		first = -NearDays
 	}
 	const longestGap = 8 * 366 // days between two 29 Februaries
 	for days := first; days <= longestGap; days++ {

@@ -124,3 +124,26 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestNearDatesKeepTheirYear(t *testing.T) {
+	for days := range 7 { // across New Year
+		now := tuesday(t).AddDate(0, 0, days)
+		for _, direction := range []Direction{Future, Past} {
+			check := func(want time.Time, layout string) {
+				t.Helper()
+				got, err := Parse(want.Format(layout), now, direction)
+				if err != nil || want.Before(got.Time) || want.Sub(got.Time) > got.Precision {
+					t.Errorf("%q at %s in direction %d: %s, %v", want.Format(layout), now, direction, got.Time, err)
+				}
+			}
+			for _, distance := range []time.Duration{0, 3 * time.Minute, 24 * time.Hour, 48 * time.Hour} {
+				for _, want := range []time.Time{now.Add(distance), now.Add(-distance)} {
+					check(want, "Jan 2 15:04")
+					check(want, "Mon 2 Jan")
+					check(want.In(time.FixedZone("", 13*3600)), "Jan 2 15:04:05 -0700")
+				}
+			}
+			check(now.AddDate(int(direction), 0, -3*int(direction)), "Jan 2 15:04") // three days away, the direction decides
+		}
+	}
+}

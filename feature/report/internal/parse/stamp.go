@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/palisade/palisade/internal/when"
 )
 
 // stamp is a time in a report, or a range such as 10:00-10:05.
@@ -65,8 +67,8 @@ func timeOfDay(g map[string]string) time.Duration {
 	return time.Duration(hour*3600+number(g["minute"])*60+number(g["second"])) * time.Second
 }
 
-// stampIn returns the first time in a line. One without a year is the last such time before now, give or take a day. One without a zone
-// is in the stated zone.
+// stampIn returns the first time in a line. One without a year is the last such time up to when.NearDays after today. One without a
+// zone is in the stated zone.
 func stampIn(line string, now time.Time, stated zone) (s stamp, found bool) {
 	if !strings.Contains(line, ":") {
 		return s, false
@@ -80,7 +82,7 @@ func stampIn(line string, now time.Time, stated zone) (s stamp, found bool) {
 		in := func(year int) time.Time { return time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Add(timeOfDay(g)) }
 		at := in(number(g["year"]))
 		if g["year"] == "" {
-			latest := now.AddDate(0, 0, 1)
+			latest := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, when.NearDays+1).Add(-time.Second)
 			if at = in(latest.Year()); at.After(latest) {
 				at = in(latest.Year() - 1)
 			}
