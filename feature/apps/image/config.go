@@ -61,11 +61,10 @@ func configOf(img v1.Image, arch string) (Config, error) {
 		return Config{}, fmt.Errorf("the archive is damaged: its config can't be read: %w", err)
 	}
 	if f.OS != "" && f.OS != "linux" {
-		return Config{}, fmt.Errorf("this image is for %s; hosts run Linux", f.OS)
+		return Config{}, systemError(f.OS)
 	}
 	if arch != "" && f.Architecture != "" && f.Architecture != arch {
-		return Config{}, fmt.Errorf("this image is for %s processors, and the hosts have %s: "+
-			"build it with docker build --platform linux/%s", f.Architecture, arch, arch)
+		return Config{}, processorError(f.Architecture, arch)
 	}
 	c := Config{
 		Arch: f.Architecture, Args: slices.Concat(f.Config.Entrypoint, f.Config.Cmd), Env: f.Config.Env, Dir: f.Config.WorkingDir,

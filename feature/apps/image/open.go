@@ -19,7 +19,6 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/klauspost/compress/zstd"
 )
@@ -52,9 +51,10 @@ func open(ctx context.Context, archive, scratch string, o Options) (v1.Image, er
 	return nil, fmt.Errorf(`this archive has no image; make one with "%s"`, save)
 }
 
+// isFor reports whether an image runs on every host with this processor type.
 func isFor(img v1.Image, arch string) bool {
 	config, err := img.ConfigFile()
-	return err == nil && (arch == "" || config.Architecture == arch)
+	return err == nil && canRun(platformOf(config), arch) && variantLevel(platformOf(config)) == 0
 }
 
 // The first bytes of compressed files.
@@ -194,11 +194,7 @@ func fromOCI(ctx context.Context, archive, dir string, o Options) (v1.Image, err
 	if err := unpackLayout(ctx, archive, dir, o); err != nil {
 		return nil, fmt.Errorf("the archive is damaged: %w", err)
 	}
-	index, err := layout.ImageIndexFromPath(dir)
-	if err != nil {
-		return nil, fmt.Errorf("the archive is damaged: %w", err)
-	}
-	return fromIndex(index, o, 0)
+	return fromLayout(ctx, dir, o)
 }
 
 func unpackLayout(ctx context.Context, archive, dir string, o Options) error {
@@ -232,54 +228,6 @@ func unpackLayout(ctx context.Context, archive, dir string, o Options) error {
 			return err
 		}
 	}
-}
-
-// fromIndex finds the image in an index, which can hold further indexes: one for each name, and in it one image for each processor type.
-func fromIndex(index v1.ImageIndex, o Options, depth int) (v1.Image, error) {
-	m, err := index.IndexManifest()
-	if err != nil || depth > 3 {
-		return nil, errors.Join(errors.New("the archive is damaged: its index can't be read"), err)
-	}
-	var found []v1.Descriptor
-	var names, platforms []string
-	for _, d := range m.Manifests {
-		if d.Annotations["vnd.docker.reference.type"] != "" { // not an image, but a record of how it was built
-			continue
-		}
-		if d.Platform != nil && d.Platform.Architecture != "" {
-			platforms = append(platforms, d.Platform.Architecture)
-			if o.Arch != "" && d.Platform.Architecture != o.Arch && len(m.Manifests) > 1 {
-				continue
-			}
-		}
-		if n := nameOf(d); n != "" {
-			names = append(names, n)
-			if o.Name != "" && !same(n, o.Name) {
-				continue
-			}
-		}
-		if !slices.ContainsFunc(found, func(o v1.Descriptor) bool { return o.Digest == d.Digest }) { // an image may have several names
-			found = append(found, d)
-		}
-	}
-	switch {
-	case len(found) == 0 && len(platforms) > 0 && len(names) == 0:
-		return nil, fmt.Errorf("this image is for %s processors, and the hosts have %s", strings.Join(platforms, ", "), o.Arch)
-	case len(found) != 1:
-		return nil, choose(names, o.Name)
-	}
-	if found[0].MediaType.IsIndex() {
-		inner, err := index.ImageIndex(found[0].Digest)
-		if err != nil {
-			return nil, fmt.Errorf("the archive is damaged: %w", err)
-		}
-		return fromIndex(inner, Options{Arch: o.Arch}, depth+1)
-	}
-	img, err := index.Image(found[0].Digest)
-	if err != nil {
-		return nil, fmt.Errorf("the archive is damaged: %w", err)
-	}
-	return img, nil
 }
 
 func nameOf(d v1.Descriptor) string {
