@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"strconv"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
@@ -9,7 +11,7 @@ import (
 
 // SettingsCmd has the commands for the fleet's settings.
 type SettingsCmd struct {
-	Show SettingsShowCmd `cmd:"" help:"Show the fleet's settings."`
+	Show SettingsShowCmd `cmd:"" default:"1" help:"Show the fleet's settings."`
 	Set  SettingsSetCmd  `cmd:"" help:"Change the fleet's settings. Those that you do not name stay as they are."`
 }
 
@@ -28,30 +30,32 @@ func printSettings(t feature.Terminal, s *client.Settings) error {
 	if t.JSON() {
 		return t.PrintJSON(s)
 	}
-	printf(t, "one block touches at most, without --confirm-within or --force:\n")
-	printf(t, "  max-vms         %d\n", s.MaxVMs)
-	printf(t, "  max-addresses   %d (IPv6: /64 networks)\n", s.MaxAddresses)
-	printf(t, "a new content of a list that is blocked is taken without --force from:\n")
-	printf(t, "  min-list-share  %d %% of its entries\n", s.MinListShare)
-	printf(t, "visitors of a redirected VM see:\n")
-	printf(t, "  redirect-title  %s\n", cell(s.Redirect.Title))
-	printf(t, "  redirect-text   %s\n", cell(s.Redirect.Text))
-	printf(t, "  redirect-link   %s\n", cell(s.Redirect.Link))
-	printf(t, "the fleet agrees by:\n")
-	printf(t, "  voters               %d nodes, if there are that many\n", s.Voters)
-	printf(t, "  replace-voter-after  %s\n", plainSpan(s.ReplaceVoterAfter))
-	printf(t, "VMs that their hypervisors no longer have are kept:\n")
-	printf(t, "  forget-vms-after     %s\n", plainSpan(s.ForgetVMsAfter))
-	printf(t, "who logs in with a password:\n")
-	printf(t, "  session-idle         is logged out after %s without use\n", plainSpan(s.SessionIdle))
-	printf(t, "  session-lifetime     is logged out after %s in any case\n", plainSpan(s.SessionLifetime))
-	printf(t, "  admin-codes          %s: whether admins need one-time codes\n", s.AdminCodes)
-	printf(t, "VMs may use their registered addresses alone:\n")
-	printf(t, "  anti-spoofing        %s, unless a VM says otherwise\n", s.SourceGuard)
-	printf(t, "tokens and users with the role billing may keep an account from being blocked for unpaid for:\n")
-	printf(t, "  billing-grace        %s\n", plainSpan(s.BillingGrace))
-	printf(t, "  operator-grace       %s\n", plainSpan(s.OperatorGrace))
-	return nil
+	rows := [][]string{
+		{"max-vms", strconv.FormatUint(s.MaxVMs, 10), "A block on more VMs needs --confirm-within or --force."},
+		{"max-addresses", strconv.FormatUint(s.MaxAddresses, 10), "A block on more addresses (IPv6: /64s) needs --confirm-within or --force."},
+		{"min-list-share", fmt.Sprintf("%d %%", s.MinListShare), "Shrinking a blocked list below this share of its size needs --force."},
+		{"anti-spoofing", s.SourceGuard, "Whether VMs may use only their registered addresses, unless set per VM."},
+		{"billing-grace", plainSpan(s.BillingGrace), "Longest time for which the billing role may postpone blocks for non-payment."},
+		{"operator-grace", plainSpan(s.OperatorGrace), "Longest time for which operators may pause a block by billing or a policy."},
+		{"forget-vms-after", plainSpan(s.ForgetVMsAfter), "A VM that is missing from its hypervisor for this long is archived."},
+		{"voters", strconv.Itoa(s.Voters), "Number of voting nodes, if the fleet is large enough."},
+		{"replace-voter-after", plainSpan(s.ReplaceVoterAfter), "A voter that is unreachable or behind for this long is replaced."},
+		{"session-idle", plainSpan(s.SessionIdle), "Users are logged out after this long without activity."},
+		{"session-lifetime", plainSpan(s.SessionLifetime), "Users are logged out this long after logging in."},
+		{"admin-codes", s.AdminCodes, "Whether admins need a one-time code (TOTP) with their password."},
+	}
+	// The texts of the redirect page can be long, so they have a table of their own and do not widen the first one.
+	redirect := [][]string{
+		{"redirect-title", s.Redirect.Title, "Title of the page shown for a redirected VM."},
+		{"redirect-text", s.Redirect.Text, "Text of the redirect page."},
+		{"redirect-link", s.Redirect.Link, "Link on the redirect page."},
+	}
+	head := []string{"NAME", "VALUE", "MEANING"}
+	if err := t.PrintTable(head, rows); err != nil {
+		return err
+	}
+	printf(t, "\n")
+	return t.PrintTable(head, redirect)
 }
 
 // SettingsSetCmd changes settings.
@@ -68,7 +72,7 @@ type SettingsSetCmd struct {
 	SessionIdle       *span   `placeholder:"TIME" help:"How long a session on the web page lasts without use, for example 15m."`
 	SessionLifetime   *span   `placeholder:"TIME" help:"How long a session on the web page lasts at most, for example 8h."`
 	AdminCodes        *string `enum:"on,off" placeholder:"on|off" help:"Require one-time codes (TOTP) of admins who log in with a password."`
-	MinListShare      *uint32 `placeholder:"PERCENT" help:"Smallest size of the new content of a blocked list that is accepted without --force, in percent of the present entries."`
+	MinListShare      *uint32 `placeholder:"PERCENT" help:"Shrinking a blocked list below this percentage of its size needs --force."`
 	OperatorGrace     *span   `placeholder:"TIME" help:"For how long operators may pause a block of billing or a policy, for example 7d."`
 	BillingGrace      *span   `placeholder:"TIME" help:"How far ahead the role billing may set do_not_block_until of accounts, for example 14d."`
 	Writing
