@@ -70,6 +70,7 @@ type fileLine struct {
 // addressFile is a file in one of the forms that lists accept. It implements forms.List.
 type addressFile struct {
 	entries []fileLine // one for each prefix
+	repeats []fileLine // further lines with a prefix that is among the entries
 	titles  []fileLine // lines above the entries, with spaces between their cells
 	invalid []fileLine // with the reason as their text
 
@@ -159,10 +160,13 @@ func (f *addressFile) Add(line int, entry string, prefixes []netip.Prefix) error
 	_, plain := networks.Plain(entry)
 	f.needsConversion = f.needsConversion || !plain
 	for _, p := range prefixes {
-		if !f.seen[p] {
-			f.seen[p] = true
-			f.entries = append(f.entries, fileLine{line, strings.TrimSuffix(p.String(), fmt.Sprint("/", p.Addr().BitLen()))})
+		e := fileLine{line, strings.TrimSuffix(p.String(), fmt.Sprint("/", p.Addr().BitLen()))}
+		if f.seen[p] {
+			f.repeats = append(f.repeats, e)
+			continue
 		}
+		f.seen[p] = true
+		f.entries = append(f.entries, e)
 	}
 	return f.checkSize()
 }

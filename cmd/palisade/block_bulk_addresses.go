@@ -16,8 +16,10 @@ type AddressBlocks struct {
 	Direction   string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"For addresses: both (if not given), in (to them) or out (from them)."`
 	For         span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"For addresses: end automatically after this time, for example 7d."`
 	Until       moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"For addresses: end automatically at this time."`
+	EndColumn   string `xor:"end" placeholder:"COLUMN" help:"Column of a table that has each block's duration or end, by name or number."`
+	NoEnd       bool   `xor:"end" help:"For addresses: block until unblocked, even if the file has durations or ends."`
 	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
-	SkipInvalid bool   `help:"Leave out lines that are not an address or CIDR. Without it, one such line prevents all blocks."`
+	SkipInvalid bool   `help:"Leave out lines with an invalid address or end. Without it, one such line prevents all blocks."`
 }
 
 // requests returns a JSON line that adds a block for each prefix in a file.
@@ -25,6 +27,10 @@ func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([
 	file, err := readAddresses(raw, c.Column)
 	if err != nil {
 		return nil, nil, usagef("%w; nothing was changed", err)
+	}
+	ends, err := c.readEnds(g, file, lenientText(raw))
+	if err != nil {
+		return nil, nil, usagef("%w. Nothing was changed", err)
 	}
 	api, err := g.quietClient()
 	if err != nil {
@@ -52,6 +58,13 @@ func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([
 	var body bytes.Buffer
 	var lines lineNumbers
 	for _, e := range file.entries {
+		if ends != nil {
+			end, valid := ends[e.text]
+			if !valid {
+				continue
+			}
+			request.Duration, request.EndsAt, e.line = end.duration, end.at, end.line
+		}
 		request.Target.Prefix, lines = e.text, append(lines, e.line)
 		if err := json.NewEncoder(&body).Encode(request); err != nil {
 			return nil, nil, err
