@@ -6,7 +6,7 @@
  *     $palisade = new Palisade([
  *         'servers' => ['https://192.0.2.1:8440', 'https://192.0.2.2:8440'],
  *         'token'   => '...',                       // of the scope billing
- *         'ca'      => '/etc/palisade/fleet.pem',   // "palisade ca show --pem" prints it
+ *         'ca'      => '/etc/palisade/fleet.pem',   // "palisade keys ca show --pem" prints it
  *     ]);
  *     $palisade->suspend('pve-101', ['by' => 'id', 'owner' => '42', 'note' => 'invoice 17']);
  *     $palisade->unsuspend('pve-101', ['by' => 'id']);

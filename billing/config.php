@@ -7,7 +7,7 @@ return [
     'servers' => ['https://192.0.2.1:8440', 'https://192.0.2.2:8440'],
     // palisade token create billing --role billing --expires never > billing.token
     'token' => '',
-    // palisade ca show --pem > palisade-ca.pem
+    // palisade keys ca show --pem > palisade-ca.pem
     'ca' => __DIR__ . '/palisade-ca.pem',
 
     // "redirect" shows visitors the page that says what is due; "drop" cuts the VM off.

@@ -41,7 +41,7 @@ type Feature struct {
 	// nil: nothing.
 	Describe func(document json.RawMessage, date func(time.Time) string) []Fact
 	// Subcommands are structs like Commands, by the group of commands that they extend: "vm" for "palisade vm NAME". The groups are account,
-	// block, node and vm.
+	// block, keys, node and vm.
 	Subcommands map[string]any
 }
 

@@ -21,6 +21,8 @@ func standardCommands() map[string]string {
 		"palisade user scope":        "role",
 		"palisade app link":          "connect",
 		"palisade app unlink":        "disconnect",
+		"palisade account link":      "url",
+		"palisade account revoke":    "revoke-urls",
 		"palisade customer link":     "url",
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,7 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 		{"app connect shop db:3306", "app link shop db:3306"},
 		{"app disconnect shop db", "app unlink shop db"},
 		{"customer url ann", "customer link ann"},
+		{"account revoke-urls ann", "account revoke ann"},
 		{"token create ci --role viewer", "token create ci --scope viewer"},
 		{"vm set web --anti-spoofing on", "vm set web --source-guard on"},
 		{"app update shop --entry-hosts 2 --app-hosts 3 --connect db:3306", "app update shop --fronts 2 --backs 3 --link db:3306"},
@@ -54,7 +56,38 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 }
 
 func TestAnOriginalCommandNameIsNotTakenForATarget(t *testing.T) {
-	if err := newGrammar(t).check([]string{"block", "guard", "web"}); err == nil {
-		t.Error(`"palisade block guard web" would block two VMs`)
+	g := newGrammar(t)
+	for _, name := range []string{"guard", "customer"} {
+		if err := g.check([]string{"block", name, "web"}); err == nil {
+			t.Errorf(`"palisade block %s web" would block two VMs`, name)
+		}
+	}
+}
+
+func TestMovedCommandsKeepHiddenAliases(t *testing.T) {
+	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) { // the refusal names the request
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, `{"status":403,"code":"forbidden","detail":"%s %s"}`, r.Method, r.URL.Path)
+	})
+	var all strings.Builder
+	run(t.Context(), []string{"help", "--all"}, &all, io.Discard)
+	for _, c := range []struct{ standard, original, request string }{
+		{"account url ann", "customer link ann", "POST /v1/accounts/ann/links"},
+		{"account revoke-urls ann", "customer revoke ann", "DELETE /v1/accounts/ann/links"},
+		{"account token ls ann", "customer token ls ann", "GET /v1/accounts/ann/tokens"},
+		{"keys ca show --pem", "ca show --pem", "GET /v1/ca"},
+		{"keys ca rotate", "ca rotate", "POST /v1/ca/rotate"},
+		{"keys gossip rotate", "gossip-key rotate", "POST /v1/gossip-key/rotate"},
+	} {
+		for _, line := range []string{c.standard, c.original} {
+			words := strings.Fields(line)
+			if got := command(t, append(words, "--socket", socket)...); !strings.Contains(got, c.request) {
+				t.Errorf("palisade %s: %s; want %s", line, got, c.request)
+			}
+			if listed := strings.Contains(all.String(), "\n  "+words[0]+" "); listed != (line == c.standard) {
+				t.Errorf("help --all lists %s: %t", words[0], listed)
+			}
+		}
 	}
 }

@@ -221,7 +221,7 @@ func untrusted(err error) string {
 		return ""
 	}
 	return fmt.Sprintf("nothing was sent: the server's certificate is not trusted (%v)\n", failed.Err) +
-		"Name the CA that issued it with --ca FILE; \"palisade ca show --pem\" on a node prints the fleet's CA."
+		"Name the CA that issued it with --ca FILE; \"palisade keys ca show --pem\" on a node prints the fleet's CA."
 }
 
 // problemFor returns the error as a problem document. The status is 504 if the outcome is unknown, and 0 for other errors that did not come

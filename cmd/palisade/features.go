@@ -57,7 +57,9 @@ func features() []feature.Feature {
 
 // groups returns the commands of this package to which features can add subcommands, by name.
 func (c *cli) groups() map[string]*kong.Plugins {
-	return map[string]*kong.Plugins{"account": &c.Account.Plugins, "block": &c.Block.Plugins, "node": &c.Node.Plugins, "vm": &c.VM.Plugins}
+	return map[string]*kong.Plugins{
+		"account": &c.Account.Plugins, "block": &c.Block.Plugins, "keys": &c.Keys.Plugins, "node": &c.Node.Plugins, "vm": &c.VM.Plugins,
+	}
 }
 
 // addCommands adds the commands of features to the grammar.

@@ -52,7 +52,7 @@ func TestFeaturesAddSubcommands(t *testing.T) {
 		t.Error("the command of one group is in another")
 	}
 	if _, err := run("vms"); err == nil ||
-		!strings.Contains(err.Error(), `the group "vms"; features can add some to account, block, node, vm`) {
+		!strings.Contains(err.Error(), `the group "vms"; features can add some to account, block, keys, node, vm`) {
 		t.Errorf("an unknown group: %v", err)
 	}
 }

@@ -44,13 +44,13 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 	checkRule(t, `give it the tag "several"`, map[string]string{
 		"the argument is a value, not a target": "account limit, quota count, quota waive, upstream limit, watch-only, settle, completion, " +
 			"join, check, host join, hook libvirt",
-		"it reads or prints a secret for one holder": "token create, token rotate, user add, user passwd, customer url, customer token create",
+		"it reads or prints a secret for one holder": "token create, token rotate, user add, user passwd, account url, account token create",
 		"it defines one object": "list source, policy set, notify channels set, notify recipients set, notify rules set, app connect, " +
 			"report assign, policy edit, notify recipients edit, notify rules edit",
 		"an optional argument follows":                 "vm home, app rollback, incident export, list edit, notify channels edit, quota edit",
 		"a stray word must not delete customers' data": "app stop, app rm, app transfer, host rm",
 		"the quorum must be checked between nodes":     "node retire",
-		"the output does not say whose it is":          "block receipts, quota changes, quota history, customer token ls, app quota, app logs",
+		"the output does not say whose it is":          "block receipts, quota changes, quota history, account token ls, app quota, app logs",
 		"without the argument it shows all":            "traffic, health, cores",
 		"two addresses could be the ends of a packet":  "explain",
 	}, func(n *kong.Node) bool {

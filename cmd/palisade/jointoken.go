@@ -169,7 +169,7 @@ func (c *rotation) run(ctx context.Context, t feature.Terminal, api *client.Clie
 		return err
 	}
 	if !ended(&f) {
-		printf(t, "the rotation goes on by itself; palisade ca show tells how far it is\n")
+		printf(t, "the rotation goes on by itself; palisade keys ca show tells how far it is\n")
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ type cli struct {
 	Unblock  UnblockCmd  `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
 	Schedule ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
 	VM       VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
-	Account  AccountCmd  `cmd:"" help:"Show and set accounts."`
+	Account  AccountCmd  `cmd:"" help:"Show and set customers' accounts, their own pages, and the tokens for their apps."`
 	List     ListCmd     `cmd:"" help:"Show, put and change lists of prefixes."`
 	Guard    GuardCmd    `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
 	Settings SettingsCmd `cmd:"" help:"Show and set the fleet's settings."`
@@ -68,8 +68,11 @@ type cli struct {
 	Check     CheckCmd     `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
 	Uninstall UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
 	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
-	CA        CACmd        `cmd:"" name:"ca" help:"Show and rotate the fleet's certificate authority."`
-	GossipKey GossipKeyCmd `cmd:"" help:"Rotate the gossip encryption key."`
+	Keys      KeysCmd      `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
+
+	// Scripts still use these names.
+	CA        CACmd        `cmd:"" name:"ca" hidden:"" help:"The same as palisade keys ca."`
+	GossipKey GossipKeyCmd `cmd:"" hidden:"" help:"The same as palisade keys gossip."`
 
 	Backup  BackupCmd  `cmd:"" help:"Make, schedule and check backups."`
 	Restore RestoreCmd `cmd:"" help:"Restore a fleet from a backup, on this node."`

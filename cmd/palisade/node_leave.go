@@ -105,7 +105,7 @@ func wipeText(n *client.Node) string {
 
 // SettleCmd allows nodes to remove blocks that only their kernels still have.
 type SettleCmd struct {
-	Epoch uint64 `arg:"" help:"The fleet's epoch, as palisade ca show prints it."`
+	Epoch uint64 `arg:"" help:"The fleet's epoch, as palisade keys ca show prints it."`
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 

@@ -13,17 +13,21 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
+// commands are subcommands of "palisade account".
 type commands struct {
-	Customer struct {
-		Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
-		Link   linkCmd   `cmd:"" help:"Print a signed URL of the page of an account."`
-		Revoke revokeCmd `cmd:"" several:"" help:"Revoke all signed URLs that were made for an account so far."`
-		Token  struct {
-			Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
-			Ls     tokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used_at" help:"List the tokens of an account."`
-			Rm     tokenRmCmd     `cmd:"" several:"id" help:"Delete a token."`
-		} `cmd:"" help:"Tokens with which customers manage their own apps."`
-	} `cmd:"" help:"Give customers their own page, and tokens for their apps."`
+	Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
+	Link   linkCmd   `cmd:"" help:"Print a signed URL of the page of an account."`
+	Revoke revokeCmd `cmd:"" several:"" help:"Revoke all signed URLs that were made for an account so far."`
+	Token  struct {
+		Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
+		Ls     tokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used_at" help:"List the tokens of an account."`
+		Rm     tokenRmCmd     `cmd:"" several:"id" help:"Delete a token."`
+	} `cmd:"" help:"Tokens with which customers manage their own apps."`
+}
+
+// aliases keeps "palisade customer" working for scripts.
+type aliases struct {
+	Customer commands `cmd:"" hidden:"" help:"Older names of some commands of palisade account."`
 }
 
 type siteCmd struct {
@@ -128,7 +132,7 @@ func timeOrNever(t time.Time) string {
 
 type tokenRmCmd struct {
 	accountCmd
-	ID string `arg:"" help:"As in: palisade customer token ls"`
+	ID string `arg:"" help:"As in: palisade account token ls"`
 }
 
 func (c *tokenRmCmd) Run(ctx context.Context, t feature.Terminal) error {

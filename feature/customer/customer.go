@@ -37,7 +37,8 @@ func (c *config) Validate() error {
 // New returns the feature.
 func New() feature.Feature {
 	cfg := &config{}
-	return feature.Feature{Name: "customer", Config: cfg, Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+	groups := map[string]any{"account": &commands{}}
+	return feature.Feature{Name: "customer", Config: cfg, Commands: &aliases{}, Subcommands: groups, New: func(n feature.Node) feature.Parts {
 		s := &signer{node: n}
 		p := &pages{node: n, visits: login.NewLimiter(time.Now)}
 		topic, sign := askLink.By(s.Link)

@@ -13,10 +13,6 @@ import (
 )
 
 type commands struct {
-	Keys keysCmd `cmd:"" help:"Replace all keys of the fleet, for example after a disk was lost."`
-}
-
-type keysCmd struct {
 	Show   showCmd   `cmd:"" default:"1" help:"Show how far a rotation is, and which secrets you must change."`
 	Rotate rotateCmd `cmd:"" help:"Replace every key that a voter's disk holds. All signed URLs of customers stop working."`
 }
@@ -48,7 +44,7 @@ func (c *rotateCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	if status.Done {
-		t.Note("\nNow make a backup, and give API clients the new CA: palisade ca show --pem\n")
+		t.Note("\nNow make a backup, and give API clients the new CA: palisade keys ca show --pem\n")
 	} else if c.Wait > 0 {
 		return errors.New("the rotation has not finished; it continues by itself, see palisade keys show")
 	}

@@ -19,7 +19,7 @@ import (
 
 // New returns the feature.
 func New() feature.Feature {
-	return feature.Feature{Name: "keys", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
+	return feature.Feature{Name: "keys", Subcommands: map[string]any{"keys": &commands{}}, New: func(n feature.Node) feature.Parts {
 		s := service{&n}
 		topic, answer := askStatus.By(s.answer)
 		loop := reconcile.Loop{

@@ -74,7 +74,7 @@ type Link struct {
 }
 
 // ErrNoSite says that the fleet has no pages for customers.
-var ErrNoSite = errors.New(`the fleet has no pages for customers yet; see "palisade customer site"`)
+var ErrNoSite = errors.New(`the fleet has no pages for customers yet; see "palisade account site"`)
 
 // The signed part of a link has the time when it was made, in milliseconds; the days for which it works; the account; and the signature.
 const headBytes = 8 + 1

@@ -111,25 +111,25 @@ A node that was offline until its certificate expired gets a new one in the same
     palisade join-token create --node kvm7 --again
 
 With --again, the node kvm7, whose certificate has expired, gets a new one and stays a member.`,
-		"ca show": `Examples:
+		"keys ca show": `Examples:
 
-    palisade ca show
-    palisade ca show --pem`,
-		"ca rotate": `Every node renews its certificate automatically. After that, the old CA is no longer trusted.
+    palisade keys ca show
+    palisade keys ca show --pem`,
+		"keys ca rotate": `Every node renews its certificate automatically. After that, the old CA is no longer trusted.
 
 The seal key and the other keys stay the same. If a voter's disk or a backup was stolen, use "palisade keys rotate" instead.
 
 Example:
 
-    palisade ca rotate --wait 5m`,
+    palisade keys ca rotate --wait 5m`,
 		"keys rotate": `Retire the lost node first. The command also lists the secrets that only you can change. It can be interrupted and repeated.
 
 Example:
 
     palisade node retire node-3 --force && palisade keys rotate`,
-		"gossip-key rotate": `Example:
+		"keys gossip rotate": `Example:
 
-    palisade gossip-key rotate --wait 1m`,
+    palisade keys gossip rotate --wait 1m`,
 		"token create": `Only the secret is printed to standard output. Examples:
 
     palisade token create billing --role billing --expires +365d

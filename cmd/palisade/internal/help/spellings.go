@@ -77,7 +77,7 @@ func hasWordAfter(args []string, i int) bool {
 // resemblesCommand reports whether a word is a mistyped subcommand of parent, a word of any other command, or a usual verb.
 func resemblesCommand(root, parent *kong.Node, word string) bool {
 	return len(similar(parent, word)) > 0 || slices.Contains([]string{"cancel", "change", "end", "find", "off", "search", "undo"}, word) ||
-		slices.ContainsFunc(root.Leaves(true), func(n *kong.Node) bool {
+		slices.ContainsFunc(root.Leaves(false), func(n *kong.Node) bool {
 			return slices.Contains(slices.Concat(strings.Fields(PathOf(n)), n.Aliases, n.Parent.Aliases), word)
 		})
 }
