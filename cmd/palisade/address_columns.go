@@ -12,7 +12,8 @@ import (
 // addressTable has all cells of the rows in which a file has its addresses.
 type addressTable struct {
 	table.Columns
-	byLine map[int][]string
+	byLine     map[int][]string
+	headerLine int // 0 if there is no header
 }
 
 // table splits the rows of the entries into cells. The header is the last row above them; it may be a comment if there is no other.
@@ -40,17 +41,17 @@ func (f *addressFile) table(content string) addressTable {
 		rest = rest[len(line):]
 	}
 	width := t.Count()
-	for _, line := range slices.Backward(above) {
+	for i, line := range slices.Backward(above) {
 		uncommented := strings.TrimLeft(line, "#;")
 		isComment := uncommented != line
 		cells := table.Split(nil, uncommented, separator)
 		switch {
 		case len(cells) < 2, strings.Trim(line, "-=+: "+table.Separators) == "":
 		case !isComment:
-			t.Names = cells
+			t.Names, t.headerLine = cells, i+1
 			return t
 		case t.Names == nil && len(cells) == width:
-			t.Names = cells
+			t.Names, t.headerLine = cells, i+1
 		}
 	}
 	return t
