@@ -50,7 +50,7 @@ func (f *addressFile) table(content string) addressTable {
 		case !isComment:
 			t.Names, t.headerLine = cells, i+1
 			return t
-		case t.Names == nil && len(cells) == width:
+		case t.Names == nil && len(cells) == width && slices.ContainsFunc(cells, isOneWord): // other comments are prose with a comma
 			t.Names, t.headerLine = cells, i+1
 		}
 	}
@@ -67,6 +67,8 @@ func separatorOf(rows string) byte {
 	}
 	return 0
 }
+
+func isOneWord(cell string) bool { return len(strings.Fields(cell)) == 1 }
 
 func isAddressCell(cell string) bool {
 	_, ok := networks.Parse(nil, cell)
@@ -93,12 +95,13 @@ var (
 	jsonField = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"(?:\s*:\s*("(?:[^"\\]|\\.)*"|[\w.+-]+|[{\[]))?`)
 	// firewallTimeout matches the timeouts of ipset, nft and RouterOS. A timeout of 0 means none.
 	firewallTimeout = regexp.MustCompile(`\b(?:timeout|expires)[ =][0:]*[1-9][\w:]*`)
+	firewallComment = regexp.MustCompile(`"[^"\n]*"|#.*`)
 )
 
 // endField returns the first field of JSON or of a firewall's export that may say when a block ends, or "" if there is none.
 func endField(content string) string {
 	if !jsonStart.MatchString(content) {
-		return firewallTimeout.FindString(content)
+		return firewallTimeout.FindString(firewallComment.ReplaceAllString(content, ""))
 	}
 	namesEnd := map[string]bool{}
 	for _, m := range jsonField.FindAllStringSubmatch(content, -1) {
@@ -107,9 +110,9 @@ func endField(content string) string {
 			name, value = "", m[1]
 		}
 		if _, known := namesEnd[name]; !known {
-			namesEnd[name] = endName.MatchString(nameWords(name))
+			namesEnd[name] = suggestsEnd(nameWords(name))
 		}
-		if isEndless(value) || isAddressCell(value) {
+		if !canBeEnd(value) || isAddressCell(value) {
 			continue
 		}
 		if namesEnd[name] || resemblesEnd(value) && !historyName.MatchString(nameWords(name)) {

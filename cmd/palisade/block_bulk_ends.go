@@ -84,7 +84,7 @@ func (t addressTable) endColumn(chosen string) (int, error) {
 	switch {
 	case len(possible) == 0:
 		return -1, nil
-	case len(possible) == 1 && certainEndName.MatchString(nameWords(cellAt(t.Names, possible[0]))):
+	case len(possible) == 1 && t.certainlyHasEnds(possible[0]):
 		return possible[0], nil
 	}
 	return 0, fmt.Errorf("%s may say when the blocks end; give --end-column %d to use that column, %s",
@@ -93,8 +93,25 @@ func (t addressTable) endColumn(chosen string) (int, error) {
 
 func (t addressTable) mayHaveEnds(column int) bool {
 	name := nameWords(cellAt(t.Names, column))
-	return endName.MatchString(name) ||
-		!historyName.MatchString(name) && slices.ContainsFunc(t.Rows, func(row []string) bool { return resemblesEnd(cellAt(row, column)) })
+	anyCell := func(test func(string) bool) bool {
+		return slices.ContainsFunc(t.Rows, func(row []string) bool { return test(cellAt(row, column)) })
+	}
+	return suggestsEnd(name) && anyCell(canBeEnd) || !historyName.MatchString(name) && anyCell(resemblesEnd)
+}
+
+// certainlyHasEnds reports whether a column's name leaves no doubt. In a table of attacks, "duration" may be that of the attack.
+func (t addressTable) certainlyHasEnds(column int) bool {
+	name := nameWords(cellAt(t.Names, column))
+	describesAttacks := attackName.MatchString(nameWords(strings.Join(t.Names, " ")))
+	return certainEndName.MatchString(name) && (name != "duration" || !describesAttacks)
+}
+
+func suggestsEnd(name string) bool { return endName.MatchString(name) && !ageName.MatchString(name) }
+
+// canBeEnd is false for values that give a block no end, whatever their column is called: "never", mail addresses and URLs.
+func canBeEnd(value string) bool {
+	isMailAddress := strings.Index(value, "@") > 0
+	return !isEndless(value) && !isMailAddress && !strings.Contains(value, "://")
 }
 
 // parseEnd reads a duration, or a date with its year. Other times are refused: "01:00" may be a duration, and "friday" may have passed.
@@ -117,7 +134,8 @@ func parseEnd(row []string, column int, now time.Time) (blockEnd, error) {
 }
 
 func isEndless(value string) bool {
-	return table.IsNull(value) || slices.Contains([]string{"never", "forever", "permanent", "навсегда"}, strings.ToLower(value))
+	words := []string{"never", "forever", "permanent", "навсегда", "none", "false", "0", "-1", "-", "0000-00-00", "0000-00-00 00:00:00"}
+	return table.IsNull(value) || slices.Contains(words, strings.ToLower(value))
 }
 
 // These patterns match the results of nameWords.
@@ -130,6 +148,8 @@ var (
 		`срок|длительн|продолжительн|оконч|истек|истеч|конец|разблок|(^| )(до|дней|дни|часов|минут|секунд)( |$)`)
 	// historyName matches columns about the past. Their times can seem to be in the future if they are from another time zone.
 	historyName = regexp.MustCompile(`seen\b|\b(created?|added|updated|reported|generated|timestamp|age|uptime)\b`)
+	ageName     = regexp.MustCompile(`seen\b|\b(age|uptime)\b`)
+	attackName  = regexp.MustCompile(`seen\b|\b(packets|bytes|[kmg]?[bp]ps)\b`)
 )
 
 var (

@@ -17,7 +17,7 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 	socket, _ := listen(t, f)
 	file, end := filepath.Join(t.TempDir(), "bans"), time.Now().Add(72*time.Hour)
 	expand := strings.NewReplacer("@", "203.0.113.", "DATE", end.Format(time.RFC3339), "SLASHED", end.Format("01/02/2006"),
-		"UNIX", strconv.FormatInt(end.Unix(), 10))
+		"MAIL", "abuse@example.com", "UNIX", strconv.FormatInt(end.Unix(), 10))
 	const unclear = "may say when"
 	for i, c := range []struct{ content, flags, hours, refused string }{
 		{content: "ip,duration\n@1,2h\n@2,1 week\n@3,never\n@4,\n", hours: "2 168 never never"},
@@ -33,7 +33,13 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 		{content: "; a feed\n; Expires: DATE\n@1 ; S1\n", hours: "never"},
 		{content: "create s hash:ip timeout 0\nadd s @1 timeout 0\n", hours: "never"},
 		{content: `[{"ip":"@1","expires":null}]`, hours: "never"},
+		{content: `[{"ip":"@1","expires":0,"expired":false}]`, hours: "never"},
+		{content: "ip,expires\n@1,0\n@2,-1\n@3,0000-00-00 00:00:00\n@4,1h\n", hours: "never never never 1"},
+		{content: "ip,to,days_seen,unblock_url,ttl\n@1,MAIL,30,https://example.com/1,never\n", hours: "never"},
+		{content: "# SSH attackers, last 30 days\n@1,ssh\n", hours: "never"},
+		{content: "create s hash:ip comment\nadd s @1 comment \"login timeout 5 times\"\n", hours: "never"},
 
+		{content: "ip,duration,packets\n@1,45s,9000\n", refused: unclear},
 		{content: "ip,duration\n@1,2h\n@2,3600\n", refused: `line 3: "3600" is not a valid end`},
 		{content: "ip,duration\n@1,01:00:00\n", refused: "not a valid end"},
 		{content: "ip,duration\n@1,2h\n@2\n", refused: "is missing"},
