@@ -6,9 +6,11 @@
   import More from '../components/More.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
+  import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import AuditSubject from '../features/exemptions/AuditSubject.svelte';
   import { get } from '../lib/api';
+  import { actionText, subjectOf } from '../lib/audit';
   import { diff } from '../lib/diff';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
@@ -16,6 +18,7 @@
   import { fleet } from '../lib/state.svelte';
   import { num, visible } from '../lib/text';
   import type { AuditCheck, AuditRecord } from '../lib/types';
+  import { success, translated } from '../texts/audit';
   const q = $derived(router.query);
   const query = $derived({ search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
   // If the list begins with the oldest records, new ones belong at its end. So it is only read again if it begins with the newest.
@@ -60,6 +63,7 @@
       <div class="scroll"><table class="cards">
         <thead><tr><th class="right">№</th><th>{t().audit.time}</th><th>{t().audit.columns.actor}</th><th>{t().audit.columns.action}</th><th>{t().audit.columns.object}</th><th>{t().audit.columns.outcome}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
         <tbody>{#each list.items as r (r.seq)}
+          {@const { target, name, text } = subjectOf(r)}
           <tr>
             <td data-label="№" class="right num">{r.seq}</td><td data-label={t().audit.time}><Time at={r.time} /></td>
             <td data-label={t().audit.columns.actor}>
@@ -70,15 +74,20 @@
                 {#if r.node && r.actor !== `node:${r.node}`}<span class="small muted">· <Name text={r.node} max={30} /></span>{/if}
               </span>
             </td>
-            <td data-label={t().audit.columns.action}><code>{r.action}</code></td>
+            <td data-label={t().audit.columns.action} data-action={r.action}><span>{visible(actionText(r), 80)}</span></td>
             <td data-label={t().audit.columns.object}>
-              <div><Name text={r.object ?? ''} max={50} /> {#if r.action.startsWith('exemption.')}<AuditSubject record={r} />{/if}</div>
+              <div>
+                {#if target}<TargetName {target} name={name || fleet.vms.get(target.vm ?? '')?.name} />{/if}
+                <span class:muted={target}><Name {text} max={50} /></span>
+                {#if r.action.startsWith('exemption.')}<AuditSubject record={r} />{/if}
+              </div>
             </td>
-            <td data-label={t().audit.columns.outcome}><span class="badge {r.outcome === 'done' ? '' : 'bad'}">{r.outcome}</span></td>
+            <td data-label={t().audit.columns.outcome}><span class="badge {r.outcome === 'done' ? '' : 'bad'}">{r.outcome === 'done' ? translated(success) : r.outcome}</span></td>
             <td class="actions"><button type="button" class="btn small quiet" aria-expanded={open === r.seq} aria-label="{t().audit.details} {r.seq}" onclick={() => (open = open === r.seq ? 0 : r.seq)}><Icon name={open === r.seq ? 'up' : 'down'} /></button></td>
           </tr>
           {#if open === r.seq}
             <tr><td colspan="7"><div class="stack">
+              <p class="mono small">{r.action} <Name text={r.object ?? ''} max={255} /></p>
               {#if r.asked !== undefined}<div><h3>{t().audit.asked}</h3><pre>{visible(JSON.stringify(r.asked, null, 1), 6000)}</pre></div>{/if}
               {#if r.before !== undefined || r.after !== undefined}
                 <dl class="facts">{#each diff(r.before, r.after) as d (d.key)}<dt class="mono small">{visible(d.key, 60)}</dt><dd class="mono small">{#if d.before !== undefined}<del><Name text={d.before} max={300} /></del>{/if} {#if d.after !== undefined}<ins><Name text={d.after} max={300} /></ins>{/if}</dd>{/each}</dl>

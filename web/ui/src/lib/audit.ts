@@ -1,0 +1,74 @@
+// Describes audit records for people. A stored record has only a code such as object.put, and ids.
+import { actions, incidentEvents, kinds, problemEvents, requests, translated, verbs } from '../texts/audit';
+import { t } from './i18n.svelte';
+import type { AuditRecord, Target } from './types';
+
+/** The fields of a record's object that the list shows. Which of them exist depends on the kind of the object. */
+interface Fields {
+  target?: Target;
+  vm?: string;
+  name?: string;
+  user?: string;
+  kind?: string;
+  ended?: string;
+  status?: number;
+  problems?: Record<string, unknown>;
+}
+
+/** Splits the object of an object.put or object.delete into its kind and id. Other records have no kind. */
+function objectOf({ action, object = '' }: AuditRecord): { kind: string; id: string } {
+  if (!action.startsWith('object.')) return { kind: '', id: object };
+  const [kind = '', ...id] = object.split('/');
+  return { kind, id: id.join('/') };
+}
+
+/** The objects of features have their fields in data, as JSON text. */
+function fieldsOf(version: unknown): Fields {
+  const { data } = (version ?? {}) as { data?: unknown };
+  if (typeof data !== 'string') return version ?? {};
+  try {
+    return (JSON.parse(data) as Fields | null) ?? {};
+  } catch {
+    return {}; // the data is binary
+  }
+}
+
+function objectActionText(r: AuditRecord): string {
+  const { kind, id } = objectOf(r);
+  const [before, after] = [fieldsOf(r.before), fieldsOf(r.after)];
+  const noun = kinds[kind] ?? [kind, kind];
+  if (r.action === 'object.delete') return translated(verbs.delete(noun));
+  if (['download', 'request', 'routine-request'].includes(kind)) return translated(requests[id] ?? verbs.save(noun));
+  if (kind === 'seen') return translated(verbs.acknowledge);
+  // A refused or shortened record does not show whether the object existed before.
+  if (!r.after) return translated(verbs.save(noun));
+  if (kind === 'incident' && !r.before) return translated(incidentEvents.open);
+  if (kind === 'incident' && after.ended && !before.ended) return translated(incidentEvents.close);
+  if (kind === 'node_trouble') {
+    const [was, now] = [Object.keys(before.problems ?? {}), Object.keys(after.problems ?? {})];
+    if (now.some((code) => !was.includes(code))) return translated(problemEvents.report);
+    if (was.length > now.length) return translated(problemEvents.resolve);
+  }
+  return translated(r.before ? verbs.update(noun) : verbs.create(noun));
+}
+
+/** Names the action of a record, for example "Create policy". An action of a newer version keeps its code. */
+export function actionText(r: AuditRecord): string {
+  if (r.action.startsWith('object.')) return objectActionText(r);
+  return translated(actions[r.action] ?? [r.action, r.action]);
+}
+
+/** Returns the VM, account or address that a record is about, if it has one, and a text that identifies the object. */
+export function subjectOf(r: AuditRecord): { target?: Target | undefined; name?: string | undefined; text: string } {
+  const { kind, id } = objectOf(r);
+  const fields = fieldsOf(r.after ?? r.before ?? r.asked);
+  if (r.action.startsWith('block.')) return { target: fields.target, text: id };
+  if (r.action.startsWith('vm.') && id) return { target: { vm: id }, name: fields.name, text: '' };
+  if (r.action.startsWith('session.')) return { text: fields.user || id };
+  if ((kind === 'incident' || kind === 'answer') && fields.vm) {
+    return { target: { vm: fields.vm }, name: fields.name, text: t().incidents.kinds[fields.kind ?? ''] ?? id };
+  }
+  if (kind.endsWith('request') && fields.status) return { text: `${id} (HTTP ${fields.status})` };
+  const owner = kind && /^(vm|account):([^/]+)$/.exec(id);
+  return owner ? { target: { [owner[1]!]: owner[2] }, text: '' } : { text: id };
+}
