@@ -12,7 +12,10 @@
   /** Ids of the incidents that were open when they were last read; null before the first time. Only other incidents cause notifications. */
   let known: Set<string> | null = null;
   new Live(async (signal) => {
-    const { items } = await get<Incidents>('/v1/incidents', { limit: 100 }, { signal }); // open incidents come first
+    const read = async (limit: number) => (await get<Incidents>('/v1/incidents', { limit }, { signal })).items;
+    let items = await read(100);
+    // Open incidents come first. If they fill the answer, more VMs may need a mark.
+    if (items.length === 100 && items.every((i) => !i.ended)) items = await read(1000);
     if (signal.aborted) return;
     alarm.recent = new Map(items.map((i) => [i.id, i]));
     take(items.filter((i) => !i.ended && !quotas.includes(i.kind))); // exceeded quotas last for up to a month

@@ -23,15 +23,14 @@
   const busy = new Live(async (signal) => (colour === 'traffic' ? new Map((await get<Traffic>('/v1/traffic', { limit: 500 }, { signal })).vms.map((v) => [v.vm, v.in.bytes + v.out.bytes])) : null), { of: () => colour, since: () => 0, everyMs: 5000 });
   const sorted = $derived([...(vms.value ?? [])].sort((a, b) => (a[group] ?? '').localeCompare(b[group] ?? '') || (a.name || a.id).localeCompare(b.name || b.id)));
   const plan = $derived(layOut(sorted.map((v) => v[group] ?? ''), width - labelWidth, height));
-  const inIncident = $derived(new Set(alarm.open.map((i) => i.vm)));
 
   function paint(v: VMOverview): string {
-    if (colour === 'incident') return inIncident.has(v.id) ? 'bad' : 'calm';
+    if (colour === 'incident') return alarm.byVM.has(v.id) ? 'bad' : 'calm';
     if (colour === 'traffic') {
       const bits = 8 * (busy.value?.get(v.id) ?? 0);
       return bits >= 1e8 ? 'warn' : bits >= 1e6 ? 'accent' : 'calm';
     }
-    if (v.unconfirmed) return 'bad';
+    if (v.unconfirmed || alarm.byVM.has(v.id)) return 'bad';
     return v.level === 'full' ? 'held' : v.level === 'partial' ? 'accent' : v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
   }
   $effect(() => {

@@ -1,8 +1,10 @@
 <script lang="ts">
   // The fleet as a picture: nodes, their VMs, and where the last change is in force.
   import { crossfade } from 'svelte/transition';
+  import { alarm, severityOf } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
+  import { kindName } from '../lib/incidents';
   import { Live } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -63,7 +65,7 @@
     return 'run';
   }
   function words(v: VM): string {
-    const w = [t().vmStates[v.state]];
+    const w = [...(alarm.byVM.get(v.id) ?? []).map((i) => kindName(i.kind)), t().vmStates[v.state]];
     if (v.blocked && v.restriction.not_in_force) w.push(t().restriction.notYet);
     else if (v.blocked) w.push(v.restriction.level === 'partial' ? [t().restriction.partial, ...stopped(v.restriction).slice(0, 3)].join(': ') : t().restriction.full);
     else if (pendingVMs.has(v.id)) w.push(t().vms.pendingHold);
@@ -73,8 +75,9 @@
 </script>
 
 {#snippet vm(v: VM, ghost: boolean)}
-  <a class="vm {look(v)}" class:named class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id}>
-    <span class="dot"></span>{#if named}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}{/if}
+  {@const incidents = alarm.byVM.get(v.id)}
+  <a class="vm {look(v)}" class:named class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
+    {#if incidents}<Icon name="siren" />{:else}<span class="dot"></span>{/if}{#if named}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}{/if}
   </a>
 {/snippet}
 
@@ -82,6 +85,7 @@
   <header>
     <h2>{t().map.title}</h2>
     <ul class="legend small" aria-label={t().map.legend}>
+      <li><span class="bad"><Icon name="siren" /></span>{t().cells.legend.incident.bad}</li>
       <li class="run"><span class="dot"></span>{t().vmStates.running}</li><li class="held"><span class="dot"></span>{t().vms.held}</li><li class="pending"><span class="dot"></span>{t().vms.pendingHold}</li><li class="moving"><span class="dot"></span>{t().vmStates.migrating}</li><li class="lost"><span class="dot"></span>{t().vmStates.lost}</li>
     </ul>
   </header>
@@ -167,6 +171,9 @@
   .vm.named.held:not(.partly) .dot { background: var(--surface); }
   .vm.named.pending { border-color: var(--pending); background: var(--pending-soft); }
   .vm.named.moving { border-color: var(--move); }
+  .vm[data-severity='bad'] { color: var(--bad); background: var(--bad-soft); border-color: var(--bad); font-weight: 700; }
+  .vm[data-severity='warn'] { color: var(--warn); background: var(--warn-soft); border-color: var(--warn); }
+  .vm[data-severity]:not(.named) { padding: 0; }
   .dot { width: 9px; height: 9px; border-radius: 3px; background: var(--calm); flex: none; }
   .held .dot { background: var(--held); }
   .held.partly .dot { background: linear-gradient(135deg, var(--held) 50%, var(--surface) 50%); box-shadow: inset 0 0 0 1px var(--held); }

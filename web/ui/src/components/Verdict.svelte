@@ -1,7 +1,9 @@
 <script lang="ts">
   // The answer to "is it online, and why not?" for a VM or an account, with a button for each block.
+  import { alarm, severityOf } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
+  import { kindName } from '../lib/incidents';
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { isAutomatic } from '../lib/restriction';
@@ -10,7 +12,7 @@
   import { fleet } from '../lib/state.svelte';
   import { oneLine } from '../lib/text';
   import type { Block, Cause, RestrictionDetails } from '../lib/types';
-  import { causeClause, causeText, endText, headlineOf } from '../lib/verdict';
+  import { causeClause, causeText, endText, headlineOf, lookOf } from '../lib/verdict';
   import { who } from '../lib/who';
   import Icon from './Icon.svelte';
   import Later from './Later.svelte';
@@ -19,6 +21,7 @@
   import Name from './Name.svelte';
   import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
+  import Time from './Time.svelte';
   let { subject, blocks, otherReasons = false, gone = false }: {
     subject: { vm: string } | { account: string };
     /** Its blocks, for their notes and authors. */
@@ -36,20 +39,33 @@
   const d = $derived(live.value?.details);
   const causes = $derived(d ? [...d.active, ...d.planned] : []);
   let maxLines = $state(6);
-  const looks = { online: 'ok', stopped: '', restricted: 'warn', cut_off: 'bad', uncertain: 'warn', not_enforced: 'warn' };
-  const look = $derived(!d ? '' : d.state === 'online' && d.planned.length ? 'warn' : looks[d.state]);
+  const incidents = $derived('vm' in subject ? (alarm.byVM.get(subject.vm) ?? []) : alarm.open.filter((i) => i.owner === subject.account));
+  const blockLook = $derived(d ? lookOf(d, otherReasons) : '');
+  // Being online is not good news during an incident, so the green tick is left out.
+  const look = $derived(blockLook === 'ok' && incidents.length ? '' : blockLook);
   const isSubject = (c: Cause) => ('vm' in subject ? c.target.vm === subject.vm : c.target.account === subject.account);
   const ids = (some: Cause[]) => some.map((c) => c.block).join(' ');
   /** Whether the lines must say what each block does: it is certain, and the headline does not tell them apart. */
   const withEffects = $derived(!!d && d.state !== 'uncertain' && d.state !== 'not_enforced' && (d.active.length > 1 || d.state === 'stopped'));
 </script>
 
+{#each incidents.slice(0, 3) as i (i.id)}
+  <div class="notice {severityOf([i])}" data-active-incident={i.kind}>
+    <Icon name="siren" />
+    <p class="incident">
+      {#if 'account' in subject && i.vm}<Name text={i.name || i.vm} max={40} />:{/if}
+      <a href={href('incidents', i.id)}><strong>{t().verdict.incident(kindName(i.kind))}</strong></a>
+      {t().incidents.began} <Time at={i.began} relative />
+    </p>
+  </div>
+{/each}
+{#if incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
 {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !d}<Loading />{/if}
 {#if d}
   <section class="panel" data-verdict={d.state} aria-label={t().verdict.title}>
     <h2 data-headline data-state={d.state} data-running={d.running} data-active={ids(d.active)} data-planned={ids(d.planned)}>
-      <span class={look}><Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} /></span>
-      {headlineOf(d, gone ? 'goneVM' : 'vm' in subject ? 'vm' : 'account')}
+      <span class={look} data-look={look}><Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} /></span>
+      {headlineOf(d, gone ? 'goneVM' : 'vm' in subject ? 'vm' : 'account', otherReasons)}
     </h2>
     {#each causes.slice(0, maxLines) as c, i (c.block)}
       {@const planned = i >= d.active.length}
@@ -82,6 +98,7 @@
   h2 { display: flex; gap: 8px; font-size: 1.15rem; }
   @media (min-width: 641px) { section > :not(h2) { margin-left: 27px; } }
   .row + .row { border-top: 1px solid var(--line); padding-top: 8px; }
+  .incident strong { font-size: 1.15rem; margin-right: 6px; }
   .grow { flex-basis: 220px; }
   p :global(a) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }
 </style>

@@ -1,10 +1,27 @@
 import { keep, kept } from './i18n.svelte';
 import type { Incident } from './incidents';
 
+/** An incident is urgent if Palisade has measured it and no block stops it. A case rests on reports, which may be wrong. */
+const isUrgent = (i: Incident) => !i.blocked && !i.case;
+
+/** Returns the colour class for something that has these open incidents. */
+export const severityOf = (incidents: Incident[]) => (incidents.some(isUrgent) ? 'bad' : 'warn');
+
+function groupByVM(incidents: Incident[]): Map<string, Incident[]> {
+  const groups = new Map<string, Incident[]>();
+  for (const i of incidents) {
+    const others = groups.get(i.vm) ?? [];
+    groups.set(i.vm, isUrgent(i) ? [i, ...others] : [...others, i]);
+  }
+  return groups;
+}
+
 /** The open incidents. Alarm.svelte keeps them current. */
 class AlarmState {
   open = $state.raw<Incident[]>([]);
-  /** They were read at least once. */
+  /** The open incidents of each VM, the urgent ones first. */
+  byVM = $derived(groupByVM(this.open));
+  /** The incidents were read at least once. */
   loaded = $state(false);
   /** The open incidents and the latest ones that are over, by id. */
   recent = $state.raw(new Map<string, Incident>());

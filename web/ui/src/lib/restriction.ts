@@ -53,6 +53,12 @@ export function clauseOf(e: Effect): string {
 /** Returns the reason of a block as a part of a sentence, for example "for abuse". */
 export const reasonOf = (reason: string): string => t().clauses.reasons[reason] ?? t().clauses.otherReason(visible(reason, 30));
 
+/** Says what a block does and why, for example "outgoing mail closed (abuse)". It is the title of the block, after its target. */
+export function summaryOf(b: Block): string {
+  const effect = effectOf(b) === t().restriction.full ? t().blocks.fullBlock : effectOf(b);
+  return b.reason === 'manual' ? effect : `${effect} (${t().reasons[b.reason] ?? b.reason})`;
+}
+
 /** Whether a policy or a quota has set a block. Its note is then not written for people. */
 export const isAutomatic = (b: { actor?: string | undefined }): boolean => /^(policy|quota):/.test(b.actor ?? '');
 

@@ -10,8 +10,21 @@ export function causeClause(c: Cause, d: RestrictionDetails): string {
   return clauseOf(c.target.vm && d.vms > 1 ? { ...c.effect, addresses: [], more_addresses: 0 } : c.effect);
 }
 
+/** Whether only blocks on all VMs apply. Those are the hoster's defaults, and say nothing about this customer. */
+function hasOnlyDefaults(d: RestrictionDetails): boolean {
+  return d.state === 'restricted' && !d.more && d.active.length > 0 && d.active.every((c) => c.source === 'all_vms');
+}
+
+/** Returns the colour class of a headline. hidden is true if there are blocks that the user may not read. */
+export function lookOf(d: RestrictionDetails, hidden: boolean): string {
+  const unblocked = d.running ? 'online' : 'stopped';
+  const state = hasOnlyDefaults(d) && !hidden ? unblocked : d.state;
+  if (state === 'online') return d.planned.length ? 'warn' : 'ok';
+  return { stopped: '', restricted: 'warn', cut_off: 'bad', uncertain: 'warn', not_enforced: 'warn' }[state];
+}
+
 /** Says whether the VMs run and what stops their packets now. */
-export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'account'): string {
+export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'account', hidden = false): string {
   const x = t().verdict;
   if (d.state === 'uncertain' || d.state === 'not_enforced') return x[d.state];
   const off = d.vms > 0 && !d.running ? x.off[subject] : '';
@@ -21,13 +34,15 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'ac
     // Two blocks may apply to the same VMs, so their numbers can't be added.
     return counts.length > 1 ? x.onSeveral(clause) : x.onSome(clause, counts[0]!, d.vms);
   });
+  const online = !d.vms ? x.noVMs : d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online;
+  const onlyDefaults = hasOnlyDefaults(d) && !hidden;
   const sentences = {
-    online: [!d.vms ? x.noVMs : d.running < d.vms ? x.someOnline(d.running, d.vms) : x.online],
+    online: [online],
     stopped: [off || x.noVMs],
     cut_off: [x.cutOff, off],
-    restricted: [x.restricted(clauses.join('; ')), off],
+    restricted: onlyDefaults ? [off || online, x.defaults(clauses.join('; '))] : [x.restricted(clauses.join('; ')), off],
   }[d.state];
-  return [...sentences, d.planned.length ? (d.active.length ? x.anotherPlanned : x.isPlanned) : ''].filter(Boolean).join(' ');
+  return [...sentences, d.planned.length ? (d.active.length && !onlyDefaults ? x.anotherPlanned : x.isPlanned) : ''].filter(Boolean).join(' ');
 }
 
 /** Says why a block applies, and since when. */

@@ -1,6 +1,7 @@
 <script lang="ts">
   // One account: whether it is online and why not, its VMs, apps, blocks and quota, and what has happened to it.
   import Allowances from '../components/Allowances.svelte';
+  import IncidentBadge from '../components/IncidentBadge.svelte';
   import Restriction from '../components/Restriction.svelte';
   import CustomerLink from '../components/CustomerLink.svelte';
   import Do from '../components/Do.svelte';
@@ -75,7 +76,7 @@
     <ExemptionList of={{ account: id }} />
     {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
     <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
-      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={vmTitle(v)} /></a><Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
+      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={vmTitle(v)} /></a><IncidentBadge vm={v.id} /> <Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
       {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
     {#if a?.services?.length}
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>

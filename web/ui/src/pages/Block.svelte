@@ -23,8 +23,9 @@
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { watchRenewals } from '../lib/renewals';
+  import { summaryOf } from '../lib/restriction';
   import { fleet } from '../lib/state.svelte';
-  import { bytes, does, num } from '../lib/text';
+  import { bytes, does, nameOf, num, visible } from '../lib/text';
   import { resume } from '../lib/undo';
   import { who } from '../lib/who';
   import type { Block } from '../lib/types';
@@ -44,7 +45,7 @@
   {#if !b}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="ban" />{b.id} <BlockState block={b} /></h1>
+      <h1><Icon name="ban" /><span><Name text={nameOf(b)} max={60} />: {visible(summaryOf(b), 100)}</span> <BlockState block={b} /></h1>
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
         {#if b.paused}<Do onclick={() => void resume(b)}><Icon name="ban" />{t().unblock.resume}</Do>{/if}
@@ -60,6 +61,7 @@
       <section class="panel">
         <header><h2>{t().blocks.what}</h2></header>
         <dl class="facts body">
+          <dt>{t().vms.id}</dt><dd class="mono">{b.id}</dd>
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
           <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>

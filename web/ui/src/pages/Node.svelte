@@ -1,5 +1,6 @@
 <script lang="ts">
   // One node: its health, load and VMs, with buttons that take it out of service.
+  import IncidentBadge from '../components/IncidentBadge.svelte';
   import Restriction from '../components/Restriction.svelte';
   import Wrong from '../components/Wrong.svelte';
   import Ask from '../components/Ask.svelte';
@@ -69,7 +70,7 @@
       </section>
       <section class="panel">
         <header><h2>{t().nodes.vmsHere} <span class="badge num">{num(n.vms, language.lang)}</span></h2><a class="small" href="/vms?node={encodeURIComponent(n.id)}">{t().common.all}</a></header>
-        {#if vms.length}<ul class="vms">{#each vms.slice(0, 100) as v (v.id)}<li><a href={href('vms', v.id)}><Name text={v.name || v.id} /></a> <Restriction of={v.restriction} brief />{#if v.state !== 'running'}{' '}<span class="badge">{t().vmStates[v.state]}</span>{/if}</li>{/each}</ul>
+        {#if vms.length}<ul class="vms">{#each vms.slice(0, 100) as v (v.id)}<li><a href={href('vms', v.id)}><Name text={v.name || v.id} /></a> <IncidentBadge vm={v.id} /> <Restriction of={v.restriction} brief />{#if v.state !== 'running'}{' '}<span class="badge">{t().vmStates[v.state]}</span>{/if}</li>{/each}</ul>
         {:else}<p class="muted body">{t().map.noVMs}</p>{/if}
       </section>
     </div>

@@ -4,12 +4,14 @@
   import { SvelteMap } from 'svelte/reactivity';
   import Empty from '../components/Empty.svelte';
   import Icon from '../components/Icon.svelte';
+  import IncidentBadge from '../components/IncidentBadge.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
   import Problem from '../components/Problem.svelte';
   import Do from '../components/Do.svelte';
   import Restriction from '../components/Restriction.svelte';
   import SaveCSV from '../components/SaveCSV.svelte';
+  import { alarm } from '../lib/alarm.svelte';
   import type { Choice } from '../lib/choices';
   import { ofVMs } from '../lib/columns';
   import { language, t } from '../lib/i18n.svelte';
@@ -155,7 +157,7 @@
         {#each rows as v, i (v.id)}
           <div role="row" class="r" class:at={from + i === at} aria-rowindex={from + i + 2}>
             {#if fleet.sees(fleet.blockScope)}<div role="cell" class="c-tick"><input type="checkbox" checked={chosen.has(v.id)} aria-label={t().blocks.choose(vmTitle(v))} onchange={() => tick(v)} /></div>{/if}
-            <div role="cell" class="c-name"><a href={href('vms', v.id)}><Name text={vmTitle(v)} /></a>{#if v.name && v.name !== v.id}{' '}<span class="muted small"><Name text={v.id} max={24} /></span>{/if}</div>
+            <div role="cell" class="c-name" class:marked={alarm.byVM.has(v.id)}><a href={href('vms', v.id)}><Name text={vmTitle(v)} /></a>{#if alarm.byVM.has(v.id)}<IncidentBadge vm={v.id} />{:else if v.name && v.name !== v.id}{' '}<span class="muted small"><Name text={v.id} max={24} /></span>{/if}</div>
             <div role="cell" class="c-addr mono">{v.addresses.slice(0, 2).map(short).join(', ')}{#if v.addresses.length > 2}{' '}<span class="muted">+{v.addresses.length - 2}</span>{/if}</div>
             <div role="cell" class="c-state">{#if v.blocked}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && v.state === 'running'}>{t().vmStates[v.state]}</span></div>
             <div role="cell" class="c-node"><Name text={v.node} max={24} />{#if v.destination}{' '}<span class="move">→ <Name text={v.destination} max={20} /></span>{/if}</div>
@@ -180,6 +182,8 @@
   .headgroup { overflow-y: hidden; scrollbar-gutter: stable; border-bottom: 1px solid var(--line); }
   .r { display: grid; grid-template-columns: minmax(140px, 2fr) minmax(150px, 2fr) 104px minmax(80px, .8fr) minmax(80px, .8fr) minmax(150px, 1.6fr) 92px; align-items: center; height: 38px; padding: 0 6px; border-bottom: 1px solid var(--line); }
   .ticks .r { grid-template-columns: 30px minmax(140px, 2fr) minmax(150px, 2fr) 104px minmax(76px, .8fr) minmax(76px, .8fr) minmax(186px, 1.6fr) 158px; }
+  .marked { display: flex; align-items: center; gap: 6px; }
+  .marked > a { flex: none; max-width: calc(100% - 36px); overflow: hidden; text-overflow: ellipsis; }
   .c-tick { display: flex; }
   .bulk { padding: 8px 14px; background: var(--accent-soft); }
   .headgroup .r { border: 0; }

@@ -80,8 +80,8 @@ export const en = {
   },
   cells: {
     legend: {
-      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', bad: 'not in force yet', warn: 'lost', line: 'not running' },
-      traffic: { calm: 'below 1 Mbit/s', accent: 'below 100 Mbit/s', warn: 'more' }, incident: { calm: 'no incident', bad: 'open incident' },
+      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', bad: 'active incident, or block not in force yet', warn: 'lost', line: 'not running' },
+      traffic: { calm: 'below 1 Mbit/s', accent: 'below 100 Mbit/s', warn: 'more' }, incident: { calm: 'no incident', bad: 'active incident' },
     },
     title: 'All VMs', group: 'Group by', groups: { node: 'by node', owner: 'by account' }, colour: 'Colour', colours: { level: 'Blocked', traffic: 'Traffic', incident: 'Incidents' }, all: (n: string) => `${n} VMs`,
   },
@@ -230,6 +230,7 @@ export const en = {
     liftTitle: 'Unblock', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'No other block cuts it off.', cancelAsk: 'It has not started. It will not.', liftedNow: 'The block has ended.',
     upstream: 'Upstream router', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkDone: (n: number) => `${n} unblocked.`, bulkResult: (ok: number, bad: number) => `${ok} unblocked, ${bad} refused.`,
+    fullBlock: 'full block',
     gone: 'VM is gone', goneMore: 'The blocked VM is on no node: it is shelved, powered off or deleted. The block applies again if the VM comes back; unblock if it is no longer needed.',
     times: 'Change', editTitle: 'Change the block', startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', saved: 'The block is changed.', nothingChanged: 'Nothing was changed.',
   },
@@ -428,6 +429,7 @@ export const en = {
   },
   verdict: {
     title: 'Whether it is online',
+    incident: (kind: string) => `Active incident: ${kind}.`, defaults: (what: string) => `Fleet default: ${what}.`,
     online: 'It is online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
     off: { vm: 'The VM is switched off.', goneVM: 'The VM is on no node.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
     cutOff: 'It is cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'It is partly blocked.'), anotherPlanned: 'Another block is planned.', isPlanned: 'A block is planned.',
