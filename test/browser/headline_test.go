@@ -131,7 +131,8 @@ func (l *headlineLab) compare(kind, id string, guests ...string) {
 		for _, g := range running {
 			passing = append(passing, l.passing(g)...)
 		}
-		if !h.agrees(passing, len(running), len(guests)) {
+		ownBlocks := slices.ContainsFunc(r.Details.Active, func(c wire.Cause) bool { return c.Source != "all_vms" })
+		if !h.agrees(passing, len(running), len(guests), ownBlocks) {
 			return fmt.Errorf("the page has %+v; %v run, and their mail, requests out and in, and bursts arrive: %v", h, running, passing)
 		}
 		if kind == "vm" && len(running) == 1 && passing[1] && l.forgedArrives(guests[0]) == strings.Contains(h.Panel, "Anti-spoofing") {
@@ -142,10 +143,11 @@ func (l *headlineLab) compare(kind, id string, guests ...string) {
 	})
 }
 
-func (h *headline) agrees(passing []bool, running, vms int) bool {
+func (h *headline) agrees(passing []bool, running, vms int, ownBlocks bool) bool {
 	arrived, lost := slices.Contains(passing, true), slices.Contains(passing, false)
 	has := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(h.Text) }
-	if h.Running != strconv.Itoa(running) || has("online") != (h.State == "online") || running == 0 && !has("switched off") {
+	online := h.State == "online" || h.State == "restricted" && !ownBlocks && running > 0
+	if h.Running != strconv.Itoa(running) || has("online") != online || running == 0 && !has("switched off") {
 		return false
 	}
 	switch h.State {

@@ -35,6 +35,12 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	b := open(t, l, "node-1")
 	b.login("operator")
 	b.until("the overview shows it by itself", `document.querySelector('[data-need=incident]')?.innerText.includes('guest6')`)
+	b.until("the map marks the VM", `document.querySelector('[data-vm="`+vm+`"][data-severity=bad]')`)
+	b.visit("/vms?search=guest")
+	b.until("the list of VMs marks it", `document.querySelector('[data-incident-badge="`+vm+`"].bad')`)
+	b.visit("/vms/" + vm)
+	b.until("its page has the incident, and no green tick",
+		`document.querySelector('[data-active-incident=mail]') && document.querySelector('[data-look=""]')`)
 	b.visit("/incidents?state=open&kind=mail&search=guest6")
 	b.until("the list has it", `document.querySelectorAll('main [data-incident]').length === 1`)
 	b.shoot("incidents")

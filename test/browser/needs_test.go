@@ -27,10 +27,12 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.until("it is listed", says("[data-all-vms]", "tcp/25"))
 	b.visit("/accounts/acme")
 	b.until("the headline has it", says("[data-headline]", "outgoing mail is closed"))
+	b.until("the fleet's default is not a warning", `document.querySelector('[data-headline] [data-look=ok]')`)
+	b.shoot("account-default")
 	b.until("the block has its button", says("[data-cause] button", "Add an exemption"))
 	b.click("Add an exemption")
 	b.click("Save")
-	b.until("the account is exempt", says("[data-headline]", "It is online")+" && "+says("[data-exemptions]", "acme closed ports tcp/25"))
+	b.until("the account is exempt", `document.querySelector('[data-verdict=online]') && `+says("[data-exemptions]", "acme closed ports tcp/25"))
 
 	for _, step := range []struct{ button, size string }{{"Set a traffic quota", "2"}, {"Change the quota", "3"}} {
 		b.click(step.button)
@@ -43,6 +45,9 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	}
 	b.click("What happened")
 	b.until("the time line has both", says("[data-moment=quota]", "acme was set to 3 TB")+" && "+says("[data-moment=exception]", "acme"))
+	b.visit("/audit")
+	b.until("the audit log names the actions", says("main", "Create traffic quota")+" && "+says("main", "Update traffic quota"))
+	b.shoot("audit-actions")
 
 	colleague := open(t, l, "node-1")
 	colleague.login("operator")

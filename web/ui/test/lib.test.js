@@ -133,3 +133,36 @@ test('saving a rule keeps the names of its accounts whole', async () => {
   assert.deepEqual(editedNames('Acme, Ltd', ['Acme, Ltd']), ['Acme, Ltd']);
   assert.deepEqual(editedNames('Acme Ltd, a b', ['Acme Ltd']), ['Acme Ltd', 'a', 'b']);
 });
+
+test('an audit row says what happened to an object, and guesses nothing', async () => {
+  const { actionText, subjectOf } = await vite.ssrLoadModule('/src/lib/audit.ts');
+  const put = (object, before, after) => ({ action: 'object.put', object, before, after });
+  const open = { data: '{"vm":"v1","name":"web","kind":"mail"}' };
+  assert.equal(actionText(put('incident/i1', undefined, open)), 'Open incident');
+  assert.equal(actionText(put('incident/i1', open, open)), 'Update incident');
+  assert.equal(actionText(put('incident/i1', open, { data: '{"ended":"2027-01-05T09:00:00Z"}' })), 'Close incident');
+  assert.equal(actionText(put('incident/i1')), 'Save incident', 'an auditor does not get the content');
+  assert.equal(actionText(put('download/backup', open, open)), 'Download backup');
+  assert.equal(actionText(put('reminder/x', undefined, { data: '\x01' })), 'Create reminder');
+  assert.equal(actionText({ action: 'object.delete', object: 'policy/spam' }), 'Delete policy');
+  assert.deepEqual(subjectOf(put('incident/i1', undefined, open)), { target: { vm: 'v1' }, name: 'web', text: 'Mass mailing' });
+  assert.deepEqual(subjectOf(put('quota/account:acme')).target, { account: 'acme' });
+});
+
+test('each action of the audit log has a name', async () => {
+  const { actions } = await vite.ssrLoadModule('/src/texts/audit.ts');
+  const source = await readFile(new URL('../../../fsm/event.go', import.meta.url), 'utf8');
+  const codes = [...source.matchAll(/\{Event\w+, "([\w.]+)"\}/g)].map((m) => m[1]);
+  assert.deepEqual(codes.filter((code) => !actions[code]), ['object.put', 'object.delete']);
+});
+
+test('a VM that has only the defaults of the fleet looks healthy', async () => {
+  const { headlineOf, lookOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
+  const mail = { source: 'all_vms', target: {}, vms: 1, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const details = { state: 'restricted', vms: 1, running: 1, active: [mail], planned: [] };
+  assert.equal(headlineOf(details, 'vm'), 'Online. Fleet default: outgoing mail is closed.');
+  assert.equal(lookOf(details, false), 'ok');
+  assert.equal(lookOf(details, true), 'warn', 'it has blocks that the user may not read');
+  assert.equal(lookOf({ ...details, running: 0 }, false), '');
+  assert.equal(lookOf({ ...details, active: [mail, { ...mail, source: 'block' }] }, false), 'warn');
+});
