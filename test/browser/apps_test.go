@@ -79,8 +79,8 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.write("[data-log] input", "NIGHT")
 	b.until("the log is searched", says("main pre", "good night")+" && !"+says("main pre", "good day"))
 	b.shoot("app-versions")
-	b.click("Go back to version 2")
-	b.click("Go back")
+	b.click("Roll back to version 2")
+	b.click("Roll back")
 	b.until("that is a new version", says("[data-versions] strong", "Version 4"))
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
 	b.linksTasksAndVolume(t, l, source)
@@ -92,7 +92,7 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.click("Invite a host")
 	b.shoot("host-invite")
 	b.axe(source, "the dialog for a host")
-	b.click("Make the command")
+	b.click("Create invitation")
 	var typed string
 	b.until("there is a command", `document.querySelector('dialog pre')`)
 	b.js(`document.querySelector('dialog pre').textContent`, &typed)
@@ -136,7 +136,7 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 			t.Fatal(err)
 		}
 	}
-	b.until("all three are shown", says("[data-links]", "does not work yet")+" && "+says("[data-tasks]", "exit code 0")+" && "+
+	b.until("all three are shown", says("[data-links]", "pending")+" && "+says("[data-tasks]", "exit code 0")+" && "+
 		says("[data-volume]", "/data, 16 MiB"))
 	b.shoot("app-links")
 	b.axe(axeSource, "an app with a link, a task and a volume")

@@ -29,10 +29,10 @@ func TestSlowManyBlocksAreLiftedAtOnce(t *testing.T) {
 		b.until(id+" is shown", fmt.Sprintf(`document.querySelector('tr[data-block=%s]')`, id))
 	}
 	b.job("to unblock four of six", 5, func() {
-		b.tick("Choose all")
+		b.tick("Select all")
 		b.until("all are chosen", `[...document.querySelectorAll('tr[data-block] input')].every(e => e.checked)`)
-		b.tick("Choose " + ids[4])
-		b.tick("Choose " + ids[5])
+		b.tick("Select " + ids[4])
+		b.tick("Select " + ids[5])
 		b.until("it says how many", `document.querySelector('.bulk')?.innerText.includes('4 chosen')`)
 		b.shoot("bulk-chosen")
 		b.click("Unblock 4")
@@ -98,18 +98,18 @@ func TestSlowAListIsImported(t *testing.T) {
 	b.write("#l-name", "scanners")
 	b.run("choose the file", chromedp.SetUploadFiles("#l-file", []string{file}, chromedp.ByQuery))
 	b.watch("progress", `document.querySelector('dialog progress')`)
-	b.click("Check it")
+	b.click("Preview")
 	b.until("the bad lines are named",
 		`(s => s?.includes('300.1.2.3') && s.includes('<script>'))(document.querySelector('dialog .lines')?.innerText)`)
 	b.until("by their number", `[...document.querySelectorAll('dialog .lines b')].map(e => e.textContent).join() === '4,5'`)
 	b.until("nothing can be put in place before it is said what becomes of them",
-		`[...document.querySelectorAll('dialog footer button')].some(e => e.textContent.trim() === 'Put in place' && e.getAttribute('aria-disabled') === 'true')`)
+		`[...document.querySelectorAll('dialog footer button')].some(e => e.textContent.trim() === 'Apply' && e.getAttribute('aria-disabled') === 'true')`)
 	b.shoot("list-lines")
 	if _, err := l.Clients["node-1"].List(ctx, "scanners"); err == nil {
 		t.Error("the list was stored although the user had only checked it")
 	}
-	b.js(`([...document.querySelectorAll('dialog label')].find(e => e.innerText.includes('Leave the bad lines out')).querySelector('input').click(), true)`, new(bool))
-	b.click("Put in place")
+	b.js(`([...document.querySelectorAll('dialog label')].find(e => e.innerText.includes('Skip invalid lines')).querySelector('input').click(), true)`, new(bool))
+	b.click("Apply")
 	b.until("it is in place", `document.querySelector('dialog .notice.ok')?.innerText.includes('scanners')`)
 	b.shoot("list-done")
 	if !b.watched("progress") {

@@ -40,11 +40,11 @@ func TestSlowLoginWithOneTimeCodes(t *testing.T) {
 	b.write("#code-code", login.CodeAt(secret, now))
 	b.shoot("codes-setup")
 	b.click("Confirm")
-	b.until("the recovery codes are shown", `document.querySelector('dialog[open] button.main')?.innerText === 'I have kept them'`)
+	b.until("the recovery codes are shown", `document.querySelector('dialog[open] button.main')?.innerText === 'I have saved them'`)
 	var recovery string
 	b.js(`document.querySelector('dialog[open]').innerText.match(/[a-z2-7]{4}(-[a-z2-7]{4}){3}/)[0]`, &recovery)
 	b.shoot("codes-recovery")
-	b.click("I have kept them")
+	b.click("I have saved them")
 	b.until("the page says that they are set up",
 		`document.querySelector('main').innerText.includes('set up') && !document.querySelector('main').innerText.includes('not set up')`)
 	b.quiet()

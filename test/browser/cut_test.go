@@ -130,7 +130,7 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 		return fmt.Sprintf(`[...document.querySelectorAll('.scroller .r')].some(e => e.innerText.includes(%s) && e.querySelector('.c-holds').innerText.includes(%s))`, quote(guest), quote(text))
 	}
 	b.until("the table tells the three states apart", row("guest2", "outgoing mail closed")+" && "+row("guest1", "cut off")+" && "+
-		row("guest3", "no own block"))
+		row("guest3", "not blocked"))
 	b.shoot("restrictions")
 	const focus = `(document.querySelector(%q).focus(), true)`
 	b.js(fmt.Sprintf(focus, ".scroller"), new(bool))

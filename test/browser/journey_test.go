@@ -132,7 +132,7 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 
 	b.visit("/blacklist/" + block)
 	b.job("to make a block last longer", 3, func() {
-		b.click("Change")
+		b.click("Edit")
 		b.click("+1 h")
 		b.until("what it touches is shown", `document.querySelector('dialog[open] [data-preview=ready]')?.innerText.includes('guest1')`)
 		b.click("Save")
@@ -140,7 +140,7 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	})
 	b.click("Close")
 	b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
-	b.click("Change")
+	b.click("Edit")
 	b.write("#e-end", " or so")
 	b.until("a text that is no time is not saved as a block without an end",
 		`document.querySelector('dialog[open] footer .main').title.startsWith('This time was not understood')`)

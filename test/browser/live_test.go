@@ -86,7 +86,7 @@ func TestSlowAnAccountShowsWhatIsAgreed(t *testing.T) {
 	b := open(t, l, "node-1")
 	b.login("operator")
 	b.visit("/accounts/acme")
-	b.until("the headline has it", says("[data-headline]", "A block is planned"))
+	b.until("the headline has it", says("[data-headline]", "A block is scheduled"))
 	b.until("the agreed block is shown",
 		fmt.Sprintf(`document.querySelector('[data-cause=planned] a[href="/blacklist/%s"]')`, block.Block.ID))
 	b.quiet()

@@ -42,11 +42,11 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	b.until("the overview shows the proposal by itself", `document.querySelector('[data-proposals]')?.innerText.includes('guest4')`)
 	b.shoot("proposal")
 	b.job("to put a proposal in force", 2, func() {
-		b.click("Put in force: guest4")
+		b.click("Approve: guest4")
 		b.until("it asks first, and names the guest and the steps", says("dialog[open]", "guest4")+" && "+
 			says("dialog[open]", "Close ports tcp/25"))
 		b.shoot("proposal-ask")
-		b.click("Put in force")
+		b.click("Approve")
 		b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	})
 	b.visit("/policies")

@@ -15,7 +15,7 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.visit("/reports")
 	b.click("Add a report")
 	b.write("#r-text", "One of your servers has a phishing page: "+markup+" hxxp://wrong.example/ hxxp://right.example/")
-	b.click("Check it")
+	b.click("Submit")
 	b.until("the report is unclear, and its markup is text",
 		`document.querySelector('h1 [data-result=unclear]') && document.querySelector('[data-text]').childElementCount === 0 && `+
 			says("[data-text]", markup))
@@ -24,7 +24,7 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.js(`location.pathname`, &report)
 
 	b.visit("/reports")
-	b.click("Show them")
+	b.click("View")
 	b.until("it is among the unclear ones", `document.querySelector('[data-report]') && !document.querySelector('[data-unclear]')`)
 	b.shoot("reports")
 	b.size(360, 740, true)
@@ -43,7 +43,7 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.until("it names the guest", `document.querySelector('h1 [data-result=not_measurable]') && `+says("main", "guest3"))
 
 	b.js(`(document.querySelector('main dd a[href^="/incidents/"]').click(), true)`, new(bool))
-	b.until("the case has the report, and no plot", says("[data-case]", "counts can’t decide")+
+	b.until("the case has the report, and no plot", says("[data-case]", "inconclusive")+
 		` && document.querySelector('[data-report]') && !document.querySelector('main canvas')`)
 	b.shoot("case")
 	b.click("Confirm")

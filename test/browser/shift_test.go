@@ -241,7 +241,7 @@ func TestSlowTheLastNightIsOneClickAway(t *testing.T) {
 	liftShown := fmt.Sprintf(`[...document.querySelectorAll('main [data-moment=block_lifted]')].some(e =>
 		e.querySelector('a[href="/blacklist/%s"]') && ['guest5', 'report 4711', 'by admin'].every(x => e.innerText.includes(x)))`, made.ID)
 	b.job("to see the last night", 1, func() {
-		b.click("What happened")
+		b.click("Activity")
 		b.until("the lift is told, with who and why", liftShown)
 	})
 	b.shoot("timeline")
@@ -296,10 +296,10 @@ func TestSlowAReadyPolicyIsSwitchedOn(t *testing.T) {
 	b.visit("/policies")
 	b.until("it says what it would have done", says("[data-ready=spam]", "In the last 7 days"))
 	b.job("to switch a policy on", 1, func() {
-		b.click("Switch on: Spam")
+		b.click("Enable: Spam")
 		b.until("it is on", `document.querySelector('[data-ready=spam][data-on=true]')`)
 	})
-	b.click("Switch off: Spam")
+	b.click("Disable: Spam")
 	b.until("it is off", `document.querySelector('[data-ready=spam][data-on=false]')`)
 	b.quiet()
 }

@@ -21,7 +21,7 @@ func TestSlowTheBusiestVMIsBlocked(t *testing.T) {
 	b := open(t, l, "node-1")
 	b.login("operator")
 	before := b.clicks
-	b.click("The busiest VMs")
+	b.click("Top VMs")
 	first := fmt.Sprintf(`document.querySelector('tr[data-vm]')?.dataset.vm === %q`, vm)
 	b.until("the busiest VM is at the top, with its curve", first+` && document.querySelector('tr[data-vm] polyline').points.length > 5`)
 	b.until("the incident is shown", `document.querySelector('[data-incidents]')?.innerText.includes('guest5')`)

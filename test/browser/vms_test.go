@@ -40,8 +40,8 @@ func TestSlowACustomerCallsAtNight(t *testing.T) {
 
 	b.job("to block two VMs of the table", 5, func() {
 		b.click("VMs")
-		b.tick("Choose guest1")
-		b.tick("Choose guest4")
+		b.tick("Select guest1")
+		b.tick("Select guest4")
 		b.click("Block 2")
 		b.until("both are in the dialog", `document.querySelector('dialog [data-chosen="2"]')`)
 		b.click("Block 2 now")

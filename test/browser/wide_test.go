@@ -24,7 +24,7 @@ func (b *tab) blockWide(wide, within string) string {
 	b.until("the button says why it can't be used",
 		`[...document.querySelectorAll('dialog footer button')].some(e => e.textContent.trim() === 'Block now' && e.getAttribute('aria-disabled') === 'true' && e.title.includes('65536'))`)
 	b.until("it says so in plain words",
-		fmt.Sprintf(`(s => s.startsWith('%s touches 262144 addresses') && s.includes('safety net') && !s.includes('confirm_within'))(document.querySelector('[data-refused]').innerText)`, wide))
+		fmt.Sprintf(`(s => s.startsWith('%s touches 262144 addresses') && s.includes('auto-revert') && !s.includes('confirm_within'))(document.querySelector('[data-refused]').innerText)`, wide))
 	b.shoot("wide-refused")
 	b.choose("#b-confirm", within)
 	b.click("Block now")

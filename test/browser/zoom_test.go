@@ -32,7 +32,7 @@ func TestSlowAPlotIsZoomedByMouseAndFinger(t *testing.T) {
 	mouse(input.MouseReleased, .6)
 	const chosen = `document.querySelector('[data-traffic] [data-stretch]')`
 	b.until("the mouse has chosen a stretch", chosen)
-	b.click("Back to all")
+	b.click("Reset zoom")
 	b.until("it follows again", "!"+chosen)
 
 	fingers := func(kind input.TouchType, places ...float64) {

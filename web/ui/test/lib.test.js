@@ -68,11 +68,11 @@ test('a headline says "online" only if that is the whole truth', async () => {
   const { headlineOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
   const mail = { vms: 1, target: {}, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
   for (const [details, want] of [
-    [{ state: 'online' }, 'It is online.'],
+    [{ state: 'online' }, 'Online.'],
     [{ state: 'online', vms: 2 }, '1 of 2 VMs is online.'],
-    [{ state: 'stopped', running: 0, planned: [mail] }, 'The VM is switched off. A block is planned.'],
-    [{ state: 'restricted' }, 'It is partly blocked.'], // billing may not read the block
-    [{ state: 'cut_off', running: 0 }, 'It is cut off from the network. The VM is switched off.'],
+    [{ state: 'stopped', running: 0, planned: [mail] }, 'The VM is switched off. A block is scheduled.'],
+    [{ state: 'restricted' }, 'Partly blocked.'], // billing may not read the block
+    [{ state: 'cut_off', running: 0 }, 'Cut off from the network. The VM is switched off.'],
     [{ state: 'restricted', active: [mail, mail] }, 'Partly blocked: outgoing mail is closed.'],
     [{ state: 'restricted', vms: 3, active: [mail] }, 'Partly blocked: outgoing mail is closed for 1 of 3 VMs.'],
     [{ state: 'restricted', vms: 3, active: [mail, mail] }, 'Partly blocked: outgoing mail is closed for one or more VMs.'],

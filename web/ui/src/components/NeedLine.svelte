@@ -1,5 +1,5 @@
 <script lang="ts">
-  // A line of "Needs you": one sentence, the button that answers it, and the one that marks it as seen.
+  // An alert on the overview: one sentence, the button that answers it, and the one that acknowledges it.
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, checkText, kindName, whom } from '../lib/incidents';

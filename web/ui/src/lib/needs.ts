@@ -3,7 +3,7 @@ import type { Due, FixedClaim, Listed, SeenMark, Status } from './types';
 
 type Problem = Status['problems'][number];
 
-/** A line of "Needs you". Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
+/** An alert on the overview. Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
 export type Line = { key: string; level: number; urgent: boolean; since?: number } & (
   | { kind: 'reports'; count: number }
   | { kind: 'fixed'; claim: FixedClaim }

@@ -9,7 +9,7 @@ const en = {
   ratePlaceholder: 'twice the peak',
   destination: 'Only with this address or network',
   anyDestination: 'any',
-  duration: 'For how long',
+  duration: 'Duration',
   durationHint: (admin: boolean): string =>
     admin ? 'For example 30d. Empty: no end.' : 'For example 3d. Empty: as long as operators may grant.',
   note: 'Note',
@@ -23,7 +23,7 @@ const en = {
   ignore: 'Ignore',
   sudden: (value: string) => `from ${value} if sudden`,
   thresholdsHint: 'A threshold that you set also replaces the value for sudden changes. Empty a field to remove its threshold.',
-  minDuration: 'Only if the traffic lasts for',
+  minDuration: 'Minimum duration',
   minDurationHint: 'For example 1m, so that one burst blocks nothing. Empty: at once.',
   lasting: (duration: string) => `If it lasts ${duration}:`,
 };

@@ -9,8 +9,8 @@ const en = {
   overlaps: { '0s': 'now: it was stolen', '1h': 'in an hour', '1d': 'in a day', '7d': 'in 7 days', '30d': 'in 30 days' },
   expiresHint: 'Empty: the token keeps its expiry.',
   oldSecret: 'old secret:',
-  finish: 'End old secret',
-  finishTitle: (name: string) => `End the old secret of ${name}?`,
+  finish: 'Revoke old secret',
+  finishTitle: (name: string) => `Revoke the old secret of ${name}?`,
   finishMore: 'Only the newest secret stays valid. A program that still uses an old one is refused at once.',
   stranded: (count: number) =>
     `Blocks of this token that have no end: ${count}. They stay, and the sync of another token does not lift them. To replace only the secret, rotate the token.`,

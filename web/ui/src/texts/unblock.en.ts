@@ -1,7 +1,7 @@
 // The texts of unblocking.
 export const unblock = {
-  what: 'What',
-  preview: 'What will happen',
+  what: 'Target',
+  preview: 'Preview',
   onlyVM: 'Only this VM',
   onlyAddress: 'Only this address',
   whole: { account: 'The whole account', list: 'The whole list', prefix: 'The whole network' },
@@ -9,9 +9,9 @@ export const unblock = {
   address: 'Address, network or VM',
   needPart: 'Enter what to unblock.',
   when: 'When',
-  choices: { now: 'Now', at: 'At a time', grace: 'For a while' },
+  choices: { now: 'Now', at: 'At a time', grace: 'Temporarily' },
   at: 'Unblock at',
-  until: 'For how long, or until when',
+  until: 'Duration or end time',
   needTime: 'Enter a time.',
   needConfirmation: 'Type the block’s id to confirm.',
   note: 'Unblock note',

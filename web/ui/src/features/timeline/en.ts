@@ -2,17 +2,17 @@ import type { Kind } from '../../lib/types';
 import { SUBJECT as S } from './subject';
 
 export const en = {
-  nav: 'What happened', short: 'Events', title: 'What happened', search: 'VM, account, address or person', range: 'Time', own: 'Other', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now',
-  ranges: { '1h': '1 hour', '12h': 'The last 12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
-  empty: 'Nothing happened in this time', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
+  nav: 'Activity', short: 'Activity', title: 'Activity', search: 'VM, account, address or person', range: 'Time', own: 'Custom', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now',
+  ranges: { '1h': '1 hour', '12h': '12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
+  empty: 'No activity in this period', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
   blocked: {
     drop: (why) => `${S} was blocked ${why}.`, reject: (why) => `${S} was blocked ${why}.`, limit: (why) => `${S} was slowed down ${why}.`,
     ports: (why) => `Ports of ${S} were closed ${why}.`, redirect: (why) => `${S} got the “suspended” page ${why}.`,
     gate: (why) => `New connections to ${S} were limited ${why}.`,
   } as Record<Kind, (why: string) => string>,
   block: {
-    block_agreed: (why) => `A block of ${S} was planned ${why}.`, block_changed: (why) => `The block of ${S} ${why} was changed.`,
-    block_lifted: (why) => `The block of ${S} ${why} was lifted.`, block_ended: (why) => `The block of ${S} ${why} ran out.`,
+    block_agreed: (why) => `A block of ${S} was scheduled ${why}.`, block_changed: (why) => `The block of ${S} ${why} was changed.`,
+    block_lifted: (why) => `The block of ${S} ${why} was lifted.`, block_ended: (why) => `The block of ${S} ${why} expired.`,
   } as Record<string, (why: string) => string>,
   everyVM: 'every VM', because: (incident: string) => `because of “${incident}”`, byPolicy: (name: string) => `by the policy “${name}”`,
   began: (kind: string) => `The incident “${kind}” began on ${S}.`, over: (kind: string) => `The incident “${kind}” on ${S} is over.`,
@@ -40,7 +40,7 @@ export const en = {
   owner: (from: string, to: string) => (!to ? `${S} no longer belongs to ${from}.` : from ? `${S} went from ${from} to ${to}.` : `${S} now belongs to ${to}.`),
   blocks: (n: number) => `${n} blocks`,
   bulk: (type: string, why: string) => `${S} ${why} ${{
-    block_agreed: 'were planned', block_started: 'started', block_changed: 'were changed', block_lifted: 'were lifted', block_ended: 'ran out',
+    block_agreed: 'were scheduled', block_started: 'started', block_changed: 'were changed', block_lifted: 'were lifted', block_ended: 'expired',
   }[type] ?? 'were set'}.`,
   appeared: (node: string) => `${S} appeared on ${node}.`, moved: (from: string, to: string) => `${S} moved from ${from} to ${to}.`,
   lost: (node: string) => `${S} was lost with ${node}.`, gone: `${S} is on no node any more: shelved, powered off or deleted.`, login: (from: string) => `${S} logged in from ${from}.`,
