@@ -47,6 +47,8 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.until("the time line has both", says("[data-moment=quota]", "acme was set to 3 TB")+" && "+says("[data-moment=exception]", "acme"))
 	b.visit("/audit")
 	b.until("the audit log names the actions", says("main", "Create traffic quota")+" && "+says("main", "Update traffic quota"))
+	b.until("a quota's row links to its account", `[...document.querySelectorAll('tr')].some(r =>
+		r.innerText.includes('traffic quota') && r.querySelector('a[href="/accounts/acme"]'))`)
 	b.shoot("audit-actions")
 
 	colleague := open(t, l, "node-1")

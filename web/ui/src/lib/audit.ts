@@ -7,6 +7,7 @@ import type { AuditRecord, Target } from './types';
 interface Fields {
   target?: Target;
   vm?: string;
+  account?: string;
   name?: string;
   user?: string;
   kind?: string;
@@ -69,6 +70,8 @@ export function subjectOf(r: AuditRecord): { target?: Target | undefined; name?:
     return { target: { vm: fields.vm }, name: fields.name, text: t().incidents.kinds[fields.kind ?? ''] ?? id };
   }
   if (kind.endsWith('request') && fields.status) return { text: `${id} (HTTP ${fields.status})` };
-  const owner = kind && /^(vm|account):([^/]+)$/.exec(id);
-  return owner ? { target: { [owner[1]!]: owner[2] }, text: '' } : { text: id };
+  // The id of an account's setting may be a hash, so the account is taken from the content.
+  if (kind && id.startsWith('vm:')) return { target: { vm: fields.vm || id.slice('vm:'.length) }, text: '' };
+  if (id.startsWith('account:') && fields.account) return { target: { account: fields.account }, text: '' };
+  return { text: id };
 }

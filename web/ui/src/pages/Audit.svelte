@@ -18,7 +18,7 @@
   import { fleet } from '../lib/state.svelte';
   import { num, visible } from '../lib/text';
   import type { AuditCheck, AuditRecord } from '../lib/types';
-  import { success, translated } from '../texts/audit';
+  import { actions, success, translated } from '../texts/audit';
   const q = $derived(router.query);
   const query = $derived({ search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
   // If the list begins with the oldest records, new ones belong at its end. So it is only read again if it begins with the newest.
@@ -53,7 +53,8 @@
   {/if}
   <div class="row" role="search">
     <label class="f"><span class="sr">{t().audit.search}</span><input type="search" placeholder={t().audit.search} value={q.get('search') ?? ''} maxlength="255" onchange={(e) => router.filter({ search: e.currentTarget.value.trim() })} /></label>
-    {#each fields as f (f)}<label class="f"><span class="sr">{t().audit.columns[f]}</span><input type="search" placeholder={t().audit.columns[f]} title={t().audit.hints[f]} value={q.get(f) ?? ''} maxlength="255" onchange={(e) => router.filter({ [f]: e.currentTarget.value.trim() })} /></label>{/each}
+    {#each fields as f (f)}<label class="f"><span class="sr">{t().audit.columns[f]}</span><input type="search" placeholder={t().audit.columns[f]} title={t().audit.hints[f]} list={f === 'action' ? 'audit-actions' : undefined} value={q.get(f) ?? ''} maxlength="255" onchange={(e) => router.filter({ [f]: e.currentTarget.value.trim() })} /></label>{/each}
+    <datalist id="audit-actions">{#each Object.entries(actions) as [code, text] (code)}<option value={code}>{translated(text)}</option>{/each}</datalist>
     <label><span class="sr">{t().audit.order}</span><select value={query.order} onchange={(e) => router.filter({ order: e.currentTarget.value })}><option value="newest">{t().audit.newest}</option><option value="oldest">{t().audit.oldest}</option></select></label>
   </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
@@ -64,7 +65,7 @@
         <thead><tr><th class="right">№</th><th>{t().audit.time}</th><th>{t().audit.columns.actor}</th><th>{t().audit.columns.action}</th><th>{t().audit.columns.object}</th><th>{t().audit.columns.outcome}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
         <tbody>{#each list.items as r (r.seq)}
           {@const { target, name, text } = subjectOf(r)}
-          <tr>
+          <tr class:muted={r.actor?.startsWith('node:')}>
             <td data-label="№" class="right num">{r.seq}</td><td data-label={t().audit.time}><Time at={r.time} /></td>
             <td data-label={t().audit.columns.actor}>
               <span>
@@ -74,7 +75,7 @@
                 {#if r.node && r.actor !== `node:${r.node}`}<span class="small muted">· <Name text={r.node} max={30} /></span>{/if}
               </span>
             </td>
-            <td data-label={t().audit.columns.action} data-action={r.action}><span>{visible(actionText(r), 80)}</span></td>
+            <td data-label={t().audit.columns.action}><span>{visible(actionText(r), 80)}</span></td>
             <td data-label={t().audit.columns.object}>
               <div>
                 {#if target}<TargetName {target} name={name || fleet.vms.get(target.vm ?? '')?.name} />{/if}
@@ -104,6 +105,7 @@
 
 <style>
   .f { flex: 1 1 140px; }
+  .f:first-child { flex-basis: 230px; }
   select { width: auto; }
   pre { white-space: pre-wrap; overflow-wrap: anywhere; }
   del { color: var(--bad); }

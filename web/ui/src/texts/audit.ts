@@ -6,7 +6,7 @@ type Text = readonly [english: string, russian: string];
 
 export const translated = (text: Text): string => text[language.lang === 'ru' ? 1 : 0];
 
-export const success: Text = ['success', 'успешно'];
+export const success: Text = ['done', 'выполнено'];
 
 export const verbs = {
   create: ([en, ru]: Text): Text => [`Create ${en}`, `Создание ${ru}`],
