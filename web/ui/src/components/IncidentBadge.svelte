@@ -13,7 +13,7 @@
 
 {#if first}
   <a class="badge {severityOf(incidents)}" href={href('incidents', first.id)} {title} data-incident-badge={vm}>
-    <Icon name="siren" /><span>{kindName(first.kind)}</span>
+    <Icon name="siren" /><bdi>{kindName(first.kind)}</bdi>
     {#if incidents.length > 1}+{incidents.length - 1}{/if}
   </a>
 {/if}
@@ -22,7 +22,7 @@
   a {
     min-width: 0;
   }
-  span {
+  bdi {
     overflow: hidden;
     text-overflow: ellipsis;
   }

@@ -16,7 +16,7 @@
 
 <div class="scroll"><table class="cards">
   <thead><tr>
-    <th>{t().incidents.kind}</th>{#if vm}<th>{t().vms.columns.name}</th>{/if}<th>{t().vms.node}</th><th class="right">{t().incidents.peak}{items.some((i) => i.case) ? ` / ${t().incidents.check}` : ''}</th><th>{t().incidents.began}</th><th>{t().incidents.ended}</th>
+    <th>{t().incidents.kind}</th>{#if vm}<th>{t().vms.columns.name}</th>{/if}<th>{t().vms.node}</th><th class="right">{t().incidents.peak}{items.some((i) => i.case) ? ` / ${t().incidents.check}` : ''}</th><th>{t().incidents.began}</th><th>{t().incidents.state}</th>
     <th><span class="sr">{t().common.actions}</span></th>
   </tr></thead>
   <tbody>{#each items as i (i.id)}
@@ -26,7 +26,7 @@
       <td data-label={t().vms.node}>{#if i.node}<a href={href('nodes', i.node)}><Name text={i.node} max={30} /></a>{:else}–{/if}</td>
       <td data-label={i.case ? t().incidents.check : t().incidents.peak} class="right" class:num={!i.case}>{#if i.case}<bdi>{checkText(i)}</bdi>{:else}{num(Math.round(i.peak), language.lang)} {t().incidents.units[i.kind] ?? ''}{/if}</td>
       <td data-label={t().incidents.began}><Time at={i.began} relative /></td>
-      <td data-label={t().incidents.ended}>{#if i.ended}<Time at={i.ended} relative />{:else}{t().incidents.goesOn}{/if}</td>
+      <td data-label={t().incidents.state}>{#if i.ended}<span>{t().incidents.over} <Time at={i.ended} relative /></span>{:else}{t().incidents.goesOn}{/if}</td>
       <td class="actions">{#if !i.ended && !i.blocked && !i.network}<Do look="small main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}</td>
     </tr>
   {/each}</tbody>

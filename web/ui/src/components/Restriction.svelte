@@ -15,7 +15,7 @@
 {:else if of.level === 'none' && of.verdict === 'uncertain'}<span class="badge warn" data-uncertain title={texts.away(visible(of.node ?? '', 60))}><Icon name="warn" />{texts.uncertain}</span>
 {:else if of.verdict === 'not_enforced'}<span class="badge open" data-restriction="not_enforced" title={visible(of.not_in_force ?? '', 300)}><Icon name="warn" />{texts.wouldBe(texts[of.level])}</span>
 {:else if of.verdict === 'planned'}<span class="badge pending" data-restriction="planned"><Icon name="clock" />{texts.planned}</span>
-{:else if of.level === 'none'}<span class="none muted" data-restriction="none">{#if !brief}<Icon name="check" />{texts.none}{/if}</span>
+{:else if of.level === 'none'}<span class="none muted" data-restriction="none">{#if !brief}{texts.none}{/if}</span>
 {:else}
   <!-- This badge comes first, because a narrow table hides the second one, and the VM would look as if it were cut off. -->
   {#if of.not_in_force}<span class="badge open" title={visible(whyOf({ why: of.not_in_force, why_code: of.why_code }), 300)}><Icon name="warn" />{texts.notYet}</span>{/if}
@@ -24,7 +24,6 @@
 
 <style>
   .none { font-size: .86rem; font-weight: 400; }
-  .none :global(.icon) { margin-right: 5px; }
   .badge { max-width: 100%; vertical-align: middle; }
   bdi { overflow: hidden; text-overflow: ellipsis; }
   .open { background: none; color: var(--bad); box-shadow: inset 0 0 0 1px var(--bad); }

@@ -22,7 +22,7 @@
   import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
   import Time from './Time.svelte';
-  let { subject, blocks, otherReasons = false, gone = false }: {
+  let { subject, blocks, otherReasons = false, gone = false, banners = true }: {
     subject: { vm: string } | { account: string };
     /** Its blocks, for their notes and authors. */
     blocks: Block[];
@@ -30,6 +30,8 @@
     otherReasons?: boolean | undefined;
     /** The VM was deleted. */
     gone?: boolean;
+    /** Whether active incidents are listed above the answer. An incident's own page does not repeat them. */
+    banners?: boolean;
   } = $props();
   const key = $derived(JSON.stringify(subject));
   // No event says that a node has confirmed a block.
@@ -49,7 +51,7 @@
   const withEffects = $derived(!!d && d.state !== 'uncertain' && d.state !== 'not_enforced' && (d.active.length > 1 || d.state === 'stopped'));
 </script>
 
-{#each incidents.slice(0, 3) as i (i.id)}
+{#each banners ? incidents.slice(0, 3) : [] as i (i.id)}
   <div class="notice {severityOf([i])}" data-active-incident={i.kind}>
     <Icon name="siren" />
     <p class="incident">
@@ -59,7 +61,7 @@
     </p>
   </div>
 {/each}
-{#if incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
+{#if banners && incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
 {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !d}<Loading />{/if}
 {#if d}
   <section class="panel" data-verdict={d.state} aria-label={t().verdict.title}>

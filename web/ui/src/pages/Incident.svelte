@@ -55,7 +55,7 @@
     </div>
     {#if live.error}<Problem error={live.error} />{/if}
     {#if t().incidents.what[i.kind]}<p class="notice {i.ended ? '' : 'warn'}"><Icon name="info" /><span>{t().incidents.what[i.kind]}</span></p>{/if}
-    {#if i.vm && i.restriction && !i.ended}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} />{/if}
+    {#if i.vm && i.restriction && !i.ended}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} banners={false} />{/if}
     <Proposals incident={i.id} />
     {#if measured && i.vm}<Later load={later.expected} incident={i} onchange={() => live.soon()} />{/if}
     {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}

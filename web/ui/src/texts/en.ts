@@ -110,7 +110,7 @@ export const en = {
     needed: 'These VMs run elsewhere and lose their network if this node stops and no other takes over:',
   },
   allVMs: {
-    name: 'All VMs', title: 'Closed for all VMs',
+    name: 'All VMs', title: 'Fleet defaults',
     empty: 'Nothing is closed for all VMs', emptyMore: 'Many hosters close outgoing mail, and open it for customers who ask.',
     close: 'Close a port for all', closeNow: 'Close it now', closeAsk: 'The ports are closed at once for every VM that is not protected, also for those that come later.',
     notInForce: (why: string) => `What is closed for all VMs may be open for this one: ${why}`,
@@ -169,7 +169,7 @@ export const en = {
   },
   vms: {
     otherReasons: 'It is blocked for another reason than unpaid. An operator knows more.',
-    search: 'Search name, address, MAC, owner', node: 'Node', allNodes: 'All nodes', state: 'Status', allStates: 'Any status', holds: 'Blocked', anyHold: 'Blocked or not', held: 'blocked', free: 'not blocked', pendingHold: 'block scheduled', owner: 'Account',
+    search: 'Search name, address, MAC, owner', node: 'Node', allNodes: 'All nodes', state: 'Status', allStates: 'Any status', holds: 'Blocked', anyHold: 'All VMs', held: 'blocked', free: 'not blocked', pendingHold: 'block scheduled', owner: 'Account',
     columns: { name: 'Name', addresses: 'Addresses', state: 'Status', node: 'Node', owner: 'Account', holds: 'Restriction' }, rows: 'Rows: move with the arrow keys, open with Enter',
     none: 'No matching VMs', clear: 'Clear filters', empty: 'No VMs yet',
     emptyMore: 'Nodes report the VMs that run on them by themselves, from their hypervisor. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
@@ -365,7 +365,7 @@ export const en = {
     unknown: (what: string) => `Not known: ${what}.`, none: 'The health of this node is not known now.',
   },
   nodes: {
-    node: 'Node', role: 'Role', state: 'Status', zone: 'Zone', vms: 'VMs', kernel: 'Up to date', clock: 'Clock', certificate: 'Certificate', version: 'Version', healthy: 'healthy', unhealthy: 'unhealthy', here: 'this node', search: 'Search nodes', add: 'Add a node',
+    node: 'Node', role: 'Role', state: 'Status', zone: 'Zone', vms: 'VMs', kernel: 'Rules', clock: 'Clock', certificate: 'Certificate', version: 'Version', healthy: 'healthy', unhealthy: 'unhealthy', here: 'this node', search: 'Search nodes', add: 'Add a node',
     few: (n: number) => `With ${n} ${plural(n, 'node', 'nodes')} the fleet can lose none and still decide. With three it can lose one: add a node.`,
     joins: 'Join tokens', joinStates: { open: 'open', used: 'used', expired: 'expired' }, fleet: 'Fleet', fleetId: 'Fleet ID', epoch: 'Epoch', since: { recover: 'since a recovery at', restore: 'since a restore at' }, formed: 'Created', ca: 'Certificate authorities',
     unsettled: 'Since the recovery, kernels keep blocks that the fleet does not know any more. Check them, then let the nodes remove them:', about: 'Node', addresses: 'Addresses', page: 'Web console', applied: 'Sync status', heard: 'Last contact', joined: 'Joined', vmsHere: 'VMs on this node',

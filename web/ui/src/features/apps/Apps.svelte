@@ -32,7 +32,7 @@
   {#if apps.error}<Problem error={apps.error} again={() => apps.soon()} />{/if}
   {#if apps.value}
     <section class="panel">
-      {#if !items.length}<Empty icon="globe" title={texts.empty}>{texts.emptyMore}<Copy text={'docker save shop > shop.tar\npalisade app run shop.tar --backs 2'} /></Empty>
+      {#if !items.length}<Empty icon="globe" title={texts.empty}>{texts.emptyMore}<Copy text={'docker save shop > shop.tar\npalisade app run shop.tar --app-hosts 2'} /></Empty>
       {:else}
         <div class="scroll"><table class="cards">
           <thead><tr><th>{texts.name}</th><th>{texts.state}</th><th>{texts.copies}</th><th>{texts.address}</th><th>{texts.account}</th></tr></thead>
