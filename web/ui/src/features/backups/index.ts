@@ -6,5 +6,5 @@ export const feature: Feature = {
   after: 'networks',
   under: 'nodes',
   page: () => import('./Backups.svelte'),
-  texts: { en: { nav: 'Backups' }, ru: async () => ({ default: { nav: 'Резервные копии' } }) },
+  texts: { en: { nav: 'Backups' }, ru: () => Promise.resolve({ default: { nav: 'Резервные копии' } }) },
 };

@@ -6,5 +6,5 @@ export const feature: Feature = {
   after: 'nodes',
   under: 'nodes',
   page: () => import('./Networks.svelte'),
-  texts: { en: { nav: 'Networks' }, ru: async () => ({ default: { nav: 'Сети' } }) },
+  texts: { en: { nav: 'Networks' }, ru: () => Promise.resolve({ default: { nav: 'Сети' } }) },
 };
