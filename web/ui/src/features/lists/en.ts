@@ -13,5 +13,5 @@ export const en = {
   merged: (n: string) => `${n} merged`, delta: 'Change', ourVMs: 'Our own', vmsOn: (n: number) => `${n} of our VMs ${plural(n, 'is', 'are')} on it`, guarded: 'Protected, left out', badLines: (n: string) => `Invalid lines: ${n}`, skip: 'Skip invalid lines', progress: 'Upload progress', working: 'Processing …',
   about: 'List', isHeld: 'blocked', notHeld: 'no block; it has no effect', patch: 'Add or remove', patched: (a: number, r: number) => `${a} added, ${r} removed.`, removeHint: 'Of an entry around an address, the rest stays.',
   source: 'Feed', sourceMore: 'The leader loads it from there. If that fails, the old content stays.', every: 'every', checked: 'Last checked', unsource: 'Remove feed', unsourceAsk: 'The content stays as it is.',
-  within: 'Is it on the list?', withinLabel: 'Address or prefix', lookUp: 'Look up', inList: 'On the list, by:', notInList: 'Not on the list.', download: 'Download', removeTitle: (n: string) => `Delete ${n}?`, removeAsk: 'The list and its content are gone from all nodes.', removeHeld: 'A block uses it. Lift the block first.',
+  removeTitle: (n: string) => `Delete ${n}?`, removeAsk: 'The list and its content are gone from all nodes.', removeHeld: 'A block uses it. Lift the block first.',
 };
