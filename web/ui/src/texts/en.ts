@@ -454,7 +454,7 @@ export const en = {
     gate: 'new connections are limited', redirect: 'visitors see the “suspended” page', on: (what: string, where: string) => `${what} on ${where}`,
     reasons: {
       quota: 'for using up the quota', unpaid: 'for an unpaid bill', abuse: 'for abuse', attack: 'because of an attack',
-      maintenance: 'for maintenance', legal: 'for legal reasons', manual: 'manually',
+      maintenance: 'for maintenance', legal: 'for legal reasons', manual: 'by hand',
     } as Record<string, string>,
     otherReason: (reason: string) => `for the reason “${reason}”`,
   },
