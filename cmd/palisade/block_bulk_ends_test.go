@@ -20,7 +20,7 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 		"MAIL", "abuse@example.com", "UNIX", strconv.FormatInt(end.Unix(), 10))
 	const unclear = "may say when"
 	for i, c := range []struct{ content, flags, hours, refused string }{
-		{content: "ip,duration\n@1,2h\n@2,1 week\n@3,never\n@4,\n", hours: "2 168 never never"},
+		{content: "ip,duration\n@1,2h\n@2,never\n@3,1 week\n@4,\n", hours: "2 never 168 never"},
 		{content: "Bans\r\n\r\nnote;ip;Expires At\r\n\"a\r\nb\";@1;DATE\r\nc;@2;1h\r\n", hours: "72 1"},
 		{content: "# ip\tuntil\n@1\tDATE\n", hours: "72"},
 		{content: "ip,duration\n@1,1h\n@1,3h\n@1,2h\n", hours: "3"},
@@ -34,7 +34,7 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 		{content: "create s hash:ip timeout 0\nadd s @1 timeout 0\n", hours: "never"},
 		{content: `[{"ip":"@1","expires":null}]`, hours: "never"},
 		{content: `[{"ip":"@1","expires":0,"expired":false}]`, hours: "never"},
-		{content: "ip,expires\n@1,0\n@2,-1\n@3,0000-00-00 00:00:00\n@4,1h\n", hours: "never never never 1"},
+		{content: "ip,expires\n@1,0\n@2,1h\n@3,-1\n@4,2h\n@5,0000-00-00 00:00:00\n", hours: "never 1 never 2 never"},
 		{content: "ip,to,days_seen,unblock_url,ttl\n@1,MAIL,30,https://example.com/1,never\n", hours: "never"},
 		{content: "# SSH attackers, last 30 days\n@1,ssh\n", hours: "never"},
 		{content: "create s hash:ip comment\nadd s @1 comment \"login timeout 5 times\"\n", hours: "never"},
