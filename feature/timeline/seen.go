@@ -23,7 +23,7 @@ const (
 
 func seenRoutes() []httpapi.Route {
 	return []httpapi.Route{
-		httpapi.Get(seenPath, "list-seen", `List the lines of "Needs you" that are marked as seen`, httpapi.ScopeViewer, listSeen),
+		httpapi.Get(seenPath, "list-seen", "List the acknowledged items of the overview", httpapi.ScopeViewer, listSeen),
 		httpapi.Handle(httpapi.Operation{
 			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: httpapi.ScopeOperator,
 			Summary: "Mark a line as seen, for all staff, for a day or until it gets worse",
