@@ -33,7 +33,7 @@ func TestSlowManyBlocksAreLiftedAtOnce(t *testing.T) {
 		b.until("all are chosen", `[...document.querySelectorAll('tr[data-block] input')].every(e => e.checked)`)
 		b.tick("Select " + ids[4])
 		b.tick("Select " + ids[5])
-		b.until("it says how many", `document.querySelector('.bulk')?.innerText.includes('4 chosen')`)
+		b.until("it says how many", `document.querySelector('.bulk')?.innerText.includes('4 selected')`)
 		b.shoot("bulk-chosen")
 		b.click("Unblock 4")
 		b.until("it asks, and names them", list(addresses[:4])+`.every(x => document.querySelector('dialog[open]')?.innerText.includes(x))`)
