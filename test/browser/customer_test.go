@@ -72,7 +72,7 @@ func TestSlowASupportCall(t *testing.T) {
 	b.size(390, 700, true)
 	b.visit("/vms/" + id(t, l, "guest1"))
 	b.until("a phone shows the answer without scrolling",
-		answered+" && "+says("[data-headline]", "cut off")+` && document.querySelector('[data-verdict] button').getBoundingClientRect().bottom < 640`)
+		answered+" && "+says("[data-headline]", "Cut off")+` && document.querySelector('[data-verdict] button').getBoundingClientRect().bottom < 640`)
 	b.shoot("vm-answer-phone")
 	b.size(1280, 900, false)
 	b.press("b")

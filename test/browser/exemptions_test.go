@@ -44,7 +44,7 @@ func TestSlowStaffLetCustomersThrough(t *testing.T) {
 	b.confirm("End the exemption")
 	b.until("it has ended", closed)
 	b.visit("/vms/" + id(t, l, "guest1"))
-	b.until("the block is back", says("[data-headline]", "cut off"))
+	b.until("the block is back", says("[data-headline]", "Cut off"))
 
 	for _, address := range []string{"203.0.113.7", "203.0.113.8"} {
 		call(http.MethodPut, "/v1/bans/"+address, struct{}{}, nil)
