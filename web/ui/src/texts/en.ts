@@ -57,7 +57,7 @@ export const en = {
     here: 'connected to', behind: (s: string) => `${s} old`, title: (age: string) => `At most ${age} old`,
   },
   banner: {
-    lost: (node: string) => `Connection lost to ${node || 'its node'}.`,
+    lost: (node: string) => `Lost the connection to ${node || 'the node'}.`,
     lostMore: (at: string, ago: string) => `What you see is as of ${at}, ${ago} old. Blocks stay in force. Nothing can be changed from here now; the page tries again by itself.`,
     others: 'The same page on:',
     quorum: (node: string) => `${node} has no quorum.`,
