@@ -168,6 +168,9 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 		}
 		if role == quorum.Staged {
 			c.Current = c.Alive && t.upToDate(ctx, id)
+			// Raft can't reach the node until it has started raft, which may take up to stageTime. If it counted as dead meanwhile, a slow
+			// node would be removed and staged again for ever.
+			c.Alive = c.Alive || t.c.aliveNow(id)
 			c.Barred = c.Barred || t.overdue(id, c.Current)
 		}
 		out = append(out, c)
