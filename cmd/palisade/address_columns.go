@@ -50,7 +50,7 @@ func (f *addressFile) table(content string) addressTable {
 		case !isComment:
 			t.Names, t.headerLine = cells, i+1
 			return t
-		case t.Names == nil && len(cells) == width && slices.ContainsFunc(cells, isOneWord): // other comments are prose with a comma
+		case t.Names == nil && len(cells) == width && slices.ContainsFunc(cells, isOneWord): // a sentence with a comma is not a header
 			t.Names, t.headerLine = cells, i+1
 		}
 	}

@@ -51,7 +51,7 @@ func (c *AddressBlocks) readEnds(t feature.Terminal, file *addressFile, content 
 		}
 		return nil, nil
 	}
-	// The header is used, so no note may call it skipped.
+	// The header names the column with the ends, so it must not be reported as a skipped line.
 	file.titles = slices.DeleteFunc(file.titles, func(title fileLine) bool { return title.line == rows.headerLine })
 	if !t.JSON() {
 		t.Note("note: the blocks end as %s says\n", cell(rows.Describe([]int{column})))

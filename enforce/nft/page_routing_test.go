@@ -6,7 +6,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// TestThePageOnAStrictNode has the settings under which the cheaper ways to deliver visitors fail. enforce/page/DESIGN.md lists these ways.
+// TestThePageOnAStrictNode checks that visitors get the suspension page on a node with reverse path filters and a stateful firewall.
+// enforce/page/DESIGN.md describes cheaper designs that fail on such a node.
 func TestThePageOnAStrictNode(t *testing.T) {
 	h := newHolds(t)
 	h.Host.NS.Run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=1", "net.ipv4.conf.all.src_valid_mark=1", "net.ipv4.tcp_fwmark_accept=1")

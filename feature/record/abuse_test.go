@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// example returns the query that follows a sentence of docs/reference/database.md.
+// example returns the SQL query that comes after the given sentence in docs/reference/database.md.
 func example(t testing.TB, sentence string) string {
 	t.Helper()
 	docs, err := os.ReadFile("../../docs/reference/database.md")

@@ -39,7 +39,8 @@ type candidate struct {
 	platform v1.Platform
 }
 
-// fromLayout returns the image to run. It chooses among the platforms of one name, but never between different images by their names.
+// fromLayout returns the image to run from an OCI layout. If an image was built for several platforms, it picks one of them. It does not
+// guess between images with different names.
 func fromLayout(ctx context.Context, dir string, o Options) (v1.Image, error) {
 	s := &indexSearch{dir: dir, options: o}
 	var names []string
@@ -105,7 +106,8 @@ func (s *indexSearch) entries(file string) (entries []v1.Descriptor) {
 	return entries
 }
 
-// visit returns the usable images of an entry. hasImage is false if the entry has only artifacts, such as signatures.
+// visit returns the images that hosts can run below an entry of an index. hasImage is false if the entry has only artifacts, such as
+// signatures.
 func (s *indexSearch) visit(ctx context.Context, d v1.Descriptor, depth int) (found []candidate, hasImage bool) {
 	s.opened++
 	if s.opened > maxOpenedEntries || depth > maxIndexDepth || ctx.Err() != nil {
@@ -186,7 +188,7 @@ func isArtifact(m *v1.Manifest) bool {
 	})
 }
 
-// noImageError explains why no entry was usable.
+// noImageError explains why the archive has no image that hosts can run.
 func (s *indexSearch) noImageError() error {
 	var systems, processors []string
 	for _, p := range s.otherPlatforms {

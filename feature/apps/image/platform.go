@@ -31,7 +31,7 @@ func variantLevel(p v1.Platform) float64 {
 	return level
 }
 
-// mostPortable keeps the lowest variant of each processor type, because an app may move to any host.
+// mostPortable keeps the image for the oldest CPUs of each architecture (amd64 rather than amd64/v3), because an app may move to any host.
 func mostPortable(all []candidate) []candidate {
 	return slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
 		return slices.ContainsFunc(all, func(other candidate) bool {

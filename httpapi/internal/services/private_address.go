@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
-// needsOwner reports whether only a private address connects a service to a VM. Any customer's network can have that address, and the
-// fleet may not know it for the service's real VM.
+// needsOwner reports whether a service matches a VM only by a private address, so that an admin must set the VM's owner first. Several
+// customers can use the same private address, and the fleet may not know the address of the service's real VM.
 func (p *planner) needsOwner(s *service, name string, vm *fsm.VM) bool {
 	if !p.IsPrivateAddress(name) || ownedBy(vm, s.Client) {
 		return false
