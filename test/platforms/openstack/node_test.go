@@ -38,7 +38,7 @@ func ip(format string, args ...any) []string {
 // node is a compute node: a container in a rack of its own. node1 is also the controller and the network node.
 type node struct {
 	name string
-	init *os.Process
+	init *os.Process // nil once the node is powered off
 }
 
 func bootNode(t *testing.T, system string, rack int) *node {
@@ -58,6 +58,11 @@ func bootNode(t *testing.T, system string, rack int) *node {
 	}
 	n.init = boot.Process
 	t.Cleanup(func() {
+		if t.Failed() && n.init != nil {
+			if _, err := n.try(setUp, "save_state"); err != nil {
+				t.Log(err)
+			}
+		}
 		n.powerOff()
 		if t.Failed() {
 			keepLogs(t, n.name, root)
@@ -87,8 +92,12 @@ func keepLogs(t *testing.T, name, root string) {
 
 // powerOff ends all processes of the node. It does nothing if they have ended before.
 func (n *node) powerOff() {
+	if n.init == nil {
+		return
+	}
 	_ = n.init.Kill()
 	_, _ = n.init.Wait()
+	n.init = nil
 }
 
 // path returns where the test finds a file of the node.

@@ -133,6 +133,15 @@ router() {
   ip neigh replace 192.168.0.10 lladdr "$2" dev qr-*
 }
 
+# Logs all that decides where a packet goes, so that a failure can be traced to Palisade or to Neutron.
+save_state() {
+  for line in 'palisade status' 'palisade vm ls' 'nft list ruleset' 'iptables-save -c' 'conntrack -L' 'ip -s -d link' 'bridge fdb' \
+    'ip -all netns exec ip neigh' 'ip -all netns exec iptables-save -c' 'ip -all netns exec conntrack -L'; do
+    echo "== $line"
+    timeout 30 sh -c "$line" || true
+  done > /var/log/rig/state.log 2>&1
+}
+
 stop_agent() {
   kill "$(< /run/rig-palisade.pid)"
   tail --pid="$(< /run/rig-palisade.pid)" -f /dev/null
