@@ -11,13 +11,12 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 )
 
 func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
 	t.Parallel()
-	if soon := time.Now().UTC().Add(time.Minute); soon.Month() != time.Now().UTC().Month() {
-		time.Sleep(time.Minute) // the purchase and the usage must be in one month
-	}
+	calendar.AvoidMonthEnd(time.Minute) // the purchase and the usage must be in one month
 	const mb = 1 << 20
 	f, url := newSeller(t)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "42"})
@@ -64,9 +63,7 @@ func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
 
 func TestWHMCSCarriesTheRestOfAMonthForward(t *testing.T) {
 	t.Parallel()
-	if soon := time.Now().UTC().Add(time.Minute); soon.Month() != time.Now().UTC().Month() {
-		time.Sleep(time.Minute) // only the test may begin a new month
-	}
+	calendar.AvoidMonthEnd(time.Minute) // only the test may begin a new month
 	f, url := newSeller(t)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "42"})
 	var thisMonth, lastMonth atomic.Int64 // megabytes

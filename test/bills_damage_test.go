@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 )
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,
@@ -21,9 +22,7 @@ import (
 func TestBillsSurviveADowngradeAndDamage(t *testing.T) {
 	t.Parallel()
 	old := releases(t)[0]
-	if soon := time.Now().UTC().Add(10 * time.Minute); soon.Month() != time.Now().UTC().Month() {
-		time.Sleep(time.Until(soon.Truncate(24 * time.Hour))) // all traffic must be in one period
-	}
+	calendar.AvoidMonthEnd(10 * time.Minute) // all traffic must be in one period
 	b := &billedFleet{
 		lab: newLab(t, fleet.Options{GuestsPerNode: 1, Binary: old}), t: t, random: rand.New(rand.NewPCG(*billsSeed, 0)),
 		received: map[string]int64{},

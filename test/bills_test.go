@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -39,9 +40,7 @@ type billedFleet struct {
 func TestSlowBillsOutliveTheirNodes(t *testing.T) {
 	t.Parallel()
 	t.Logf("-bills-seed=%d", *billsSeed)
-	if soon := time.Now().UTC().Add(10 * time.Minute); soon.Month() != time.Now().UTC().Month() {
-		time.Sleep(time.Until(soon.Truncate(24 * time.Hour))) // all traffic must be in one period
-	}
+	calendar.AvoidMonthEnd(10 * time.Minute) // all traffic must be in one period
 	b := &billedFleet{
 		lab: newLab(t, fleet.Options{Nodes: 5, GuestsPerNode: 1}), t: t, random: rand.New(rand.NewPCG(*billsSeed, 0)),
 		received: map[string]int64{},

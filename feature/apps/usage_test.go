@@ -7,12 +7,14 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 )
 
 // TestUsageOutlivesAppAndHost: an hour of an app is counted across a change of the leader, its host's owner sees it, and the bill still has
 // it after both are gone.
 func TestUsageOutlivesAppAndHost(t *testing.T) {
 	b := newBed(t)
+	b.skipToNextMonth()
 	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
@@ -70,6 +72,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 // TestAnOwnerIsPaidForAHostThatWasRemovedSoon: the host is gone before its first usage is written.
 func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b := newBed(t)
+	b.skipToNextMonth()
 	b.start(b.catalogs.Run)
 	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
 	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
@@ -87,6 +90,33 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 		b.writeUsage()
 	}
 }
+
+func TestUsageStartsAnewEachMonth(t *testing.T) {
+	b := newBed(t)
+	b.skipToNextMonth()
+	b.later(calendar.NextMonth(b.now()).Sub(b.now()) - 45*time.Minute)
+	b.start(b.catalogs.Run)
+	back, front := b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front"})
+	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
+	b.plan1(back, front)
+	firstMonth := b.month()
+	for _, sent := range []uint64{0, 5000, 700} { // 45 and 15 minutes before midnight, and 15 minutes after it
+		front.sent += sent
+		front.tell()
+		back.tell()
+		b.counter.Count(b.snapshot())
+		b.later(30 * time.Minute)
+	}
+	b.writeUsage()
+	for month, sent := range map[string]uint64{firstMonth: 5000, b.month(): 700} {
+		if all := call[UsageList](b, "GET", "/v1/app-usage?month="+month, nil, 200).Items; len(all) != 1 || all[0].Sent != sent {
+			t.Errorf("%s has %+v, want %d bytes", month, all, sent)
+		}
+	}
+}
+
+func (b *bed) skipToNextMonth() { b.later(calendar.NextMonth(b.now()).Sub(b.now()) + time.Minute) }
 
 func (b *bed) writeUsage() {
 	b.t.Helper()
