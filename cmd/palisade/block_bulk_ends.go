@@ -87,8 +87,18 @@ func (t addressTable) endColumn(chosen string) (int, error) {
 	case len(possible) == 1 && t.certainlyHasEnds(possible[0]):
 		return possible[0], nil
 	}
-	return 0, fmt.Errorf("%s may say when the blocks end; give --end-column %d to use that column, %s",
-		cell(t.Describe(possible)), possible[0]+1, endFlags)
+	advice := "write the ends as durations with a unit (3600s, 7d) or as dates (2030-01-31) and give --end-column, or give"
+	if i := slices.IndexFunc(possible, t.hasReadableEnd); i >= 0 {
+		advice = fmt.Sprintf("give --end-column %d to use that column,", possible[i]+1)
+	}
+	return 0, fmt.Errorf("%s may say when the blocks end; %s %s", cell(t.Describe(possible)), advice, endFlags)
+}
+
+func (t addressTable) hasReadableEnd(column int) bool {
+	return slices.ContainsFunc(t.Rows, func(row []string) bool {
+		_, err := parseEnd(row, column, time.Now())
+		return err == nil && !isEndless(row[column])
+	})
 }
 
 func (t addressTable) mayHaveEnds(column int) bool {

@@ -46,6 +46,8 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 		{content: "ip,until\n@1,2020-01-05\n", refused: "line 2: "},
 		{content: "@1\n", flags: "--end-column 2", refused: "needs a table"},
 		{content: "ip,duration,until\n@1,2h,DATE\n", refused: unclear},
+		{content: "ip,ttl\n@1,3600\n@2,0\n", refused: "durations with a unit"},
+		{content: "ip,ttl,until\n@1,3600,DATE\n", refused: "--end-column 3"},
 		{content: "ip,banTime\n@1,3600\n", refused: unclear},
 		{content: "адрес;срок\n@1;700\n", refused: unclear},
 		{content: "ip,bis\n@1,\n@2,SLASHED\n", refused: unclear},
