@@ -214,7 +214,7 @@ func TestSlowEveryPageIsForEveryone(t *testing.T) {
 			b.scheme(k.dark)
 			check := func(name string) {
 				t.Helper()
-				b.until(name+" is shown", shown)
+				b.until(name+" is shown", shown+` && !document.querySelector('main p.wait')`) // no part of it is still loading
 				b.js(`Promise.all(document.getAnimations().filter(a => a.effect?.getComputedTiming().iterations !== Infinity).map(a => a.finished.catch(() => 0))).then(() => true)`, new(bool))
 				b.shoot(name + "-" + k.name)
 				b.fits(name, k.width)
