@@ -10,11 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testutil/calendar"
 )
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,
@@ -22,7 +20,6 @@ import (
 func TestBillsSurviveADowngradeAndDamage(t *testing.T) {
 	t.Parallel()
 	old := releases(t)[0]
-	calendar.AvoidMonthEnd(10 * time.Minute) // all traffic must be in one period
 	b := &billedFleet{
 		lab: newLab(t, fleet.Options{GuestsPerNode: 1, Binary: old}), t: t, random: rand.New(rand.NewPCG(*billsSeed, 0)),
 		received: map[string]int64{},

@@ -40,7 +40,6 @@ type billedFleet struct {
 func TestSlowBillsOutliveTheirNodes(t *testing.T) {
 	t.Parallel()
 	t.Logf("-bills-seed=%d", *billsSeed)
-	calendar.AvoidMonthEnd(10 * time.Minute) // all traffic must be in one period
 	b := &billedFleet{
 		lab: newLab(t, fleet.Options{Nodes: 5, GuestsPerNode: 1}), t: t, random: rand.New(rand.NewPCG(*billsSeed, 0)),
 		received: map[string]int64{},
@@ -87,6 +86,7 @@ func (b *billedFleet) startAgents(nodes ...string) {
 }
 
 func (b *billedFleet) setUp() {
+	calendar.AvoidMonthEnd(5 * time.Minute) // all traffic must be in one period
 	outside, _ := b.Ends(b.t, fleet.Outside)
 	b.must(fleet.Inside(outside.Netns, func() (err error) {
 		b.receiver, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(outside.Addr, 0)))

@@ -7,8 +7,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -29,6 +31,7 @@ func (l *lab) cardCounters(t *testing.T, guest string) (in, out int64) {
 func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1})
+	calendar.AvoidMonthEnd(3 * time.Minute) // all traffic must be in one period
 	guest, other := l.guest(t, "guest1"), l.guest(t, "guest2")
 	server, visitor := &testnet.Endpoint{NS: testnet.OpenNamespace(t, other.Netns)},
 		&testnet.Endpoint{NS: testnet.OpenNamespace(t, guest.Netns)}
