@@ -43,3 +43,38 @@ func TestANewMemberIsAwaited(t *testing.T) {
 		f.stopVirtual()
 	})
 }
+
+// The member comes back without gossip, which makes the short time until gossip sees it last for ever.
+func TestARestartedMemberIsAwaited(t *testing.T) {
+	t.Parallel()
+	f := realFleet(t, 3).start().ready()
+	n := f.nodes[2]
+	seenAs := func(alive, awaited bool) func() bool {
+		return func() bool {
+			m := f.nodes[0].c.Members()[2]
+			return m.Alive == alive && m.Awaited == awaited
+		}
+	}
+	f.await("n3 to be alive", seenAs(true, false))
+	n.stop()
+	f.await("n3 to be dead", seenAs(false, false))
+	withGossip := n.opts
+	n.opts = func(n *node) (Options, environment) {
+		o, env := withGossip(n)
+		o.GossipBind = ""
+		return o, env
+	}
+	n.start()
+	f.await("n3 to be awaited", seenAs(false, true))
+	f.await("the wait for n3 to end", seenAs(false, false))
+}
+
+func TestAMemberThatDiesSoonAfterItsStartIsNotAwaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r restarts
+		starting, alive, dead := r.observe("n", 2, false), r.observe("n", 2, true), r.observe("n", 2, false)
+		if !starting || alive || dead {
+			t.Errorf("awaited while starting: %t, alive: %t, dead again: %t", starting, alive, dead)
+		}
+	})
+}

@@ -39,6 +39,7 @@ type Cluster struct {
 	load      func() (*logstore.Store, error) // opens the store, once
 	metrics   *metrics
 	heard     *members.Heard
+	restarts  restarts
 	sightings *gossip.Sightings
 	env       environment
 

@@ -162,7 +162,8 @@ func (c *Cluster) Members() []fsm.Member {
 		}
 		m.Alive = m.Self || c.alive(p, m.LastHeard)
 		looked := c.heard.Since(id) // called for living members, too: firstContact counts from the first call, not from a member's death
-		m.Awaited = !m.Alive && time.Since(looked) < firstContact
+		restarted := c.restarts.observe(id, c.newestGeneration(p), m.Alive)
+		m.Awaited = !m.Alive && (time.Since(looked) < firstContact || restarted)
 		out = append(out, m)
 	}
 	return out
@@ -199,8 +200,8 @@ func (c *Cluster) alive(p members.Peer, heard time.Time) bool {
 	return c.gossip.Alive(p.ID)
 }
 
-// firstContact is how long a new member may stay unheard before it counts as dead. The first gossip message comes a second or two after the
-// member's admission, often after its first raft message, and later on a busy machine.
+// firstContact is how long a new or restarted member may stay unheard before it counts as dead. The first gossip message comes a second or
+// two after the member's start, often after its first raft message, and later on a busy machine.
 const firstContact = 5 * time.Second
 
 // Health has measurements of this node that Status does not have.

@@ -283,14 +283,6 @@ func TestSlowPrometheusReadsTheFleet(t *testing.T) {
 	if err := l.AwaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	// A ready agent can still count as dead in gossip, and the deferred lift would then not wait for its receipt.
-	l.Eventually(t, leader+" sees "+follower+" again", func() error {
-		n, err := l.Clients[leader].Node(t.Context(), follower)
-		if err == nil && !n.Healthy {
-			err = errors.New("it is not healthy")
-		}
-		return err
-	})
 }
 
 // keepBusy repeats operations of every kind: writes, due times, lists, refusals. end stops it.
