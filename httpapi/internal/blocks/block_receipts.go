@@ -57,7 +57,7 @@ func (s *Resource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*
 	if wait == 0 {
 		replies = s.askBlocks(ctx, []string{b.ID})
 	} else {
-		replies = s.confirmed(ctx, b.Index, []*fsm.Block{b}, wait)
+		replies = s.Tracker.Await(ctx, b.Index, []*fsm.Block{b}, receipts.Within(wait))
 	}
 	shown := api.WireBlock(v, b)
 	out := &blockReceiptsOutput{ReadHeaders: h, ETag: api.ETag(b.Revision)}

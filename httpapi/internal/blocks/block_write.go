@@ -138,12 +138,12 @@ func (s *Resource) blockResult(ctx context.Context, res fsm.Result, status int, 
 // all of them. If wait is 0, it always reports true.
 func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Block,
 	wait time.Duration) (out []wire.Block, all bool) {
-	all, end := true, time.Now().Add(wait)
+	all, deadline := true, receipts.Within(wait)
 	out = make([]wire.Block, 0, len(blocks))
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
 		var replies []*receipts.Reply
 		if wait != 0 {
-			replies = s.confirmed(ctx, res.Index, some, time.Until(end))
+			replies = s.Tracker.Await(ctx, res.Index, some, deadline)
 		}
 		now := s.Opts.Backend.View()
 		for _, b := range some {
@@ -173,13 +173,4 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 		}
 	}
 	return out, all
-}
-
-// confirmed asks the members for receipts of the blocks until each live member has given all of them, or the time limit is reached. A
-// receipt counts only if the member has reached the given log index; 0 accepts any.
-func (s *Resource) confirmed(ctx context.Context, index uint64, blocks []*fsm.Block, limit time.Duration) []*receipts.Reply {
-	q := fsm.Query{WaitIndex: index, Blocks: api.Each(blocks, blockID)}
-	return s.Tracker.Gather(ctx, s.Opts.Backend.Members(), q, limit, func(r *fsm.Report) bool {
-		return !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { _, ok := receipts.Confirms(r, b); return !ok })
-	})
 }

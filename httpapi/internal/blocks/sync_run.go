@@ -292,7 +292,7 @@ func (r *syncRun) record(state *syncstate.State, ops []fsm.Op, refusal string) e
 // confirm asks the nodes for the receipts of the sync's blocks on VMs and accounts, also of those that it has kept, and of its last
 // change: kernels apply changes in order. It reports whether the packets of all these VMs are treated as the list says.
 func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
-	v, end := r.s.Opts.Backend.View(), time.Now().Add(wait)
+	v, deadline := r.s.Opts.Backend.View(), receipts.Within(wait)
 	var blocks []*fsm.Block
 	for _, b := range slices.Concat(plan.order, r.changed) {
 		_, has := plan.lines[b.ID]
@@ -311,7 +311,7 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 		return !seen && listed < receipts.MaxNotCutOff
 	}
 	for some := range slices.Chunk(blocks, fsm.MaxQueryBlocks) {
-		replies := r.s.confirmed(r.ctx, r.index, some, time.Until(end))
+		replies := r.s.Tracker.Await(r.ctx, r.index, some, deadline)
 		for _, b := range some {
 			for _, vm := range r.s.Tracker.NotCutOff(b, replies) {
 				if first("open "+vm.VM, len(r.out.NotCutOff)) {

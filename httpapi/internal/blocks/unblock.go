@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -79,7 +80,7 @@ func (s *Resource) unblock(ctx context.Context, in *unblockInput) (*blockOutput,
 func (s *Resource) unblockResult(ctx context.Context, res fsm.Result, u *unblock, wait time.Duration) *blockOutput {
 	replies := s.Tracker.Unasked()
 	if wait != 0 {
-		replies = s.confirmed(ctx, res.Index, []*fsm.Block{res.Block}, wait)
+		replies = s.Tracker.Await(ctx, res.Index, []*fsm.Block{res.Block}, receipts.Within(wait))
 	}
 	body := s.describeUnblock(ctx, s.Opts.Backend.View(), res.Block, u, replies)
 	status := http.StatusOK

@@ -53,6 +53,12 @@ func (t *Tracker) Member(id string) []fsm.Member {
 // it does not accept. There is one reply for each member, in the order of their ids.
 func (t *Tracker) Gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration,
 	enough func(*fsm.Report) bool) []*Reply {
+	return t.gather(ctx, members, q, limit, enough, (*Reply).Live)
+}
+
+// gather is like Gather, but waits for a member as long as expected returns true for it.
+func (t *Tracker) gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration, enough func(*fsm.Report) bool,
+	expected func(*Reply) bool) []*Reply {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	replies := make(map[string]*Reply, len(members))
@@ -69,7 +75,7 @@ func (t *Tracker) Gather(ctx context.Context, members []fsm.Member, q fsm.Query,
 	defer recheck.Stop()
 	pending := func() bool {
 		for _, r := range replies {
-			if r.Live() && !r.Ok && r.Err == nil {
+			if expected(r) && !r.Ok && r.Err == nil {
 				return true
 			}
 		}

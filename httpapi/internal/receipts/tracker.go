@@ -34,13 +34,14 @@ type Tracker struct {
 	lifts lateLifts
 
 	mu        sync.Mutex
-	last      map[string]Progress // by member, also of those that do not answer now
-	refreshes map[string]refresh  // by member
+	last      map[string]Progress  // by member, also of those that do not answer now
+	refreshes map[string]refresh   // by member
+	silent    map[string]time.Time // when a dead member was last waited for in vain, unless it has answered since
 }
 
 // NewTracker returns a tracker that has heard from no member yet.
 func NewTracker(o Options) *Tracker {
-	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}, refreshes: map[string]refresh{}}
+	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}, refreshes: map[string]refresh{}, silent: map[string]time.Time{}}
 }
 
 // Progress has the log indexes that a member last reported.
@@ -54,6 +55,7 @@ type Progress struct {
 func (t *Tracker) remember(member string, r *fsm.Report, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	delete(t.silent, member)
 	if last := t.last[member]; !now.Before(last.at) {
 		t.last[member] = Progress{Applied: r.Applied, Enforced: r.Enforced, blocks: max(r.EnforcedBlocks, r.Enforced), at: now}
 	}

@@ -1,0 +1,39 @@
+package test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+// After a restart or a partition, a node works before gossip sees it again. A firewall on the gossip port makes that state last.
+func TestSlowANodeThatGossipConsidersDeadConfirmsItsBlocks(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, fleet.Options{})
+	g, err := l.Guest("guest5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const noGossip = `table inet no_gossip {
+		chain input { type filter hook input priority 0; meta l4proto { tcp, udp } th dport 7421 drop; }
+		chain output { type filter hook output priority 0; meta l4proto { tcp, udp } th dport 7421 drop; }
+	}`
+	l.awaitThreeVoters(t)
+	if out, err := l.Exec(t.Context(), g.Node, "nft", noGossip); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	l.Eventually(t, "gossip considers the guest's node dead", func() error {
+		st, err := l.Clients["node-1"].Status(t.Context())
+		return errors.Join(err, errorUnless(st.Counts.Alive == 2, "it is alive"))
+	})
+	flows := l.Flows(t)
+	traffic := flows.UDP(g.Name, fleet.Outside)
+	flows.Passing(traffic)
+	for range 10 { // the node's answer may come before those of the others by chance
+		b, at := l.Block(t, "node-1", client.Target{VM: g.Name})
+		flows.Silent(traffic, at)
+		flows.Restored(traffic, l.Lift(t, "node-1", b.ID))
+	}
+}
