@@ -128,6 +128,7 @@ func (l *lab) awaitRecovery(t *testing.T) {
 		}
 	}
 	l.start(t)
+	l.AwaitGossip(t)
 	l.awaitEqualHashes(t)
 	l.AwaitApplied(t)
 }

@@ -243,6 +243,7 @@ func (c *crew) nonVoterAlone(t *testing.T) {
 	if err := c.AwaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	c.AwaitGossip(t)
 	b := c.await(t, alone, delayed.Block.ID, "active")
 	if b.StartedAt.Before(starts) {
 		t.Errorf("the fleet started it %v early", starts.Sub(b.StartedAt))

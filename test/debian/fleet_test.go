@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/internal/nspawn"
 	"github.com/palisade/palisade/test/rig"
@@ -62,12 +63,15 @@ func TestSlowThreeMachinesBecomeAFleet(t *testing.T) {
 	first, second := packTwo(t)
 	isFleet := func(want ...string) {
 		t.Helper()
-		nodes := machines[0].must("palisade", "nodes")
-		for _, id := range want {
-			if !regexp.MustCompile(`(?m)^` + id + ` +\w+ +active +yes `).MatchString(nodes) {
-				t.Fatalf("%s is not a healthy member:\n%s", id, nodes)
+		wait.Succeeds(t, "gossip has seen all nodes", func() error {
+			nodes := machines[0].must("palisade", "nodes")
+			for _, id := range want {
+				if !regexp.MustCompile(`(?m)^` + id + ` +\w+ +active +yes `).MatchString(nodes) {
+					return fmt.Errorf("%s is not a healthy member:\n%s", id, nodes)
+				}
 			}
-		}
+			return nil
+		})
 	}
 	token := ""
 	for i, m := range machines {

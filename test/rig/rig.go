@@ -210,7 +210,7 @@ func (r *Rig) Block(t testing.TB, node string, target client.Target) (client.Blo
 		t.Fatalf("block %s through %s: %v", target, node, err)
 	}
 	if !w.Confirmed {
-		t.Fatalf("block %s: not every live node confirmed: %+v", target, w.Block)
+		t.Fatalf("block %s is not confirmed: %+v %+v", target, w.Block.NotCutOff, w.Block.Unconfirmed)
 	}
 	return w.Block, at
 }
@@ -221,7 +221,7 @@ func (r *Rig) Lift(t testing.TB, node, id string) time.Time {
 	t.Helper()
 	w, err := r.Clients[node].LiftBlock(t.Context(), id, InForce())
 	if err != nil || !w.Confirmed {
-		t.Fatalf("lift %s through %s: %+v, %v", id, node, w, err)
+		t.Fatalf("lift %s through %s is not confirmed: %v %+v %+v", id, node, err, w.Block.StillBlocked, w.Block.Unconfirmed)
 	}
 	return time.Now()
 }
@@ -250,6 +250,7 @@ func (r *Rig) Heal(t testing.TB) {
 	if err := r.AwaitReady(ctx); err != nil {
 		t.Fatal(err)
 	}
+	r.AwaitGossip(t)
 	c := r.Clients[r.Nodes()[0].Name]
 	for _, state := range []string{"active", "pending"} {
 		for b, err := range c.Blocks(ctx, client.BlockFilter{State: state}) {
@@ -259,6 +260,25 @@ func (r *Rig) Heal(t testing.TB) {
 			if _, err := c.LiftBlock(ctx, b.ID, InForce()); err != nil {
 				t.Error(err)
 			}
+		}
+	}
+}
+
+// AwaitGossip waits until every running agent sees all the others alive. After a partition, that can be seconds after they are ready.
+func (r *Rig) AwaitGossip(t testing.TB) {
+	t.Helper()
+	ctx := context.WithoutCancel(t.Context()) // cleanups call it too
+	running := slices.DeleteFunc(slices.Clone(r.Nodes()), func(n fleet.Node) bool { return !n.Agent.Alive() })
+	for _, n := range running {
+		err := fleet.Until(ctx, time.Minute, 50*time.Millisecond, func() error {
+			st, err := r.Clients[n.Name].Status(ctx)
+			if err == nil && st.Counts.Alive < len(running) {
+				err = fmt.Errorf("%s sees %d of %d nodes alive", n.Name, st.Counts.Alive, len(running))
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 }
