@@ -28,6 +28,7 @@ func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([
 	if err != nil {
 		return nil, nil, usagef("%w; nothing was changed", err)
 	}
+	mayNameVMs := len(file.invalid) > 0 // before the lines with invalid ends are added
 	ends, err := c.readEnds(g, file, lenientText(raw))
 	if err != nil {
 		return nil, nil, usagef("%w. Nothing was changed", err)
@@ -40,12 +41,17 @@ func (c *AddressBlocks) requests(ctx context.Context, g *Globals, raw []byte) ([
 	for _, title := range file.titles {
 		if _, err := api.VM(ctx, title.text); err == nil {
 			file.invalid = append(file.invalid, fileLine{title.line, title.text + " is a VM, not an address"})
+			mayNameVMs = true
 		} else {
 			titles = append(titles, title.text)
 		}
 	}
 	if err := file.invalidError(); err != nil && !c.SkipInvalid {
-		return nil, nil, usagef("%w\nNothing was changed. --skip-invalid leaves such lines out; palisade block add takes several VMs", err)
+		hint := "--skip-invalid leaves such lines out"
+		if mayNameVMs {
+			hint += "; palisade block add takes several VMs"
+		}
+		return nil, nil, usagef("%w\nNothing was changed. %s", err, hint)
 	} else if err != nil {
 		g.Note("left out:\n%s\n", clean(err.Error()))
 	}

@@ -41,6 +41,8 @@ func TestBulkUsesOrRefusesTheEndsInAFile(t *testing.T) {
 
 		{content: "ip,duration,packets\n@1,45s,9000\n", refused: unclear},
 		{content: "ip,duration\n@1,2h\n@2,3600\n", refused: `line 3: "3600" is not a valid end`},
+		{content: "ip,duration\n@1,soon\n", refused: "leaves such lines out\n"},
+		{content: "ip,duration\n@1,2h\nweb,2h\n", refused: "block add takes several VMs"},
 		{content: "ip,duration\n@1,01:00:00\n", refused: "not a valid end"},
 		{content: "ip,duration\n@1,2h\n@2\n", refused: "is missing"},
 		{content: "ip,until\n@1,2020-01-05\n", refused: "line 2: "},
