@@ -270,16 +270,13 @@ func (r *Rig) AwaitGossip(t testing.TB) {
 	ctx := context.WithoutCancel(t.Context()) // cleanups call it too
 	running := slices.DeleteFunc(slices.Clone(r.Nodes()), func(n fleet.Node) bool { return !n.Agent.Alive() })
 	for _, n := range running {
-		err := fleet.Until(ctx, time.Minute, 50*time.Millisecond, func() error {
+		wait.Poll{Pause: 50 * time.Millisecond}.Succeeds(t, "gossip has seen all nodes", func() error {
 			st, err := r.Clients[n.Name].Status(ctx)
 			if err == nil && st.Counts.Alive < len(running) {
 				err = fmt.Errorf("%s sees %d of %d nodes alive", n.Name, st.Counts.Alive, len(running))
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 }
 
