@@ -232,7 +232,10 @@ func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 func closeMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	id := strings.Fields(l.palisade(t, "block", "add", "--all-vms", "--port", "smtp", "--direction", "out", "--wait", "--timeout", "20s"))[0]
 	l.palisade(t, "block", "except", id, g.VM)
-	return nil, l.liftAll(t)
+	return nil, func() {
+		l.palisade(t, "block", "unexcept", g.VM) // an exception outlasts its block
+		l.Heal(t)
+	}
 }
 
 func suspend(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
