@@ -44,7 +44,7 @@ func TestANewMemberIsAwaited(t *testing.T) {
 	})
 }
 
-// The member comes back without gossip, which makes the short time until gossip sees it last for ever.
+// The member restarts with gossip disabled, so that gossip keeps reporting it as dead and the test can observe the whole grace period.
 func TestARestartedMemberIsAwaited(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()

@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 )
 
-// restarts records which members have started again and are not seen alive yet. Such a member can be up to date and serve requests while
-// gossip still considers it dead, because it must first hear of its own death and refute it.
+// restarts tracks a grace period for each restarted member. A restarted member can serve requests before gossip reports it as alive,
+// because memberlist keeps it marked as dead until the member refutes that.
 type restarts struct {
 	mu   sync.Mutex
 	last map[string]restart
@@ -19,7 +19,8 @@ type restart struct {
 	noticed    time.Time // zero once this generation was seen alive
 }
 
-// observe takes what is known about a member now. It reports whether the member has just started, so that it is too early to call it dead.
+// observe records a member's generation (its start count) and gossip state, and reports whether it is in its grace period. The period
+// begins when the generation increases. It ends after firstContact, or as soon as the member is alive.
 func (r *restarts) observe(id string, generation uint64, alive bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,7 +38,8 @@ func (r *restarts) observe(id string, generation uint64, alive bool) bool {
 	return time.Since(last.noticed) < firstContact
 }
 
-// newestGeneration returns how often a member has started, by the state or by its own greeting, which comes earlier.
+// newestGeneration returns the highest known start count of a member. A direct call from the member can carry a new count before the
+// replicated state has it.
 func (c *Cluster) newestGeneration(p members.Peer) uint64 {
 	if c.contacts == nil {
 		return p.Generation

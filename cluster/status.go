@@ -200,8 +200,8 @@ func (c *Cluster) alive(p members.Peer, heard time.Time) bool {
 	return c.gossip.Alive(p.ID)
 }
 
-// firstContact is how long a new or restarted member may stay unheard before it counts as dead. The first gossip message comes a second or
-// two after the member's start, often after its first raft message, and later on a busy machine.
+// firstContact is the grace period before a new or restarted member counts as dead. Gossip usually reports a member one or two seconds
+// after it starts, and later on a busy machine.
 const firstContact = 5 * time.Second
 
 // Health has measurements of this node that Status does not have.

@@ -32,7 +32,7 @@ func withHostedVMs(t *testing.T, name string, test func(*hostedVMs)) {
 	})
 }
 
-// declareDead makes gossip consider n2 dead, while it really behaves like the given member.
+// declareDead marks n2 as dead in gossip. The argument sets how n2 responds to calls.
 func (h *hostedVMs) declareDead(really apitest.Member) {
 	h.fleet.Set(func() {
 		really.Member = fsm.Member{ID: "n2", LastHeard: time.Now()}

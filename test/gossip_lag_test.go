@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// After a restart or a partition, a node works before gossip sees it again. A firewall on the gossip port makes that state last.
+// After a restart or a partition, gossip briefly reports a working node as dead. The test blocks the gossip port to keep it that way.
 func TestSlowANodeThatGossipConsidersDeadConfirmsItsBlocks(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{})

@@ -264,7 +264,8 @@ func (r *Rig) Heal(t testing.TB) {
 	}
 }
 
-// AwaitGossip waits until every running agent sees all the others alive. After a partition, that can be seconds after they are ready.
+// AwaitGossip waits until gossip on every running agent reports all the others as alive. After a partition, /readyz can succeed several
+// seconds earlier.
 func (r *Rig) AwaitGossip(t testing.TB) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context()) // cleanups call it too

@@ -9,25 +9,26 @@ import (
 )
 
 const (
-	// deadHostWait is how long a request waits for the node of a targeted VM although gossip considers it dead. Gossip is wrong for seconds
-	// after a partition or an overload, and without that node's receipt the request is not confirmed.
+	// deadHostWait is the timeout for a dead host: a node that runs a targeted VM and that gossip reports as dead. It may still answer,
+	// because gossip lags by seconds after a partition or an overload.
 	deadHostWait = 2 * time.Second
-	// deadHostPause is how long such a node is not waited for after it has stayed silent, so that a node which is off does not delay each
-	// request of a batch.
+	// deadHostPause is how long requests skip that wait after it has timed out. Otherwise a powered-off node would delay every request in
+	// a batch.
 	deadHostPause = 10 * time.Second
 )
 
-// Deadline says until when one request waits for receipts, over all its calls of Await.
+// Deadline holds the two deadlines of a request: one for live members, and an earlier one for dead hosts. A request that calls Await
+// several times passes the same Deadline each time.
 type Deadline struct{ live, deadHosts time.Time }
 
-// Within returns the deadline of a request that may wait this long. Dead nodes get at most half of the time.
+// Within returns the Deadline for a request with the given timeout. At most half of the timeout is spent on dead hosts.
 func Within(wait time.Duration) Deadline {
 	now := time.Now()
 	return Deadline{live: now.Add(wait), deadHosts: now.Add(min(deadHostWait, wait/2))}
 }
 
-// Await asks the members for receipts of the blocks until each live member and each node of a targeted VM has given all of them, or the
-// deadline is reached. A receipt counts only if the member has reached the given log index; 0 accepts any.
+// Await collects receipts for the blocks, and returns one reply per member. It waits first for the dead hosts and then for the live
+// members, until they confirm all blocks or their deadline passes. A member must reach the given log index to confirm; 0 accepts any.
 func (t *Tracker) Await(ctx context.Context, index uint64, blocks []*fsm.Block, deadline Deadline) []*Reply {
 	q := fsm.Query{WaitIndex: index}
 	for _, b := range blocks {
@@ -48,7 +49,7 @@ func (t *Tracker) Await(ctx context.Context, index uint64, blocks []*fsm.Block, 
 			continue
 		}
 		*r = *ReplyOf(first, host.ID)
-		r.Member = host // a sign of life during the wait must not count as evidence that it has applied the change
+		r.Member = host // keep the old LastHeard: WithoutReceipt would take a newer one as confirmation of a lift
 		if !r.Ok && !r.Refused && ctx.Err() == nil {
 			t.noteSilence(host.ID)
 		}
@@ -56,7 +57,8 @@ func (t *Tracker) Await(ctx context.Context, index uint64, blocks []*fsm.Block, 
 	return replies
 }
 
-// deadHosts returns the dead members that are worth waiting for: they run a VM that one of the blocks targets, and its receipt is missing.
+// deadHosts returns the members that gossip reports as dead, that run a VM targeted by one of the blocks, and that have not confirmed that
+// block. It omits members that timed out within the last deadHostPause.
 func (t *Tracker) deadHosts(blocks []*fsm.Block) (hosts []fsm.Member) {
 	v, members := t.opts.Backend.View(), t.Unasked()
 	dead := map[string]fsm.Member{}

@@ -36,7 +36,7 @@ type Tracker struct {
 	mu        sync.Mutex
 	last      map[string]Progress  // by member, also of those that do not answer now
 	refreshes map[string]refresh   // by member
-	silent    map[string]time.Time // when a dead member was last waited for in vain, unless it has answered since
+	silent    map[string]time.Time // by member: when the wait for it last timed out; any answer clears it
 }
 
 // NewTracker returns a tracker that has heard from no member yet.
