@@ -216,7 +216,7 @@ func mayImport() map[string][]string {
 		"httpapi/internal/access":   {"fsm", "pki", "httpapi/wire", "httpapi/login", "httpapi/internal/api", "internal/loop", "internal/text"},
 		"httpapi/internal/audit":    {"fsm", "audit", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text"},
 		"httpapi/internal/services": {"fsm", "httpapi/wire", "internal/retention", "internal/syncstate", "internal/text"},
-		"httpapi/internal/blocks": {"internal/bans", "feature/incident", "httpapi/internal/services",
+		"httpapi/internal/blocks": {"internal/bans", "httpapi/internal/services",
 			"fsm", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text",
 			"internal/syncstate", "httpapi/internal/receipts", "internal/retention", "internal/causes", "internal/fanout"},
 		"httpapi/internal/receipts": {"fsm", "httpapi/wire", "internal/vmdevice"},

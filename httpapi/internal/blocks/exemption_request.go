@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // The shortest prefixes that an operator may exempt, for IPv4 and IPv6.
@@ -66,11 +66,7 @@ func causeIn(v *fsm.View, r *wire.ExemptionRequest) (c fsm.Cause, p *wire.Proble
 }
 
 func checkIncident(r *wire.ExemptionRequest) *wire.Problem {
-	var kinds []string
-	for _, kind := range incident.AllKinds() {
-		kinds = append(kinds, kind.ID)
-	}
-	if !slices.Contains(kinds, r.Incident) {
+	if kinds := shared.IncidentKinds(); !slices.Contains(kinds, r.Incident) {
 		return api.RefuseField("body.incident", r.Incident, "is not a kind of incident; want one of %s", strings.Join(kinds, ", "))
 	}
 	if r.Subject.Prefix != "" {

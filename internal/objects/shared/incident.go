@@ -16,6 +16,14 @@ var Incidents = objects.Declare(objects.Spec[incident.Incident]{
 	Owner:  func(_ string, i *incident.Incident) objects.Owner { return objects.Owner{VM: i.VM, Account: i.Owner} },
 })
 
+// IncidentKinds returns the ids of all kinds of incidents.
+func IncidentKinds() (ids []string) {
+	for _, kind := range incident.AllKinds() {
+		ids = append(ids, kind.ID)
+	}
+	return ids
+}
+
 // Thresholds has, by the kind of incident, the value at which traffic becomes an incident.
 type Thresholds = map[string]float64
 
