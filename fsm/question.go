@@ -9,6 +9,8 @@ import (
 
 // Question is a topic on which one node can ask another, with the types of the question (Q) and the answer (A). Both are sent as JSON; the
 // code in between handles them as bytes. A node whose build does not know the topic answers the rest of the query without it.
+//
+// Its methods are not inlined, to save compile time.
 type Question[Q, A any] string
 
 // The questions that the agent itself answers.
@@ -21,6 +23,8 @@ const (
 const MaxQuestionBytes = 256 << 10
 
 // Ask returns a query that asks only this question.
+//
+//go:noinline
 func (t Question[Q, A]) Ask(q Q) Query {
 	body, _ := json.Marshal(q) // never fails for plain data
 	return Query{Questions: map[string][]byte{string(t): body}}
@@ -44,6 +48,8 @@ type Answerer func(ctx context.Context, body []byte) ([]byte, error)
 
 // By turns a function with the question's types into an Answerer, and returns it with the topic. The function returns nil if it has no
 // answer.
+//
+//go:noinline
 func (t Question[Q, A]) By(answer func(context.Context, Q) *A) (topic string, a Answerer) {
 	return string(t), func(ctx context.Context, body []byte) ([]byte, error) {
 		var q Q

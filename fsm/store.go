@@ -16,7 +16,7 @@ type Entry struct {
 // Store holds the state. One goroutine writes (ApplyBatch, Restore); any number read Views. Readers, snapshots and the writer never block
 // each other.
 type Store struct {
-	current atomic.Pointer[View]
+	current atomic.Value // a *View. With atomic.Pointer, each importing package would compile a wrapper for every method of View
 	halted  atomic.Pointer[UnsupportedError]
 	held    atomic.Uint64 // see HoldAudit
 	writer
@@ -41,7 +41,7 @@ func newStore(l limits) *Store {
 }
 
 // View returns the current state; never nil, never changes.
-func (s *Store) View() *View { return s.current.Load() }
+func (s *Store) View() *View { return s.current.Load().(*View) }
 
 // ApplyBatch applies committed entries in order, and then publishes one View with all of them. Entries up to the View's index are skipped;
 // their results have only the index. It returns a result for each entry.
@@ -82,7 +82,7 @@ func (s *Store) ApplyBatch(entries []Entry) ([]Result, error) {
 func (s *Store) publish(next state, restored uint64) {
 	view := newView(next, restored)
 	view.freeze()
-	old := s.current.Swap(view)
+	old := s.current.Swap(view).(*View)
 	close(old.superseded)
 	close(old.urgent) // last, because Go runs the goroutine that was woken last before the others
 }

@@ -6,27 +6,14 @@ import (
 	"iter"
 	"net/netip"
 	"time"
-
-	"github.com/google/btree"
 )
 
 // table is an ordered map from keys to objects. After freeze, copies of a table share its tree, and a change of one copy does not affect
 // the others. Only one goroutine at a time may change a copy.
 type table[T any] struct {
-	tree *btree.BTreeG[pair] // frozen
-	work *btree.BTreeG[pair] // nil while nothing was changed since freeze
+	tree tree
 	n    int
 }
-
-// pair is not generic, so that all tables share one instantiation of the B-tree. The compiler repeats each instantiation in every package
-// that can reach a View, and one for each type of object took most of the project's compile time.
-type pair struct {
-	key   []byte
-	value any
-}
-
-// branching is the degree of the trees. A change copies the tree nodes on its path, with up to 31 pairs each.
-const branching = 16
 
 // anyTable has the methods of table[T] that do not depend on T.
 type anyTable interface {
@@ -35,56 +22,35 @@ type anyTable interface {
 }
 
 // clear removes all entries. It must be called once before the table is used, because it creates the tree.
-func (t *table[T]) clear() {
-	less := func(a, b pair) bool { return bytes.Compare(a.key, b.key) < 0 }
-	// There is no free list, because views may still use the removed tree nodes.
-	*t = table[T]{tree: btree.NewWithFreeListG(branching, less, btree.NewFreeListG[pair](0))}
-}
-
-func (t *table[T]) current() *btree.BTreeG[pair] {
-	if t.work != nil {
-		return t.work
-	}
-	return t.tree
-}
+//
+//go:noinline
+func (t *table[T]) clear() { *t = table[T]{tree: newTree()} }
 
 func (t *table[T]) get(key []byte) (T, bool) {
-	p, ok := t.current().Get(pair{key: key})
+	p, ok := t.tree.get(key)
 	value, _ := p.value.(T)
 	return value, ok
 }
 
 // put keeps the key: the caller must not use its bytes again.
 func (t *table[T]) put(key []byte, v T) (replaced bool) {
-	if _, replaced = t.changing().ReplaceOrInsert(pair{key, v}); !replaced {
+	if _, replaced = t.tree.put(pair{key, v}); !replaced {
 		t.n++
 	}
 	return replaced
 }
 
 func (t *table[T]) remove(key []byte) {
-	if _, removed := t.changing().Delete(pair{key: key}); removed {
+	if _, removed := t.tree.remove(key); removed {
 		t.n--
 	}
 }
 
-func (t *table[T]) changing() *btree.BTreeG[pair] {
-	if t.work == nil {
-		mine := *t.tree // Clone changes its receiver, which other copies share
-		t.work = mine.Clone()
-	}
-	return t.work
-}
-
-func (t *table[T]) freeze() {
-	if t.work != nil {
-		t.tree, t.work = t.work, nil
-	}
-}
+func (t *table[T]) freeze() { t.tree.freeze() }
 
 // first returns the object with the lowest key.
 func (t *table[T]) first() (T, bool) {
-	p, ok := t.current().Min()
+	p, ok := t.tree.first()
 	value, _ := p.value.(T)
 	return value, ok
 }
@@ -99,7 +65,7 @@ func (t *table[T]) from(key []byte) iter.Seq[T] {
 
 // eachFrom is from with a callback, and stops when the callback returns false. Unlike an iterator, it allocates no memory.
 func (t *table[T]) eachFrom(key []byte, each func(T) bool) {
-	t.current().AscendGreaterOrEqual(pair{key: key}, func(p pair) bool { return each(p.value.(T)) })
+	t.tree.ascend(key, func(p pair) bool { return each(p.value.(T)) })
 }
 
 // after iterates over all keys after the given one. It may write beyond the end of key, so no other slice may use the memory there.
@@ -113,7 +79,7 @@ func (t *table[T]) under(prefix []byte) iter.Seq[T] {
 // eachUnder is under with a callback, like eachFrom. It returns false if the callback did.
 func (t *table[T]) eachUnder(prefix []byte, each func(T) bool) (all bool) {
 	all = true
-	t.current().AscendGreaterOrEqual(pair{key: prefix}, func(p pair) bool {
+	t.tree.ascend(prefix, func(p pair) bool {
 		if !bytes.HasPrefix(p.key, prefix) {
 			return false
 		}

@@ -73,7 +73,7 @@ func (v *View) BlocksBefore(before string) iter.Seq[*Block] {
 	}
 	return func(yield func(*Block) bool) {
 		if ok {
-			v.blocks.current().DescendLessOrEqual(pair{key: numberKey(number - 1)}, func(p pair) bool { return yield(p.value.(*Block)) })
+			v.blocks.tree.descend(numberKey(number-1), func(p pair) bool { return yield(p.value.(*Block)) })
 		}
 	}
 }
