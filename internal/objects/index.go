@@ -27,8 +27,13 @@ const keptVersions = 8
 // indexVersion is an index after one change. It is immutable once it is built. Versions share most nodes of their trees.
 type indexVersion struct {
 	change      *fsm.ObjectChange
-	byKey, byID *btree.BTreeG[pair]
+	byKey, byID pairSet
 }
+
+// pairSet hides the generic B-tree, whose methods would otherwise be compiled again in each package that uses a kind.
+type pairSet struct{ tree any }
+
+func treeOf(s pairSet) *btree.BTreeG[pair] { return s.tree.(*btree.BTreeG[pair]) }
 
 // pair is a key and an id in indexVersion.byKey, and the reverse in byID.
 type pair struct{ first, second string }
@@ -82,9 +87,9 @@ func (x *Index) at(view *fsm.View) *indexVersion {
 	}
 	version := &indexVersion{change: last}
 	if base != nil {
-		version.byKey, version.byID = base.byKey.Clone(), base.byID.Clone()
+		version.byKey, version.byID = pairSet{treeOf(base.byKey).Clone()}, pairSet{treeOf(base.byID).Clone()}
 	} else {
-		version.byKey, version.byID, changed = newTree(), newTree(), nil
+		version.byKey, version.byID, changed = newPairSet(), newPairSet(), nil
 		for o := range view.Objects(x.kind) {
 			changed = append(changed, o.ID)
 		}
@@ -117,22 +122,23 @@ func (v *indexVersion) set(id string, keys []string) {
 		return
 	}
 	for _, key := range old {
-		v.byKey.Delete(pair{key, id})
-		v.byID.Delete(pair{id, key})
+		treeOf(v.byKey).Delete(pair{key, id})
+		treeOf(v.byID).Delete(pair{id, key})
 	}
 	for _, key := range keys {
-		v.byKey.ReplaceOrInsert(pair{key, id})
-		v.byID.ReplaceOrInsert(pair{id, key})
+		treeOf(v.byKey).ReplaceOrInsert(pair{key, id})
+		treeOf(v.byID).ReplaceOrInsert(pair{id, key})
 	}
 }
 
-func newTree() *btree.BTreeG[pair] {
+func newPairSet() pairSet {
 	const degree = 16
-	return btree.NewG(degree, func(a, b pair) bool { return a.first < b.first || a.first == b.first && a.second < b.second })
+	return pairSet{btree.NewG(degree, func(a, b pair) bool { return a.first < b.first || a.first == b.first && a.second < b.second })}
 }
 
-func pairedWith(tree *btree.BTreeG[pair], first string) iter.Seq[string] {
+//go:noinline
+func pairedWith(set pairSet, first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		tree.AscendGreaterOrEqual(pair{first: first}, func(p pair) bool { return p.first == first && yield(p.second) })
+		treeOf(set).AscendGreaterOrEqual(pair{first: first}, func(p pair) bool { return p.first == first && yield(p.second) })
 	}
 }

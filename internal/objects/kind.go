@@ -9,18 +9,24 @@ import (
 
 // Kind reads and writes the objects of a kind as values of T. It is safe for concurrent use. Each value that it returns is a deep copy,
 // which the caller may change.
+//
+// Each package that uses a kind compiles its methods. Inlining them would take much of the build time, and save little beside the copy.
 type Kind[T any] struct {
 	Info  // not a pointer: the compiler would then generate each of its methods twice for every T
 	cache cache
 }
 
 // Decode returns the value of an object of the state; ok is false if o is nil or of another kind, or if this build can't read it.
+//
+//go:noinline
 func (k *Kind[T]) Decode(o *fsm.Object) (v T, ok bool) {
 	ok = o != nil && o.Kind == k.name && k.cache.read(o, &v)
 	return v, ok
 }
 
 // Parse decodes data that is not in the state, such as that of an op or of the audit. Unlike Decode, it caches nothing.
+//
+//go:noinline
 func (k *Kind[T]) Parse(data string) (v T, ok bool) {
 	if json.Unmarshal([]byte(data), &v) != nil {
 		return *new(T), false
@@ -35,9 +41,13 @@ func (k *Kind[T]) Get(view *fsm.View, id string) (v T, ok bool) {
 }
 
 // All iterates over the readable objects, by id.
+//
+//go:noinline
 func (k *Kind[T]) All(view *fsm.View) iter.Seq2[*fsm.Object, T] { return k.Each(k.Objects(view)) }
 
 // Each adds the values to objects of this kind, and leaves out the unreadable ones.
+//
+//go:noinline
 func (k *Kind[T]) Each(objects iter.Seq[*fsm.Object]) iter.Seq2[*fsm.Object, T] {
 	return func(yield func(*fsm.Object, T) bool) {
 		for o := range objects {
@@ -59,6 +69,8 @@ func (k *Kind[T]) Put(id string, v T, old *fsm.Object) fsm.PutObject {
 }
 
 // Replace is Put for a new value that takes the place of old, and so inherits none of its fields.
+//
+//go:noinline
 func (k *Kind[T]) Replace(id string, v T, old *fsm.Object) fsm.PutObject {
 	op := fsm.PutObject{Kind: k.name, ID: id, Data: encode(&v)}
 	if old != nil {
@@ -71,6 +83,8 @@ func (k *Kind[T]) Replace(id string, v T, old *fsm.Object) fsm.PutObject {
 func (k *Kind[T]) CheckFormat(view *fsm.View, v *T) *fsm.Error { return k.checkFormat(view, encode(v)) }
 
 // Index returns an index by the keys that a function gives to each readable object. Keep it in a variable beside the kind.
+//
+//go:noinline
 func (k *Kind[T]) Index(keys func(id string, v *T) []string) *Index {
 	return &Index{kind: k.name, keys: func(o *fsm.Object) []string {
 		if v, ok := k.Decode(o); ok {
@@ -80,6 +94,7 @@ func (k *Kind[T]) Index(keys func(id string, v *T) []string) *Index {
 	}}
 }
 
+//go:noinline
 func encode(v any) string {
 	data, _ := json.Marshal(v) // objects are plain data, which can always be encoded
 	return string(data)
