@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"sync"
@@ -21,15 +20,17 @@ const (
 	packetBytes = 64
 	// receiveBuffer has room for a second of the fastest flow, so that no packet is lost here on a busy machine.
 	receiveBuffer = 64 << 20
+	readInterval  = 50 * time.Millisecond
 )
 
 // station sends and receives the packets of many flows. Each packet has the number of its stream, its own number, and the time of sending.
 type station struct {
-	conns map[netip.Addr]*net.UDPConn // receive packets, and send the streams that have no socket of their own
-	sends map[uint64]*sending         // by stream
+	conns map[netip.Addr]udpSocket // receive packets, and send the streams that have no socket of their own
+	sends map[uint64]*sending      // by stream
 
-	mu    sync.Mutex
-	heard []probe.Heard
+	mu      sync.Mutex
+	sockets []udpSocket
+	heard   []probe.Heard
 }
 
 // sending is a stream that this station sends.
@@ -41,7 +42,7 @@ type sending struct {
 
 // runStation follows orders until standard input ends.
 func runStation(args []string) error {
-	s := &station{conns: map[netip.Addr]*net.UDPConn{}, sends: map[uint64]*sending{}}
+	s := &station{conns: map[netip.Addr]udpSocket{}, sends: map[uint64]*sending{}}
 	for _, a := range args {
 		at, err := netip.ParseAddrPort(a)
 		if err != nil {
@@ -51,6 +52,11 @@ func runStation(args []string) error {
 			return err
 		}
 	}
+	go func() {
+		for range time.Tick(readInterval) {
+			s.receive()
+		}
+	}()
 	return serve(func(o probe.StationOrder) (any, error) {
 		err := s.obey(o)
 		return s.tally(), err
@@ -58,15 +64,14 @@ func runStation(args []string) error {
 }
 
 func (s *station) hear(at netip.AddrPort) error {
-	if s.conns[at.Addr()] != nil {
+	if _, listens := s.conns[at.Addr()]; listens {
 		return nil
 	}
-	conn, err := listen(at)
+	conn, err := s.open(at)
 	if err != nil {
 		return err
 	}
 	s.conns[at.Addr()] = conn
-	go s.receive(conn)
 	return nil
 }
 
@@ -101,15 +106,13 @@ func (s *station) start(st probe.Stream) error {
 	if st.Record > 0 {
 		return s.talk(st)
 	}
-	conn := s.conns[st.From]
+	conn, listens := s.conns[st.From]
 	if st.OwnPort {
 		var err error
-		if conn, err = listen(netip.AddrPortFrom(st.From, 0)); err != nil {
+		if conn, err = s.open(netip.AddrPortFrom(st.From, 0)); err != nil {
 			return err
 		}
-		go s.receive(conn) // until the station ends, because echoes come after the last packet was sent
-	}
-	if conn == nil {
+	} else if !listens {
 		return errors.New("the station does not listen there")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -123,13 +126,14 @@ func (s *station) start(st probe.Stream) error {
 	return nil
 }
 
-func (s *sending) run(ctx context.Context, conn *net.UDPConn, st probe.Stream) {
+func (s *sending) run(ctx context.Context, conn udpSocket, st probe.Stream) {
 	var b [packetBytes]byte
 	binary.BigEndian.PutUint64(b[:], st.ID)
+	to := sockaddr(st.To)
 	pace(ctx, st.Rate, func(seq uint64) bool {
 		binary.BigEndian.PutUint64(b[8:], seq)
 		binary.BigEndian.PutUint64(b[16:], uint64(time.Now().UnixNano()))
-		if _, err := conn.WriteToUDPAddrPort(b[:], st.To); err != nil { // it counts as sent and lost
+		if err := unix.Sendto(int(conn), b[:], 0, to); err != nil { // it counts as sent and lost
 			s.failed.Add(1)
 		}
 		s.sent.Store(seq + 1)
@@ -137,27 +141,27 @@ func (s *sending) run(ctx context.Context, conn *net.UDPConn, st probe.Stream) {
 	})
 }
 
-func (s *station) receive(conn *net.UDPConn) {
-	var b [packetBytes]byte
-	oob := make([]byte, 128)
-	for {
-		n, oobn, _, _, err := conn.ReadMsgUDPAddrPort(b[:], oob)
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err != nil || n != packetBytes {
-			continue // an ICMP error, or a packet that is not from a station
-		}
-		at, err := stamp(oob[:oobn])
-		if err != nil {
+// open returns a new socket. The station reads it until it ends, because echoes come after the last packet was sent.
+func (s *station) open(at netip.AddrPort) (udpSocket, error) {
+	conn, err := listen(at)
+	if err == nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.sockets = append(s.sockets, conn)
+	}
+	return conn, err
+}
+
+// receive empties the buffers of all sockets.
+func (s *station) receive() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, conn := range s.sockets {
+		var err error
+		if s.heard, err = conn.appendReceived(s.heard); err != nil {
 			fmt.Fprintln(os.Stderr, "probe:", err)
 			os.Exit(1)
 		}
-		s.mu.Lock()
-		s.heard = append(s.heard, probe.Heard{
-			Stream: binary.BigEndian.Uint64(b[:]), Seq: binary.BigEndian.Uint64(b[8:]), Sent: int64(binary.BigEndian.Uint64(b[16:])), At: at,
-		})
-		s.mu.Unlock()
 	}
 }
 
@@ -172,33 +176,11 @@ func (s *station) tally() probe.Tally {
 			t.Broken[id] = *why
 		}
 	}
+	s.receive()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.Heard, s.heard = s.heard, nil
 	return t
-}
-
-// listen opens a socket with large buffers, because a busy machine may read late. The kernel stamps its packets.
-func listen(at netip.AddrPort) (*net.UDPConn, error) {
-	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
-	if err != nil {
-		return nil, err
-	}
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	var serr error
-	if err := raw.Control(func(fd uintptr) {
-		serr = errors.Join(
-			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer),
-			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, receiveBuffer),
-			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1),
-		)
-	}); err != nil || serr != nil {
-		return nil, errors.Join(err, serr)
-	}
-	return conn, nil
 }
 
 func stamp(oob []byte) (int64, error) {
