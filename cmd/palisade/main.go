@@ -128,7 +128,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	}()
 	var c cli
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, stdout, stderr
-	parser, err := newParser(&c, stdout, stderr)
+	parser, err := parserFor(&c, args, stdout, stderr)
 	if err != nil {
 		fmt.Fprintln(stderr, "palisade:", err)
 		return exitOther
@@ -177,11 +177,11 @@ func (c *cli) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	return kctx, cmp.Or(checkOneFile(kctx), cleanArguments(kctx), c.setUpEdit(kctx))
 }
 
-func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
+func newParser(c *cli, stdout, stderr io.Writer, options ...kong.Option) (*kong.Kong, error) {
 	if err := c.addCommands(features()); err != nil {
 		return nil, err
 	}
-	return kong.New(c,
+	return kong.New(c, append(options,
 		kong.Name("palisade"),
 		kong.Description(description),
 		kong.Vars{"kinds": wire.Kinds, "version": versionText()},
@@ -194,7 +194,7 @@ func newParser(c *cli, stdout, stderr io.Writer) (*kong.Kong, error) {
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
 		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	)
+	)...)
 }
 
 func printHelp(o kong.HelpOptions, kctx *kong.Context) error {

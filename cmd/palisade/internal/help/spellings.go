@@ -62,6 +62,16 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 	return append(args, "--help"), nil
 }
 
+// IsExact reports whether a command line names one of root's commands, and Respell leaves it as it is. Its meaning then does not depend on
+// root's other commands.
+func IsExact(root *kong.Node, args []string) bool {
+	if i := nextWord(root, args, 0); i >= len(args) || childFor(root, args[i]) == nil {
+		return false
+	}
+	respelled, err := Respell(root, args)
+	return err == nil && slices.Equal(respelled, args)
+}
+
 func subcommands(n *kong.Node) string {
 	var names []string
 	for _, child := range n.Children {
