@@ -198,6 +198,8 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	known := map[string]bool{}
 	open, backend := newSwapServer(t, false)
 	shut, shutBackend := newSwapServer(t, true)
+	f, who := walked(t)
+	follower, before := f.Follow(), writes(f.Proposals())
 	for _, rt := range routes(t) {
 		id := rt.ID
 		known[id] = true
@@ -207,16 +209,18 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 			continue
 		}
 		for _, node := range []string{"leader", "follower"} {
-			_, all := walked(t)
-			for i := range all {
-				f, who := walked(t)
-				c, s := who[i], open
-				var b Backend = f
-				if node == "follower" {
-					b = f.Follow()
-				}
+			for _, c := range who {
 				open.shared.Background.Wait() // the previous request may still be recording the last use of its session
 				shut.shared.Background.Wait()
+				if writes(f.Proposals()) != before { // most requests write nothing, and leave a fleet that the next one can use
+					f, _ = walked(t)
+					follower = f.Follow()
+				}
+				s := open
+				var b Backend = f
+				if node == "follower" {
+					b = follower
+				}
 				backend.Backend, shutBackend.Backend = b, b
 				open.access.Limiter = login.NewLimiter(time.Now) // so that earlier attempts to log in do not count
 				q := walkSample(rt)
@@ -240,7 +244,6 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if rt.stream {
 					s = shut
 				}
-				before := writes(f.Proposals())
 				res := s.do(t, q)
 				want := "forbidden"
 				switch {
