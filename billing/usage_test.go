@@ -16,7 +16,7 @@ import (
 
 func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
 	t.Parallel()
-	calendar.AvoidMonthEnd(time.Minute) // the purchase and the usage must be in one month
+	calendar.AvoidMonthEnd() // the purchase and the usage must be in one month
 	const mb = 1 << 20
 	f, url := newSeller(t)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "42"})
@@ -63,7 +63,7 @@ func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
 
 func TestWHMCSCarriesTheRestOfAMonthForward(t *testing.T) {
 	t.Parallel()
-	calendar.AvoidMonthEnd(time.Minute) // only the test may begin a new month
+	calendar.AvoidMonthEnd() // only the test may begin a new month
 	f, url := newSeller(t)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "42"})
 	var thisMonth, lastMonth atomic.Int64 // megabytes

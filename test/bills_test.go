@@ -86,7 +86,7 @@ func (b *billedFleet) startAgents(nodes ...string) {
 }
 
 func (b *billedFleet) setUp() {
-	calendar.AvoidMonthEnd(5 * time.Minute) // all traffic must be in one period
+	calendar.AvoidMonthEnd() // all traffic must be in one period
 	outside, _ := b.Ends(b.t, fleet.Outside)
 	b.must(fleet.Inside(outside.Netns, func() (err error) {
 		b.receiver, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(outside.Addr, 0)))

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -209,7 +210,7 @@ func (l *lab) awaitBlocked(t *testing.T, g fleet.Guest) {
 
 // blockByQuota gives a guest a quota that its traffic uses up at once.
 func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
-	l.palisade(t, "quota", "set", g.VM, "1kB", "--then", "block")
+	l.palisade(t, "quota", "set", g.VM, "1kB", "--then", "block", "--day", calendar.BillingDay())
 	cutOff := func(want bool) {
 		l.Eventually(t, "the quota is carried out", func() error {
 			// One request only: while the verdict changes, two routes that are asked one after the other may disagree.

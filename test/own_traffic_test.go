@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/testutil/calendar"
@@ -18,7 +17,7 @@ import (
 func TestSlowOnlyAnAttackIsWaived(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1})
-	calendar.AvoidMonthEnd(3 * time.Minute) // all traffic must be in one period
+	calendar.AvoidMonthEnd() // all traffic must be in one period
 	guest := l.guest(t, "guest1")
 	address := netip.MustParseAddr(guest.Addresses[0])
 	end, _ := l.Ends(t, fleet.Outside)

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/testutil/calendar"
@@ -31,7 +30,6 @@ func (l *lab) cardCounters(t *testing.T, guest string) (in, out int64) {
 func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 3, GuestsPerNode: 1})
-	calendar.AvoidMonthEnd(3 * time.Minute) // all traffic must be in one period
 	guest, other := l.guest(t, "guest1"), l.guest(t, "guest2")
 	server, visitor := &testnet.Endpoint{NS: testnet.OpenNamespace(t, other.Netns)},
 		&testnet.Endpoint{NS: testnet.OpenNamespace(t, guest.Netns)}
@@ -49,7 +47,7 @@ func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	}
 	l.palisade(t, "successor", "follow", "address")
 	l.palisade(t, "vm", "set", "guest1", "--owner", "ann")
-	l.palisade(t, "quota", "set", "guest1", "100MB", "--counts", "out", "--then", "10mbit")
+	l.palisade(t, "quota", "set", "guest1", "100MB", "--counts", "out", "--then", "10mbit", "--day", calendar.BillingDay())
 	l.Eventually(t, "there are counters", func() error {
 		return errorUnless(strings.Contains(l.inside(t, "node-1", "nft", "list", "tables"), "palisade_traffic"), "no table")
 	})

@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"strconv"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -29,7 +28,7 @@ func (l *lab) startBill(t *testing.T) *soakBill {
 	outside, _ := l.Ends(t, fleet.Outside)
 	server := &testnet.Endpoint{NS: testnet.OpenNamespace(t, outside.Netns)}
 	server.Echoes(t, 8080)
-	l.palisade(t, "quota", "set", g.VM, "100TB", "--day", strconv.Itoa(time.Now().UTC().Day())) // no period ends during the soak
+	l.palisade(t, "quota", "set", g.VM, "100TB", "--day", calendar.BillingDay())
 	b := &soakBill{l: l, guest: &testnet.Endpoint{NS: testnet.OpenNamespace(t, g.Netns)}, server: outside.Addr}
 	b.in, b.out = l.cardCounters(t, billedGuest)
 	for range 5 { // so that the probes of the upgrade, which are on the bill already, are within the tolerance

@@ -8,14 +8,12 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
@@ -23,8 +21,8 @@ import (
 // shop belongs to ann. No loops run, so only requests do any work.
 func withApps(t testing.TB, n int) *bed {
 	const appsPerBack = 25
-	calendar.AvoidMonthEnd(time.Minute) // the ledgers must stay those of the current month
 	b := newBed(t)
+	b.skipToNextMonth()              // the ledgers must stay those of the current month
 	b.Set(func() { b.Screen = nil }) // it would choose other tenures
 	defer b.Set(func() { b.Screen = b.screen })
 	put := func(op fsm.Op) {

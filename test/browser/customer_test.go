@@ -49,7 +49,7 @@ func palisade(t *testing.T, l *rig.Rig, args ...string) {
 // TestSlowASupportCall does what a call about one customer needs, each within its limit of clicks.
 func TestSlowASupportCall(t *testing.T) {
 	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 3})
-	calendar.AvoidMonthEnd(3 * time.Minute) // all traffic must be in one period
+	calendar.AvoidMonthEnd() // all traffic must be in one period
 	palisade(t, l, "vm", "set", "guest1", "--owner", "acme")
 	palisade(t, l, "vm", "set", "guest2", "--owner", "=1+1")
 	b := open(t, l, "node-1")
