@@ -7,7 +7,7 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
-.PHONY: help go build build-race stress package release demo demo-down deps check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -17,10 +17,10 @@ go:
 
 build: go ## build bin/palisade (a static binary; needs only Go)
 	@mkdir -p $(BIN)
-	GOGC=400 $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
+	@GOGC=400 deploy/compile.sh "$(BIN)/palisade (about 1,000 packages)" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
 
 build-race:
-	CGO_ENABLED=1 $(GO) build -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
+	@CGO_ENABLED=1 deploy/compile.sh $(BIN)/palisade-race $(GO) build -v -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
 
 package: go ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
@@ -40,8 +40,11 @@ demo: go ## start three nodes and six VMs with sample data on this machine, with
 demo-down: ## remove the demo
 	$(BIN)/palisade demo down --state $(DEMO_DIR)
 
-deps: go ## install the Debian packages that the tests need
+deps: go ## install the Debian packages that all tests need
 	@deploy/install-deps.sh test
+
+deps-quick:
+	@deploy/install-deps.sh quick
 
 check: go ## format, vet, and the tests that need no root
 	@test/run.sh check
@@ -49,22 +52,23 @@ check: go ## format, vet, and the tests that need no root
 test-changed: go ## the tests of make check, only for packages that changed since BASE (default: the upstream branch) and their importers
 	@test/run.sh changed
 
-test: go ## as root, about 17 minutes: what a change is likely to break, on real fleets, with real packets
+test: go ## as root: the packages' quick tests, and real agents and packets for each part of the product
 	@[ "$$(id -u)" = 0 ] || { echo "make test needs root; without it, run make check" >&2; exit 2; }
-	@$(MAKE) --no-print-directory -j2 deps build
+	@$(MAKE) --no-print-directory -j2 deps-quick build
 	@test/run.sh test
 
-test-all: ## make test, and the rest: linter, race detector, fuzzing, storms, every browser test, the Debian package
+test-all: ## make test, and the rest: all fleets, QEMU, the browser, upgrades, linter, race detector, the Debian package
 	@$(MAKE) --no-print-directory --keep-going -j1 test test-rest
 
-test-rest: deps build
+test-rest: build # the tier installs its packages while it compiles
 	@test/run.sh rest
 
 stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
 
-release-check: deps build ## what only a release needs: all platforms, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
+release-check: deps build ## what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release
+	@BASE=$$(head -n 1 test/previous) FOR=10m test/stress.sh
 
 platforms: deps build ## one conformance suite on Incus, OpenStack, OVN, libvirt and every other inventory driver
 	@test/run.sh platforms

@@ -4,33 +4,35 @@
 #
 #   install-deps.sh netns   light guests (the demo)
 #   install-deps.sh qemu    also QEMU guests under libvirt
+#   install-deps.sh quick   what make test needs
 #   install-deps.sh test    what the whole test suite needs
 #   install-deps.sh bench   all guests, programs to compare with, and a browser
 set -eu
 
 # Each entry is PACKAGE, or PACKAGE:PROGRAM if its program has another name. PROGRAM may be a pattern of paths, or empty for a library.
 netns="iproute2:ip nftables:nft iputils-ping:ping util-linux:nsenter mount hostname procps:sysctl"
-qemu="$netns qemu-system-x86:qemu-system-x86_64 libvirt-daemon-system:libvirtd libvirt-daemon-driver-qemu: libvirt-clients:virsh
+qemu="qemu-system-x86:qemu-system-x86_64 libvirt-daemon-system:libvirtd libvirt-daemon-driver-qemu: libvirt-clients:virsh
   dnsmasq-base:dnsmasq busybox-static:busybox linux-image-cloud-amd64:/boot/vmlinuz-*cloud* kmod:modprobe cpio gzip"
 common="$qemu runc curl chromium fonts-dejavu-core: iptables mariadb-server:mariadbd nginx-light:nginx"
-tests="$common crun e2fsprogs:mkfs.ext4 jq netcat-openbsd:nc conntrack ca-certificates: git protobuf-compiler:protoc gcc libc6-dev:
-  debootstrap systemd-container:systemd-nspawn systemd:systemctl man-db:man openvswitch-switch:ovs-vsctl apparmor:apparmor_parser
-  prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix gammu-smsd python3 rpm php-cli:php php-curl: php-sqlite3:
-  php-mysql: frr:vtysh bird2:bird wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz liblzo2-2:
-  rrdtool strace"
-tests="$tests keepalived"
+quick="$netns busybox-static:busybox runc crun e2fsprogs:mkfs.ext4 curl jq netcat-openbsd:nc conntrack iptables ca-certificates: git
+  man-db:man python3 php-cli:php php-curl: php-sqlite3: openvswitch-switch:ovs-vsctl bird2:bird"
+tests="$common $quick protobuf-compiler:protoc gcc libc6-dev: debootstrap systemd-container:systemd-nspawn systemd:systemctl
+  apparmor:apparmor_parser prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix
+  gammu-smsd rpm php-mysql: frr:vtysh wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz
+  liblzo2-2: rrdtool strace keepalived"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
 command -v npm > /dev/null || tests="$tests nodejs:node npm"
-bench="$common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset nsd rsyslog:rsyslogd bsdutils:logger socat"
+bench="$netns $common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset nsd rsyslog:rsyslogd bsdutils:logger socat"
 # If Docker's own packages are installed, they are used: Debian's package would conflict with them.
 command -v dockerd > /dev/null || bench="$bench docker.io:dockerd"
 
 case ${1:-} in
   netns) want=$netns ;;
-  qemu) want=$qemu ;;
+  qemu) want="$netns $qemu" ;;
+  quick) want=$quick ;;
   test) want=$tests ;;
   bench) want=$bench ;;
-  *) sed -n '2,8p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
+  *) sed -n '2,9p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
 esac
 
 has_program() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs every fuzz target for a time (10s) or a number of inputs (20000x). Stops at the first crash and leaves the input in testdata/fuzz,
-# where it becomes a test. make test-all limits the number of inputs and not the time, because before Go 1.27 a run that is limited by time
+# where it becomes a test. make release-check limits the number of inputs and not the time, because before Go 1.27 a run that is limited by time
 # can fail without a bad input, if a worker is busy at its end (go.dev/issue/75804).
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -9,3 +9,8 @@ case ${GOFLAGS:-} in
 esac
 export CGO_ENABLED=0
 export GORACE=atexit_sleep_ms=0 # or each command with the race detector takes a second longer
+
+# Programs that run only briefly are compiled without optimization, which halves the time. The standard library is in the cache already.
+unoptimized() { GOFLAGS="$GOFLAGS '-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false" "$@"; }
+# The same saving for an earlier release, whose agents must keep up with the others. Most of its dependencies are in the cache already.
+without_inlining() { GOFLAGS="$GOFLAGS '-gcflags=github.com/palisade/palisade/...=-dwarf=false -l'" "$@"; }

@@ -16,7 +16,7 @@ module=$(go list -m)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-apidiff=$(go -C test/tools tool -n apidiff)
+apidiff=$(unoptimized go -C test/tools tool -n apidiff)
 
 # A type that has moved below internal keeps its name as an alias, so programs notice nothing. But apidiff takes it for another type, and
 # does not look into it. So without_moves leaves out these reports, and moved_types compares such types with their new packages.
@@ -43,20 +43,20 @@ moved_types() {
 		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")
 		[ -d "$source/$before" ] || continue
 		names=$(sed -nE "s/^type ([A-Z]\w*)(.* =)? ${now##*/}\..*/\1/p" "$public"/*.go | paste -sd'|')
-		(cd "$source" && "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
+		(cd "$source" && without_inlining "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
 		"$apidiff" -allow-internal -incompatible "$work/moved" "$module/$now" | sed -E "s|$module/||g" |
 			sed -nE "/^- \w+: removed$/d; s#^- (\(?\*?($names)\b)#$public.\1#p"
 	done
 }
 
 go_names() { # apidiff leaves out packages below internal. fsm.Format and wire.Kinds grow by design
-	(cd "$source" && "$apidiff" -m -w "$work/api" "$module")
+	(cd "$source" && without_inlining "$apidiff" -m -w "$work/api" "$module")
 	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
 		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds): value changed/d' || { cat "$work/log" >&2; return 1; }
 }
 
 http_api() { # documents up to 0.6 lack the maximum of 16-bit fields, although larger values were refused
-	"$(go -C test/tools tool -n oasdiff)" breaking --severity-levels test/tools/oasdiff-levels.txt --format singleline --color never \
+	"$(unoptimized go -C test/tools tool -n oasdiff)" breaking --severity-levels test/tools/oasdiff-levels.txt --format singleline --color never \
 		"$source/docs/openapi.json" docs/openapi.json | sed -nE 's/^(error|warning) at .*, in API (.*\[[a-z-]+\])\..*/\2/p' |
 		sed '/ max was set to `65535\.00` /d'
 }

@@ -4,12 +4,24 @@
 begin_report() { # NAME: sets $results to an empty directory for the output of this run, and records the CPU pressure there
 	results=$PWD/.cache/test-$1
 	rm -rf "$results" && mkdir -p "$results" && touch "$results/failures" || return
-	gotestsum=$(go -C test/tools tool -n gotestsum) || return
+	gotestsum=$(unoptimized go -C test/tools tool -n gotestsum) || return
 	export PALISADE_EVIDENCE=$PWD/.cache/evidence/$1-$(date +%Y%m%d-%H%M%S)
 	(while kill -0 $$ && read -r line < /proc/pressure/cpu; do
 		echo "$(date +%T) $line"
 		sleep 5
 	done > "$results/cpu-pressure" 2> /dev/null &)
+}
+
+show_progress() { # until it is killed: prints every 30 s how many tests have passed, and which stages still run
+	local log running passed
+	while sleep 30 > /dev/null 2>&1; do
+		running=
+		for log in "$results"/*.log; do
+			[ -e "${log%.log}.result" ] || running+=" $(basename "$log" .log)"
+		done
+		passed=$(cat "$results"/*.json 2> /dev/null | grep -c '"Action":"pass".*"Test":"[^/"]*"')
+		echo "  $SECONDS s: $passed tests have passed; running:$running"
+	done
 }
 
 gotest() { # ARGUMENT...: runs go test. Prints a line for each package, and then the tests that failed or were skipped, with their output

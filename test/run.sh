@@ -3,13 +3,13 @@
 #
 #   test/run.sh check            no root: format, vet, the tests that need no root
 #   test/run.sh changed          no root: of these tests, those of changed packages and their importers
-#   test/run.sh test             as root: what a change is likely to break, on real fleets
+#   test/run.sh test             as root: the packages' quick tests, and a real fleet for each part of the product
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
 #   test/run.sh platforms        as root: the conformance suite on every platform
 #   test/run.sh soak             as root: a hoster's fleet under faults
 #   test/run.sh storms           as root: the long forms of tests that are short in the other tiers
-#   test/run.sh test fleet qemu  only these stages, one after the other, with their output as it comes
+#   test/run.sh rest fleet qemu  only these stages, one after the other, with their output as it comes
 #
 # A tier compiles first. Then tests with a fleet, a browser or QEMU share the machine through one pool. Beside them, JOBS of the other stages
 # run at a time (default: one for each core); JOBS=1 runs all stages in turn. A stage that fails does not stop the others.
@@ -43,6 +43,7 @@ fi
 
 . test/goenv.sh
 export PALISADE_BINARY=$PWD/bin/palisade
+echo "compiling the test runner"
 begin_report "$tier" || exit
 trap 'trap - TERM; kill 0' INT TERM
 
@@ -65,7 +66,12 @@ stage() { # NAME: runs the stage, prints its result and time, and writes the res
 	[ "$code" = 0 ] || [ "$jobs" = 1 ] || reasons "$results/$1.log" | sed 's/^/    /'
 }
 
-[ $# != 0 ] || ! needs_root || stage compile
+[ $# != 0 ] || ! needs_root || jobs=1 stage compile # with its output as it comes
+if [ "$jobs" != 1 ]; then
+	show_progress &
+	progress=$!
+	disown
+fi
 for name in "${queue[@]}"; do
 	if [[ " $alone " = *" $name "* ]]; then
 		stage "$name"
@@ -85,6 +91,7 @@ done
 	wait
 )
 wait
+[ -z "${progress:-}" ] || kill "$progress"
 slowest
 end_report
 count() { cat "$results"/*.result | grep -c "^$1"; }

@@ -5,22 +5,30 @@
 declare -A tiers=(
 	[check]="format vet rootless"
 	[changed]="changed"
-	[test]="fleet qemu browser kernel system unit generated format"
-	[rest]="race storm slow_platforms slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel lint slow fuzz web promises workflow vuln"
-	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_promises"
+	[test]="smoke kernel system unit format"
+	[rest]="race storm slow_platforms fleet slow_fleet slow_parallel browser slow_browser networks package qemu slow_qemu slow_kernel rigs"
+	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_promises fuzz"
 	[platforms]="platforms"
 	[soak]="soak"
 	[storms]="moves"
 )
+tiers[rest]+=" lint slow web promises next_format generated workflow vuln"
 # The tests of these stages wait for slots in the machine's pool (internal/testutil/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
-pooled+=" slow_platforms"
+pooled+=" slow_platforms smoke rigs"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
 alone="race storm release_fleet release_soak platforms soak"
 skipped=75
 
-# The beginning of a test's name says its tier. The timeout is only for tests that hang. It is long, because it includes the wait for slots.
+# Of the tests in ./test, make test runs these: real agents and packets for each part of the product, and those that need no fleet.
+smoke_tests='ABlockedGuestMigrates|KillingAgentsOpensNothing|AFailoverKeepsWrites'
+smoke_tests+='|ASpammerLosesItsMailPortsAndNothingElse|AGuestMovesToAnotherSubnet|AnAppRunsOnMachinesOfOthers'
+smoke_tests+='|DataOfEveryRelease|ExceptionsOfRelease06BecomeExemptions|EverySecurityPromiseNamesItsTests'
+smoke_tests+='|RoomsImportOnlyWhatTheyMay|ThirdPartyTypesStayWithTheirAdapter|TheSoakResumes'
+
+# Otherwise, the beginning of a test's name says its tier.
+# The timeout is only for tests that hang. It is long, because it includes the wait for slots.
 isolated() { gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=60m "$@"; }
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
 slower() { isolated -run=^TestSlow "$@"; }
@@ -28,13 +36,17 @@ for_release() { isolated -run=^TestRelease "$@"; }
 by_pool=-parallel=100 # the pool limits how many tests run, not go test
 
 fleet="./test ./test/soak/..."
-kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/... ./test/matrix"
+kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/..."
+rigs="./test/matrix ./test/bench/... ./test/isolation ./test/readme ./test/platforms"
 qemu=./test/qemu
 networks=./test/networks
 browser="./test/chromium ./test/browser"
 debian=./test/debian
 platforms=./test/platforms/...
-without_fleet() { go list ./... | grep -vxF "$(go list $fleet $kernel $qemu $networks $browser $debian $platforms)"; }
+without_fleet() { # only packages with tests
+	go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... |
+		grep -vxF "$(go list $fleet $kernel $rigs $qemu $networks $browser $debian $platforms)"
+}
 # Of the packages without a fleet, those whose tests use internal/testutil/testenv need root or other programs. The others are pure.
 impure() {
 	go list -test -f '{{.ImportPath}} {{join .Deps " "}} ' $(without_fleet) | sed -n 's|^\([^ ]*\)\.test .*/internal/testutil/testenv .*|\1|p'
@@ -59,10 +71,14 @@ without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|Ev
 without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
 without_race+='|AgainstModel|AgainstItsModel|^TestPrefixSet|OldCommandsMakeNothingNew|^Test(Objects|Lists)AreBounded|TheAuditTellsEverything'
 without_race+='|ManyBlocksOnAList|AYearWithoutAnAdmin|ACrashAfterEveryWrite|ACrashDuringTheRepair'
-without_race+='|AlwaysMatchTheirExemptions|AnUpgradeToExemptions|AsLongAsTheyWereTold'
+without_race+='|AlwaysMatchTheirExemptions|AnUpgradeToExemptions|AsLongAsTheyWereTold|StrangersAtThe|SlowStolen|HundredPeers'
 # These run their own program in a container, which has no C library for the race detector.
 without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
+# Slow tests run once, and without the race detector. But those of these packages are about concurrency, so they run with it.
+slow_with_race() { slow_tests cluster agent/trail feature/record | grep -vE "$without_race"; }
 
+slow_tests() { find "$@" -maxdepth 1 -name '*_test.go' -exec grep -ho '^func TestSlow\w*' {} + | cut -c6-; } # DIRECTORY...
+any_of() { echo "^($(paste -sd '|'))\$"; } # turns lines with names of tests into a pattern for go test
 having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
 	local prefix=$1 dir
 	shift
@@ -74,16 +90,19 @@ having() { # PREFIX PACKAGE...: prints the packages that have a test with this p
 # A whole tier compiles what its tests need before the first one starts, so that no fleet competes with the compiler.
 compile() {
 	case $tier in
-	test) go list -export -test ./... > /dev/null && previous 1p ;;
+	test) compile_tests "the tests" ./test $kernel $(without_fleet) ;;
 	rest)
-		go list -export -test ./... > /dev/null && upgrade_builds &&
-			race_agent && CGO_ENABLED=1 go list -race -export -test $(raced) > /dev/null
+		local installer
+		deploy/install-deps.sh test &
+		installer=$!
+		compile_tests "the tests" ./... && previous 1p && wait $installer && # the race detector needs gcc
+			race_agent && CGO_ENABLED=1 compile_tests "the tests with the race detector" -race $(raced)
 		;;
-	release) previous p ;;
+	release) previous p && deploy/compile.sh "the next format" go list -v -export -tags nextformat ./cmd/palisade ;;
 	soak | storms) race_agent ;;
 	esac
 }
-upgrade_builds() { previous 1p && go list -export -tags nextformat ./cmd/palisade > /dev/null; } # the versions that upgrade tests run
+compile_tests() { deploy/compile.sh "$1" go list -v -export -test "${@:2}"; } # WHAT PACKAGE...
 race_agent() { make -s --no-print-directory build-race; }
 
 format() {
@@ -100,10 +119,8 @@ changed() { # those of rootless that a change since BASE can affect
 	[ -n "$packages" ] || { echo "no package has changed since $base"; return; }
 	short $packages
 }
-unit() { # Go's cache has the results of packages that did not change
-	gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure) || return
-	gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm # in a build that knows one more format
-}
+unit() { gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure); } # Go's cache has the results of packages that did not change
+next_format() { gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm; } # in a build that knows one more format
 system() { # their results depend on the kernel and on other programs, so they are never taken from the cache
 	quick -p 3 $(impure) || return # many of these tests wait, so more packages run than there are cores
 	[ "$(nproc)" -gt 1 ] || { echo "this machine has one core: how packets are spread over cores was not tested"; return $skipped; }
@@ -116,7 +133,15 @@ in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which o
 }
 generated() { in_copy generated go generate ./...; } # checks that the committed generated files match their sources
 
-fleet() { previous 1p && quick $by_pool $fleet; }
+smoke() {
+	local name
+	for name in ${smoke_tests//|/ }; do
+		grep -q "^func Test$name(" test/*_test.go || { echo "test/stages.sh names Test$name, which does not exist"; return 1; }
+	done
+	isolated $by_pool -run "^Test($smoke_tests)\$" ./test
+}
+fleet() { previous 1p && isolated $by_pool -skip "^Test(Slow|Release)|^Test($smoke_tests)\$" $fleet; }
+rigs() { quick -p 1 $rigs; }
 kernel() { quick -p 1 $kernel; }
 qemu() { quick $qemu; }
 browser() { quick -p 1 $browser; }
@@ -127,7 +152,8 @@ previous() { # LINES: builds the releases in these lines of test/previous, given
 	for commit in $(sed -n "$1" test/previous); do
 		binary=$PWD/.cache/palisade-$commit
 		[ -x "$binary" ] || { source=$(test/source-of.sh "$commit") &&
-			go -C "$source" build -ldflags "-s -w -X main.version=${commit:0:7}" -o "$binary" ./cmd/palisade; } || return
+			without_inlining deploy/compile.sh "the release ${commit:0:7}" \
+				go -C "$source" build -v -ldflags "-s -w -X main.version=${commit:0:7}" -o "$binary" ./cmd/palisade; } || return
 		PALISADE_PREVIOUS+=${PALISADE_PREVIOUS:+:}$binary
 	done
 	export PALISADE_PREVIOUS
@@ -140,10 +166,12 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() { CGO_ENABLED=1 isolated -race -p 3 -skip "^Test(Slow|Release)|$without_race" $(raced); }
-slow() { slower $(having TestSlow $(without_fleet)); }
+race() {
+	CGO_ENABLED=1 isolated -race -p 3 -skip "^TestRelease|$without_race|$(slow_tests $(raced) | grep -vxF "$(slow_with_race)" | any_of)" $(raced)
+}
+slow() { slower -p 3 -skip "$(slow_with_race | any_of)" $(having TestSlow $(without_fleet) ./test/isolation); }
 fuzz() { nice test/fuzz.sh 2000x; }
-workflow() { go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
+workflow() { unoptimized go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
 promises() { promises_of 1p; } # the last release has kept those of the earlier ones
 release_promises() { promises_of '1d;$!p'; }
@@ -161,10 +189,10 @@ platforms() { isolated -p 1 $platforms; }
 slow_fleet() { previous 1p && slower ./test -skip "$(slow_parallel_tests)"; }
 slow_parallel() { previous 1p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
 slow_parallel_tests() {
-	echo "^($(grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | paste -sd '|'))\$"
+	grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | any_of
 }
 storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
-slow_kernel() { slower -p 1 $(having TestSlow $kernel); }
+slow_kernel() { slower -p 1 $(having TestSlow $kernel ./test/matrix); }
 networks() { isolated $by_pool $networks; }
 slow_qemu() { slower $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
@@ -181,7 +209,7 @@ browser_half() { # 1 or 2
 	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
 }
 
-release_build() { for_release $(having TestRelease $(without_fleet) $debian) -skip=^TestReleaseTheDemo; }
+release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
 release_demo() { for_release ./test/readme; }
 release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }

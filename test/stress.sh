@@ -43,7 +43,7 @@ fi
 export PALISADE_TEST_STRICT=1 PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/palisade}
 begin_report stress && mkdir "$results/programs" && touch "$results/passed" || exit
 trap 'trap - TERM; kill 0' INT TERM
-! grep -q '^./test ' <<< "$tests" || upgrade_builds || exit
+! grep -q '^./test ' <<< "$tests" || previous 1p || exit
 ! grep -q '^./test/browser ' <<< "$tests" || node_modules > /dev/null || exit
 
 timed_out=124

@@ -24,7 +24,7 @@ func releases(t *testing.T) []string {
 	t.Helper()
 	list := filepath.SplitList(os.Getenv("PALISADE_PREVIOUS"))
 	if len(list) == 0 {
-		testenv.Skip(t, "needs the builds of earlier releases in PALISADE_PREVIOUS, which make test sets")
+		testenv.Skip(t, "needs the builds of earlier releases in PALISADE_PREVIOUS, which make test-all sets")
 	}
 	return list
 }

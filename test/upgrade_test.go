@@ -109,11 +109,11 @@ func (l *lab) setting(t *testing.T, node string, maxVMs uint64) error {
 	return err
 }
 
-// TestSlowARollingUpgrade replaces one agent after the other by a build with a new format, while blocks are written and packets are sent.
+// TestReleaseARollingUpgrade replaces each agent in turn by a build with a new format, while blocks are written and packets are sent.
 // New settings are refused until the upgrade is final. No packet of a blocked guest passes, none of the others is lost, and no write fails.
 // Then one node returns to the old build. It stops at the first entry that it can't read, continues to enforce what it has, and reports
 // that.
-func TestSlowARollingUpgrade(t *testing.T) {
+func TestReleaseARollingUpgrade(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{GuestsPerNode: 2})
 	next := nextBuild(t)
