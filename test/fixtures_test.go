@@ -29,6 +29,7 @@ import (
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/apps"
+	"github.com/palisade/palisade/feature/billing"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/report"
 	"github.com/palisade/palisade/feature/sense"
@@ -37,6 +38,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/filestore"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead
@@ -132,7 +134,7 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 func TestExceptionsOfRelease06BecomeExemptions(t *testing.T) {
 	store, _ := openFixtureData(t, "fixtures/0.6")
 	before := store.View()
-	finish, err := fsm.MarshalCommand(fsm.Command{Time: before.Time(), Op: fsm.FinishUpgrade{Format: fsm.Format}})
+	finish, err := fsmtest.Marshal(fsm.Command{Time: before.Time(), Op: fsm.FinishUpgrade{Format: fsm.Format}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,6 +243,11 @@ func (a releaseAnswers) compareExemptionsAndGoneVMs(t *testing.T, api fixtureAPI
 	}
 	if a.Answers["/v1/exemptions"] != nil {
 		fields["/v1/exemptions"] = []string{"items"}
+	}
+	if a.Answers["/v1/billing/services"] != nil { // from 0.7 on
+		fields["/v1/billing/services"] = []string{"items"}
+		fields["/v1/vms?archived=true"] = []string{"items.id", "items.original_id", "items.owner", "items.archived_at"}
+		fields["/v1/blocks?state=all&reason=attack"] = []string{"items.target", "items.state", "items.ends_at", "items.lifted_at"}
 	}
 	for path := range a.Answers {
 		if gone, ok := strings.CutPrefix(path, "/v1/vms/"); ok {
@@ -396,7 +403,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	addToken := fsm.Batch{Ops: []fsm.Op{
 		fsm.CreateToken{Name: "test", Scope: fsm.ScopeAdmin, Hash: sha256.Sum256([]byte(fixtureToken))}, fsm.TouchToken{Name: "test"},
 	}}
-	entry, err := fsm.MarshalCommand(fsm.Command{Actor: "unix:0", Time: time.Now(), Format: store.View().Writes(), Op: addToken})
+	entry, err := fsmtest.Marshal(fsm.Command{Actor: "unix:0", Time: time.Now(), Format: store.View().Writes(), Op: addToken})
 	if err == nil {
 		_, err = store.ApplyBatch([]fsm.Entry{{Index: store.View().Index() + 1, Data: entry}})
 	}
@@ -409,7 +416,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	options := httpapi.Options{Backend: f}
 	for id, dir := range map[string]string{"node-1": data, "node-2": t.TempDir(), "node-3": t.TempDir()} {
 		f.Peers[id].Answers = map[string]fsm.Answerer{}
-		for _, each := range []feature.Feature{allvms.New(), answer.New(), apps.New(), quota.New(), report.New(), sense.New()} {
+		for _, each := range []feature.Feature{allvms.New(), answer.New(), apps.New(), billing.New(), quota.New(), report.New(), sense.New()} {
 			parts := each.New(featuretest.Node(f, feature.Node{ID: id, DataDir: dir}))
 			maps.Copy(f.Peers[id].Answers, parts.Answers)
 			if id == "node-1" {
