@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestReportsCountWhatGatesDiscard: the report of a gate on an account counts the packets that were discarded for all VMs of the account.
@@ -22,7 +23,7 @@ func TestReportsCountWhatGatesDiscard(t *testing.T) {
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate}, fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Kind: fsm.Gate},
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}},
 	} {
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

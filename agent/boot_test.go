@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
@@ -99,7 +100,7 @@ func savedList(t *testing.T) *enforce.Lists {
 	}
 	store := fsm.NewStore()
 	for i, op := range append(ops, fsm.CommitList{Upload: "u"}, fsm.AddBlock{Target: fsm.Target{List: "feed"}, Reason: "abuse"}) {
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "test", Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Now(), Actor: "test", Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

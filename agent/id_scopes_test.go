@@ -10,6 +10,7 @@ import (
 
 func TestWhichScopesANodeReports(t *testing.T) {
 	state := fsmtest.New(t)
+	state.Format = 8 // the last one without scopes
 	r := registrarOf(state)
 	r.cfg.Node.ID, r.cfg.Inventory.Driver, r.cfg.Inventory.Proxmox.Dir = "n1", "proxmox", t.TempDir()
 	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func newTestPager(t *testing.T, port uint16) (*pager, func(fsm.Op)) {
@@ -26,7 +27,7 @@ func newTestPager(t *testing.T, port uint16) (*pager, func(fsm.Op)) {
 	})
 	apply := func(op fsm.Op) {
 		t.Helper()
-		data, err := fsm.MarshalCommand(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

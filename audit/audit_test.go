@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // chain returns n lines of the state machine, one for each day.
@@ -19,7 +20,7 @@ func chain(tb testing.TB, n int) [][]byte {
 	tb.Helper()
 	s := fsm.NewStore()
 	for i := range n {
-		data, err := fsm.MarshalCommand(fsm.Command{
+		data, err := fsmtest.Marshal(fsm.Command{
 			Actor: "token:a", Time: day(i), Op: fsm.PutAccount{ID: "acct", Note: fmt.Sprint("note ", i)},
 		})
 		if err != nil {

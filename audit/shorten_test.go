@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // flood returns the lines of an attack: a node and a customer write many long records, and sometimes a member of staff changes something.
@@ -28,7 +29,7 @@ func flood(tb testing.TB, n int) [][]byte {
 		if i%50 == 0 {
 			c.Actor, c.Op = "user:ann", fsm.PutAccount{ID: "acct", Note: fmt.Sprint("note ", i)}
 		}
-		data, err := fsm.MarshalCommand(c)
+		data, err := fsmtest.Marshal(c)
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const canary = "seal-key-canary-0123456789abcdef"
@@ -22,7 +23,7 @@ func state(t testing.TB) *fsm.View {
 		fsm.DeclareVM{ID: "vm1", Name: "web", Owner: "alice"},
 		fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Reason: "abuse"},
 	} {
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(i+1), 0), Actor: "token:test", Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(i+1), 0), Actor: "token:test", Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,6 +75,7 @@ func TestBackupPassesOnToAPassphrase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	keep.list[0].(*age.ScryptRecipient).SetWorkFactor(4) // the default takes a second for each attempt
 	var file bytes.Buffer
 	c, err := Pass(&file, keep, bytes.NewReader(sent.Bytes()), courier)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // fleet is a state machine with its change feed, as on a node.
@@ -31,7 +32,7 @@ func newFleet(t testing.TB) *fleet {
 func (f *fleet) apply(ops ...fsm.Op) []fsm.Result {
 	f.t.Helper()
 	f.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(f.index), 0), Actor: "token:test", Op: fsm.Batch{Ops: ops}})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(f.index), 0), Actor: "token:test", Op: fsm.Batch{Ops: ops}})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -12,12 +12,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
+
+const lastFormatWithoutExemptions = 12
 
 // unblockModel follows four blocks that each cover the same four VMs: one on their account, one on their network, and two on a list.
 type unblockModel struct {
 	t        *rapid.T
+	format   uint32
 	store    *fsm.Store
 	now      time.Time
 	compiler *Compiler
@@ -37,9 +41,9 @@ func modelAddress(vm int) netip.Prefix {
 }
 
 func (m *unblockModel) apply(op fsm.Op) bool {
-	command := fsm.Command{Time: m.now, Actor: "test", Op: op}
+	command := fsm.Command{Time: m.now, Actor: "test", Op: op, Format: m.format}
 	_, events := m.store.View().Try(command)
-	data, err := fsm.MarshalCommand(command)
+	data, err := fsmtest.Marshal(command)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -54,6 +58,17 @@ func (m *unblockModel) apply(op fsm.Op) bool {
 	return res[0].Err == nil
 }
 
+// free sets the end of a VM's exception from a block. An exemption is from the list, and so from both blocks on it.
+func (m *unblockModel) free(block, vm int, until time.Time) {
+	if m.blocks[block].lifted {
+		return
+	}
+	m.blocks[block].freeUntil[vm] = until
+	if onList := block >= 2; onList && m.format > lastFormatWithoutExemptions {
+		m.blocks[2].freeUntil[vm], m.blocks[3].freeUntil[vm] = until, until
+	}
+}
+
 func (m *unblockModel) step() {
 	i, vm := rapid.IntRange(0, 3).Draw(m.t, "block"), rapid.IntRange(0, 3).Draw(m.t, "vm")
 	id, b := fmt.Sprint("b", i+1), &m.blocks[i]
@@ -61,18 +76,19 @@ func (m *unblockModel) step() {
 	if i == 0 {
 		only[0] = fsm.Target{VM: fmt.Sprint("vm-", vm)}
 	}
-	until, before := m.now.Add(time.Duration(rapid.IntRange(1, 4).Draw(m.t, "hours"))*time.Hour), *b
+	until, before := m.now.Add(time.Duration(rapid.IntRange(1, 4).Draw(m.t, "hours"))*time.Hour), m.blocks
 	op := fsm.Unblock{ID: id}
 	switch rapid.SampledFrom([]string{"except", "except", "pause", "wait", "resume", "lift"}).Draw(m.t, "step") {
 	case "except":
-		op.Only, op.Until, b.freeUntil[vm] = only, until, until
+		op.Only, op.Until = only, until
+		m.free(i, vm, until)
 	case "pause":
 		op.Until, b.returns = until, until
 	case "lift":
 		b.lifted = true
 	case "resume":
 		m.apply(fsm.ResumeBlock{ID: id, Only: only})
-		b.freeUntil[vm] = time.Time{}
+		m.free(i, vm, time.Time{})
 		return
 	case "wait":
 		m.now = m.now.Add(time.Hour)
@@ -83,12 +99,12 @@ func (m *unblockModel) step() {
 		}
 		return
 	}
-	if accepted := m.apply(op); accepted == before.lifted {
+	if accepted := m.apply(op); accepted == before[i].lifted {
 		m.t.Fatalf("%+v: accepted %v", op, accepted)
 	}
-	if !before.lifted && rapid.IntRange(0, 3).Draw(m.t, "undo") == 0 {
+	if !before[i].lifted && rapid.IntRange(0, 3).Draw(m.t, "undo") == 0 {
 		m.apply(fsm.UndoUnblock{ID: id})
-		*b = before
+		m.blocks = before
 	}
 }
 
@@ -118,10 +134,17 @@ func (m *unblockModel) check(vm int) {
 	}
 }
 
-func TestUnblockingAgainstModel(t *testing.T) {
+func TestUnblockingAgainstModel(t *testing.T) { checkUnblocking(t, fsm.Format) }
+
+// A fleet uses the exceptions of 0.6 until its upgrade is final.
+func TestUnblockingWithoutExemptionsAgainstModel(t *testing.T) {
+	checkUnblocking(t, lastFormatWithoutExemptions)
+}
+
+func checkUnblocking(t *testing.T, format uint32) {
 	proptest.Check(t, func(t *rapid.T) {
 		m := &unblockModel{
-			t: t, store: fsm.NewStore(), now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC),
+			t: t, format: format, store: fsm.NewStore(), now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC),
 			compiler: NewCompiler(), lists: &Lists{}, listed: map[ListElement]bool{},
 		}
 		network := netip.MustParsePrefix("203.0.113.0/25")

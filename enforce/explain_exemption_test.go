@@ -22,7 +22,7 @@ func TestExplainNamesExemptions(t *testing.T) {
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Direction: fsm.In},
 		fsm.GrantExemption{Subject: fsm.Target{VM: "vm-1"}, From: fsm.Cause{Reason: fsm.ReasonManual}, Duration: time.Hour},
 	} {
-		view = view.After(fsm.Command{Time: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), Actor: "test", Op: op})
+		view = view.After(fsm.Command{Time: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), Actor: "test", Op: op, Format: fsm.Format})
 	}
 	got := Explain(view, Local{}, fsm.Packet{Src: exempt.Addr()}).Guards
 	for _, effect := range []string{"pauses block b1", "leaves it out of block b2", "leaves it out of block b3"} {

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
@@ -103,7 +104,7 @@ func TestExplainIsWhatIsCompiled(t *testing.T) {
 				see.NICs = own(see.ID, see.NICs)
 				op = see
 			}
-			data, err := fsm.MarshalCommand(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
+			data, err := fsmtest.Marshal(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -146,7 +147,7 @@ func TestExplain(t *testing.T) {
 	do := func(op fsm.Op) fsm.Result {
 		t.Helper()
 		index++
-		data, err := fsm.MarshalCommand(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Actor: "token:a", Time: time.Unix(1000, 0), Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

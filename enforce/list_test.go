@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
@@ -23,7 +24,7 @@ type listFleet struct {
 
 func (f *listFleet) do(t *rapid.T, op fsm.Op) fsm.Result {
 	f.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1_700_000_000, 0), Actor: "test", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1_700_000_000, 0), Actor: "test", Op: op})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -77,7 +77,7 @@ func TestTheAuditTellsEverything(t *testing.T) {
 		refused := 0
 		for i := range rapid.IntRange(1, 60).Draw(t, "entries") {
 			ops := rapid.SliceOfN(rapid.OneOf(genOp(i), genFleetOp(uint64(i+1))), 1, 4).Draw(t, "ops")
-			data, err := MarshalCommand(Command{Actor: "token:a", Time: time.Unix(int64(1_700_000_000+i), 0), Op: Batch{Ops: ops}})
+			data, err := marshal(Command{Actor: "token:a", Time: time.Unix(int64(1_700_000_000+i), 0), Op: Batch{Ops: ops}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -32,7 +32,7 @@ func declare(vm, owner string, host int) DeclareVM {
 func (d *desk) do(actor string, op Op) Result {
 	d.t.Helper()
 	d.now = d.now.Add(time.Second)
-	data, err := MarshalCommand(Command{Time: d.now, Actor: actor, Op: op, Format: d.format})
+	data, err := marshal(Command{Time: d.now, Actor: actor, Op: op, Format: d.format})
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -62,6 +62,7 @@ func (m *model) objectOp(op Op) Result {
 func TestObjectsAreBounded(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
+	log.format = 7 // later formats have the same check, with a limit that takes far longer to reach
 	var ops []Op
 	for i := range MaxObjects {
 		if ops = append(ops, PutObject{Kind: "incident", ID: strconv.Itoa(i)}); len(ops) == MaxBatchOps {

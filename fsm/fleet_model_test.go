@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/internal/testutil/proptest"
@@ -421,7 +419,7 @@ func TestTheFleetAgainstItsModel(t *testing.T) {
 			if i == 0 && rapid.IntRange(0, 9).Draw(t, "formed") > 0 {
 				op = forming()
 			}
-			data, err := MarshalCommand(Command{Time: at, Actor: "a", Op: op})
+			data, err := marshal(Command{Time: at, Actor: "a", Op: op})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -466,7 +464,7 @@ func (m *fleetModel) compare(t *rapid.T, v *View) {
 	for token := range v.JoinTokens() {
 		tokens[token.ID] = *token
 	}
-	if diff := cmp.Diff([]any{m.fleet, m.nodes, m.tokens}, []any{fleet, nodes, tokens}, cmpopts.EquateEmpty()); diff != "" {
+	if diff := difference(m.fleet, fleet) + difference(m.nodes, nodes) + difference(m.tokens, tokens); diff != "" {
 		t.Fatalf("(-model +view)\n%s", diff)
 	}
 }

@@ -16,7 +16,7 @@ func forming() FormFleet {
 func admission(id string) Admission {
 	return Admission{
 		ID: id, Address: id + ":7701", Gossip: "192.0.2." + id[1:] + ":7702", KeyHash: [32]byte{id[1]},
-		NotAfter: time.Unix(1_800_000_000, 0),
+		NotAfter: time.Unix(1_800_000_000, 0), Format: Format,
 	}
 }
 

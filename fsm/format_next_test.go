@@ -7,6 +7,7 @@ import "testing"
 func TestANewOpNeedsAFinishedUpgrade(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
+	log.format = Format - 1
 	log.ok(t, forming())
 	op := PutSettings{Settings: Settings{MaxVMs: 7}}
 	for _, format := range []uint32{Format - 1, Format} {

@@ -36,7 +36,7 @@ func sampleOps() []Op {
 // TestFormatOfTheLog: the state and its snapshots have the highest format that an entry of the log has needed. A build that does not read
 // this format must refuse the snapshot.
 func TestFormatOfTheLog(t *testing.T) {
-	s := sample(t)
+	s := sampleInFormat(t, 1)
 	if f := s.View().Format(); f != 1 {
 		t.Fatalf("the format is %d", f)
 	}
@@ -56,6 +56,7 @@ func TestFormatOfTheLog(t *testing.T) {
 func TestReadableNamesWhoIsBehind(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
+	log.format = 1
 	log.ok(t, PutNode{Node{ID: "old", Version: "v0.9", Format: 1}})
 	log.ok(t, PutNode{Node{ID: "mute"}})
 	log.ok(t, PutNode{Node{ID: "new", Format: 7}})
@@ -96,16 +97,21 @@ func TestNothingNewBeforeTheFinish(t *testing.T) {
 	} {
 		s := NewStore()
 		log := newLog(s)
-		log.ok(t, forming())
+		log.format = 1
+		form := forming()
+		form.Node.Format = 1
+		log.ok(t, form)
 		for _, id := range []string{"n2", "n3"} {
 			log.ok(t, creating("t"+id[1:], id))
-			log.ok(t, admitting("t"+id[1:], id))
+			admit := admitting("t"+id[1:], id)
+			admit.Node.Format = 1
+			log.ok(t, admit)
 		}
 		announce := func(id string, format uint32) {
 			t.Helper()
 			log.format = s.View().Writes() // as the leader does
 			log.ok(t, PutNode{Node{ID: id, Format: format}})
-			log.format = 0
+			log.format = 1
 		}
 		for _, id := range []string{"n1", "n2", "n3"} {
 			announce(id, from)

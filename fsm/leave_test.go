@@ -137,7 +137,7 @@ func TestANewEpochMeansNothingOld(t *testing.T) {
 	ca := nextCA("c2")
 	ca.Cross = nil
 	restored := BeginEpoch{
-		Fleet: "f1", Epoch: 3, How: EpochRestored, Node: "n4", Admit: &Admission{ID: "n4", Address: admission("n1").Address,
+		Fleet: "f1", Epoch: 3, How: EpochRestored, Node: "n4", Admit: &Admission{ID: "n4", Format: Format, Address: admission("n1").Address,
 			Gossip: "192.0.2.4:7702", KeyHash: [32]byte{44}},
 		CA: &ca, GossipKeys: []GossipKey{{ID: "g1", SealedKey: []byte("again"), State: GossipKeyPrimary}},
 	}

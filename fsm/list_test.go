@@ -197,7 +197,7 @@ func TestListsAgainstModel(t *testing.T) {
 		lists := map[string]slowSet{}
 		do := func(op Op) Result {
 			log.index++
-			data, err := MarshalCommand(Command{Time: log.time, Actor: "token:test", Op: op})
+			data, err := marshal(Command{Time: log.time, Actor: "token:test", Op: op})
 			if err != nil {
 				t.Fatal(err)
 			}

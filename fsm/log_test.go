@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +16,7 @@ type log struct {
 	actor  string
 	from   string // address of the caller
 	key    string // of the next command only
-	format uint32 // see Command.Format
+	format uint32 // of new entries; 0 for the current one
 }
 
 func newLog(stores ...*Store) *log {
@@ -78,9 +79,15 @@ func (l *log) refusedSaying(tb testing.TB, op Op, code Code, field, detail strin
 	}
 }
 
+// marshal is fsmtest.Marshal, which this package can't import: it writes the current format unless c.Format asks for an older one.
+func marshal(c Command) ([]byte, error) {
+	c.Format = cmp.Or(c.Format, Format)
+	return MarshalCommand(c)
+}
+
 func encode(tb testing.TB, c Command) []byte {
 	tb.Helper()
-	b, err := MarshalCommand(c)
+	b, err := marshal(c)
 	if err != nil {
 		tb.Fatalf("marshal %+v: %v", c, err)
 	}

@@ -41,7 +41,6 @@ func TestAJoinTokenAdmitsARemoteNode(t *testing.T) {
 	token.Remote = true
 	l.ok(t, token)
 	admission := admitting("t2", "n2")
-	admission.Node.Format = Format
 	if !l.ok(t, admission).Node.Remote {
 		t.Error("the node is not remote")
 	}

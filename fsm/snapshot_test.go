@@ -12,10 +12,13 @@ import (
 )
 
 // sample returns a state with some objects of every kind.
-func sample(tb testing.TB) *Store {
+func sample(tb testing.TB) *Store { return sampleInFormat(tb, Format) }
+
+func sampleInFormat(tb testing.TB, format uint32) *Store {
 	tb.Helper()
 	s := NewStore()
 	log := newLog(s)
+	log.format = format
 	log.ok(tb, PutNode{Node{
 		ID: "n1", Name: "node one", Addresses: []netip.Addr{addr("192.0.2.1"), addr("2001:db8::1")},
 		Gateways: []netip.Addr{addr("192.0.2.254")}, MACs: []MAC{{2, 1}},
@@ -163,7 +166,7 @@ func TestOldSnapshotsCanBeRead(t *testing.T) {
 	// A state that today's build makes from the same commands has another hash, because it includes the last hash of the audit, which the
 	// first format did not have.
 	const audited = "6f7f96d40e738ec9fba30df65c50bf6d560ea91f1a4c1cb0128bc65af7bda767"
-	if got := sample(t).View().Hash(); got != audited {
+	if got := sampleInFormat(t, 1).View().Hash(); got != audited {
 		t.Errorf("the same commands now give the state hash %s", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -67,9 +68,9 @@ func (f *replicas) propose(t *rapid.T, op Op) {
 		Time:  time.Unix(f.clock, 0),
 		Actor: rapid.SampledFrom([]string{"token:a", "unix:0"}).Draw(t, "actor"),
 		Key:   rapid.SampledFrom([]string{"", "", "k1", "k2", "k3", "k4", "k5", "k6"}).Draw(t, "key"),
-		Op:    op, Format: Format, // as in a new fleet
+		Op:    op,
 	}
-	data, err := MarshalCommand(c)
+	data, err := marshal(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func (f *replicas) flush(t *rapid.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(f.pendingResults, got, sameResults(), cmpopts.EquateEmpty()); diff != "" {
+	if diff := difference(f.pendingResults, got); diff != "" {
 		t.Fatalf("batched (-model +store):\n%s", diff)
 	}
 	f.pending, f.pendingResults = nil, nil
@@ -127,8 +128,7 @@ func (f *replicas) check(t *rapid.T) {
 		t.Fatalf("at %d %s, want %d %s", v.Index(), v.Time(), m.index, m.time)
 	}
 	equal := func(what string, want, got any) {
-		t.Helper()
-		if diff := cmp.Diff(want, got, sameResults(), cmpopts.EquateEmpty()); diff != "" {
+		if diff := difference(want, got); diff != "" {
 			t.Fatalf("%s (-model +view):\n%s", what, diff)
 		}
 	}
@@ -336,6 +336,18 @@ func addAll[T any](a *applier, all iter.Seq[T]) {
 	for o := range all {
 		a.sum.add(a.digest(o))
 	}
+}
+
+// difference is cmp.Diff for the model's values. Most are identical or empty, which is far cheaper to find out without cmp.
+func difference(want, got any) string {
+	isEmpty := func(value any) bool {
+		v := reflect.ValueOf(value)
+		return v.Kind() == reflect.Slice && v.Len() == 0
+	}
+	if reflect.DeepEqual(want, got) || isEmpty(want) && isEmpty(got) {
+		return ""
+	}
+	return cmp.Diff(want, got, sameResults(), cmpopts.EquateEmpty())
 }
 
 // sameResults compares refusals by code and field, not by their texts.

@@ -17,7 +17,7 @@ func TestAppliedBy(t *testing.T) {
 		PutAccount{ID: "nobody"},
 	}
 	for i, op := range ops {
-		data, err := MarshalCommand(Command{Time: start.Add(time.Duration(i) * time.Hour), Actor: "token:a", Key: string(rune('a' + i)), Op: op})
+		data, err := marshal(Command{Time: start.Add(time.Duration(i) * time.Hour), Actor: "token:a", Key: string(rune('a' + i)), Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

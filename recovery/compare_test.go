@@ -10,17 +10,21 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // log applies ops to a state.
 type log struct {
-	t     *testing.T
-	store *fsm.Store
-	index uint64
+	t      *testing.T
+	store  *fsm.Store
+	index  uint64
+	format uint32
 }
 
-func newLog(t *testing.T, ops ...fsm.Op) *log {
-	l := &log{t: t, store: fsm.NewStore()}
+func newLog(t *testing.T, ops ...fsm.Op) *log { return newLogInFormat(t, fsm.Format, ops...) }
+
+func newLogInFormat(t *testing.T, format uint32, ops ...fsm.Op) *log {
+	l := &log{t: t, store: fsm.NewStore(), format: format}
 	for _, op := range ops {
 		l.do(op)
 	}
@@ -46,7 +50,7 @@ func (l *log) do(op fsm.Op) fsm.Result {
 func (l *log) may(op fsm.Op) fsm.Result {
 	l.t.Helper()
 	l.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(l.index), 0), Actor: "token:test", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(l.index), 0), Actor: "token:test", Op: op, Format: l.format})
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -27,14 +27,22 @@ func closePort(port uint16) fsm.AddBlock {
 
 // states returns two states with the VM vm1 and the block b1 on all VMs. The backup lacks the later ops.
 func states(t *testing.T, both, later []fsm.Op) (now, backup *log) {
+	return statesInFormat(t, fsm.Format, both, later)
+}
+
+// exceptionFormat is the last format in which exceptions are objects, and not exemptions.
+const exceptionFormat = 12
+
+func statesInFormat(t *testing.T, format uint32, both, later []fsm.Op) (now, backup *log) {
 	both = append([]fsm.Op{formFleet(), owned("vm1", ""), closePort(25)}, both...)
-	return newLog(t, slices.Concat(both, later)...), newLog(t, both...)
+	return newLogInFormat(t, format, slices.Concat(both, later)...), newLogInFormat(t, format, both...)
 }
 
 func formFleet() fsm.Op {
 	key := []byte{1}
 	return fsm.FormFleet{ID: "f1", CA: fsm.CA{ID: "ca", Certificate: key, SealedKey: key}, GossipKey: fsm.GossipKey{ID: "g", SealedKey: key},
-		Node: fsm.Admission{ID: "n1", Address: "n1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}, NotAfter: time.Unix(9_000_000, 0)}}
+		Node: fsm.Admission{ID: "n1", Address: "n1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1},
+			Format: fsm.Format, NotAfter: time.Unix(9_000_000, 0)}}
 }
 
 func beginEpoch() fsm.Op {
@@ -62,6 +70,7 @@ func TestLossesOfCustomers(t *testing.T) {
 		both, later      ops
 		lost             string // a part of the only loss; empty if there is none
 		unkept, unblocks bool
+		format           uint32 // 0 for the current one
 	}{
 		"new quota": {later: ops{put("quota", "account:0f", `{"bytes":5,"account":"acme"}`)}, lost: "quota of account acme was added"},
 		"new terms": {both: ops{quota("")}, later: ops{quota(`,"future":1`)}, lost: "new terms with 20 bytes"},
@@ -72,12 +81,16 @@ func TestLossesOfCustomers(t *testing.T) {
 		"removed quota": {both: ops{quota("")}, later: ops{deletion("quota", "vm:vm1")}, lost: "quota of VM vm1 was removed"},
 		"another epoch": {both: ops{quota("")}, later: ops{beginEpoch(), deletion("quota", "vm:vm1")}, lost: "was removed", unkept: true},
 		"forgotten VM":  {both: ops{quota("")}, later: ops{fsm.ForgetVM{ID: "vm1"}, deletion("quota", "vm:vm1")}},
-		"new exception": {later: ops{exception("b1", "vm1")}, lost: "the exception of VM vm1 from block b1 was added"},
-		"withdrawn exception": {both: ops{exception("b1", "vm1")}, later: ops{deletion("exception", "b1-vm1")},
+		"new exception": {format: exceptionFormat,
+			later: ops{exception("b1", "vm1")}, lost: "the exception of VM vm1 from block b1 was added"},
+		"withdrawn exception": {format: exceptionFormat,
+			both: ops{exception("b1", "vm1")}, later: ops{deletion("exception", "b1-vm1")},
 			lost: "the exception of VM vm1 from block b1 was removed", unblocks: true},
-		"expired exception": {both: ops{put("exception", "e", `{"block":"b1","vm":"vm1","ends_at":"1970-01-01T00:00:05Z"}`)},
+		"expired exception": {format: exceptionFormat,
+			both:  ops{put("exception", "e", `{"block":"b1","vm":"vm1","ends_at":"1970-01-01T00:00:05Z"}`)},
 			later: ops{deletion("exception", "e")}},
-		"lifted block":  {both: ops{exception("b1", "vm1")}, later: ops{fsm.LiftBlock{ID: "b1"}, deletion("exception", "b1-vm1")}},
+		"lifted block": {format: exceptionFormat,
+			both: ops{exception("b1", "vm1")}, later: ops{fsm.LiftBlock{ID: "b1"}, deletion("exception", "b1-vm1")}},
 		"sold VM":       {both: ops{owned("vm1", "ann")}, later: ops{owned("vm1", "bob")}, lost: "VM vm1 (vm1) belongs to account bob"},
 		"new VM":        {later: ops{owned("vm2", "bob")}, lost: "but in the restored state to no account"},
 		"ceilings":      {later: ops{put("ceilings", "account:acme", `{"mail":5}`)}, lost: "thresholds of account acme"},
@@ -91,7 +104,7 @@ func TestLossesOfCustomers(t *testing.T) {
 			put("app_quota", "acme", `{"apps":1,"replaces":6}`), put("incident", "i1", `{"vm":"vm1"}`), put("ceilings", "fleet", `{}`)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			now, backup := states(t, c.both, c.later)
+			now, backup := statesInFormat(t, c.format, c.both, c.later)
 			if got := Losses(backup.view(), now.view()); len(got) != 0 {
 				t.Errorf("losses of a state that is older than the backup: %q", got)
 			}
@@ -129,8 +142,9 @@ func TestAKeptQuotaMatchesTheRestoredBlocksAndVMs(t *testing.T) {
 // The backup refuses b2, which shifts the new ids. b3 equals b1, but must not lend it its exception.
 func TestExceptionsFollowTheirBlockToItsNewID(t *testing.T) {
 	office := prefix("192.0.2.9/32")
-	now, backup := states(t, []fsm.Op{fsm.PutGuard{Prefix: office.Prefix}}, []fsm.Op{
-		fsm.DeleteGuard{Prefix: office.Prefix}, drop(office), closePort(25), exception("b3", "vm1"), put(kindForSale, "b3", `{}`)})
+	now, backup := statesInFormat(t, exceptionFormat,
+		[]fsm.Op{fsm.PutGuard{Prefix: office.Prefix}}, []fsm.Op{
+			fsm.DeleteGuard{Prefix: office.Prefix}, drop(office), closePort(25), exception("b3", "vm1"), put(kindForSale, "b3", `{}`)})
 	restore(t, now, backup)
 	kept := backup.view().Exceptions()
 	if len(kept) != 1 || kept[0].ID != "b3-vm1" {
@@ -145,7 +159,8 @@ func TestExceptionsFollowTheirBlockToItsNewID(t *testing.T) {
 }
 
 func TestAnExceptionIsLostWithARefusedBlock(t *testing.T) {
-	now, backup := states(t, slices.Repeat([]fsm.Op{closePort(26)}, 15), // no more blocks on all VMs are allowed
+	now, backup := statesInFormat(t, exceptionFormat,
+		slices.Repeat([]fsm.Op{closePort(26)}, 15), // no more blocks on all VMs are allowed
 		[]fsm.Op{fsm.LiftBlock{ID: "b1"}, closePort(27), exception("b17", "vm1")})
 	if losses := restore(t, now, backup); len(losses) != 2 || losses[1].Unkept == "" || len(Keep(losses)) != 0 {
 		t.Errorf("losses %q, ops %+v", losses, Keep(losses))

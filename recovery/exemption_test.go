@@ -38,7 +38,7 @@ func TestARestoreKeepsExemptions(t *testing.T) {
 		"granted after the upgrade":   {ops{unpaid}, ops{upgrade, pause}, 1},
 		"ended after the upgrade":     {ops{exception("b1", "vm1")}, ops{upgrade, fsm.EndExemption{ID: "b1-vm1"}}, 1},
 	} {
-		now, backup := states(t, c.both, c.later)
+		now, backup := statesInFormat(t, exceptionFormat, c.both, c.later)
 		losses := restore(t, now, backup)
 		if len(losses) != c.losses || slices.ContainsFunc(losses, func(l Loss) bool { return l.Unkept != "" }) {
 			t.Errorf("%s: the losses are %q, want %d that can be kept", name, losses, c.losses)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -48,7 +49,8 @@ func newAuthorityFleet(t *testing.T, lifetime time.Duration) *authorityFleet {
 	f.member = f.issue(fsm.FirstSerial)
 	f.apply(fsm.FormFleet{
 		ID: testFleet, CA: sealed(a), GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("x")},
-		Node: fsm.Admission{ID: "n1", Address: "192.0.2.1:1", Gossip: "192.0.2.1:2", KeyHash: [32]byte{1}, NotAfter: f.member.NotAfter},
+		Node: fsm.Admission{ID: "n1", Address: "192.0.2.1:1", Gossip: "192.0.2.1:2", KeyHash: [32]byte{1},
+			Format: fsm.Format, NotAfter: f.member.NotAfter},
 	})
 	return f
 }
@@ -60,7 +62,7 @@ func sealed(a *pki.Authority) fsm.CA {
 func (f *authorityFleet) apply(op fsm.Op) fsm.Result {
 	f.t.Helper()
 	f.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "t", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Now(), Actor: "t", Op: op})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -169,13 +171,13 @@ func local() ([]string, []netip.Addr) {
 // "palisade join" writes one to the disk, the node uses it within a second or two, however long it has waited.
 func TestAnEndedCertificateIsReplacedFromTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newAuthorityFleet(t, 90*24*time.Hour)
+		f := newAuthorityFleet(t, 24*time.Hour)
 		f.mu.Lock()
 		f.fails = errors.New("refused")
 		f.mu.Unlock()
 		_, log, stop := f.renewing(t, local)
 		defer stop()
-		time.Sleep(120 * 24 * time.Hour)
+		time.Sleep(25 * time.Hour)
 		synctest.Wait()
 		if got := f.Certificate(); time.Now().Before(got.NotAfter) {
 			t.Fatalf("the certificate lasts until %s", got.NotAfter)
@@ -285,7 +287,7 @@ func TestFailuresAreTriedAgain(t *testing.T) {
 		f.mu.Lock()
 		f.fails = errors.New("no leader")
 		f.mu.Unlock()
-		time.Sleep(91 * 24 * time.Hour)
+		time.Sleep(90*24*time.Hour + time.Hour)
 		stop()
 		for _, want := range []string{"can't be renewed now", "expires soon: then its peers refuse it", "certificate has expired",
 			"err=\"no leader\\nno leader\""} {

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -59,7 +60,7 @@ func (b *bench) run() {
 func (b *bench) apply(op fsm.Op) fsm.Result {
 	b.t.Helper()
 	b.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(b.index), 0), Actor: "test", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(b.index), 0), Actor: "test", Op: op})
 	if err != nil {
 		b.t.Fatal(err)
 	}

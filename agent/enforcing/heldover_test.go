@@ -14,7 +14,7 @@ func (b *bench) formed() {
 	b.apply(fsm.FormFleet{
 		ID: "f1", CA: fsm.CA{ID: "c1", Certificate: []byte("der"), SealedKey: []byte("sealed")},
 		GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("sealed")},
-		Node:      fsm.Admission{ID: "n1", Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
+		Node:      fsm.Admission{ID: "n1", Format: fsm.Format, Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -71,7 +72,7 @@ func TestAFeaturesTablesFollowTheState(t *testing.T) {
 	index := uint64(0)
 	apply := func() {
 		t.Helper()
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: fsm.DeclareVM{ID: "vm-a"}})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: fsm.DeclareVM{ID: "vm-a"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,6 +26,7 @@ func withAssignment(vm inventory.VM, prefix string, use fsm.AddressUse) inventor
 
 func TestAssignmentsWaitForTheUpgrade(t *testing.T) {
 	b := newHintBed(t, withAssignment(suspect("vm1", 1, ""), "192.0.2.0/28", fsm.UseOnNIC), inventory.VM{})
+	b.state.Format = lastFormatWithoutAssignments
 	made := b.block(fsm.Target{Account: "carol"})
 	b.apply(fsm.DeclareVM{ID: "vm1", Owner: "carol"})
 	b.settle(b.n1)

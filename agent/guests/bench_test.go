@@ -17,6 +17,7 @@ import (
 // bench has a state, and an enforcer that follows it with a kernel in memory.
 type bench struct {
 	t        *testing.T
+	state    *fsmtest.State
 	store    *fsm.Store
 	apply    func(fsm.Op) fsm.Result // commits an op
 	kernel   *kerneltest.Kernel
@@ -28,7 +29,7 @@ type bench struct {
 func newBench(t *testing.T, change ...func(*enforcing.Options)) *bench {
 	t.Helper()
 	state := fsmtest.New(t)
-	b := &bench{t: t, store: state.Store, apply: state.Apply, kernel: kerneltest.New(0), caughtUp: make(chan struct{})}
+	b := &bench{t: t, state: state, store: state.Store, apply: state.Apply, kernel: kerneltest.New(0), caughtUp: make(chan struct{})}
 	o := enforcing.Options{
 		Node: "n1", Store: b.store, CaughtUp: b.caughtUp, Kernel: b.kernel, Registry: prometheus.NewRegistry(),
 		Logger: slog.New(slog.DiscardHandler),

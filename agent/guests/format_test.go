@@ -10,6 +10,7 @@ import (
 
 func TestThePlatformOfANICIsStoredAfterTheUpgrade(t *testing.T) {
 	b := newBench(t)
+	b.state.Format = managedByFormat - 1
 	b.apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: managedByFormat - 1}})
 	guest := vm("vm1", fsm.PhaseRunning)
 	guest.NICs[0].ManagedBy = "openstack"

@@ -184,10 +184,11 @@ func (b *hintBed) dropsAddress(held *fsm.Block) bool {
 	return slices.ContainsFunc(c.ElementsOf(held.ID), func(e enforce.Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
 }
 
-// TestABlockDropsNoHint: a block of a VM does not drop the address of its hint. That may be the victim's, even if the registry does not
+// TestABlockDropsNoHintBeforeTheUpgrade: a block of a VM does not drop the address of its hint. That may be the victim's, even if the registry does not
 // know it.
-func TestABlockDropsNoHint(t *testing.T) {
+func TestABlockDropsNoHintBeforeTheUpgrade(t *testing.T) {
 	b := newHintBed(t, suspect("mallory", 1, contested), suspect("victim", 2, ""))
+	b.state.Format = lastFormatWithoutAssignments
 	b.settle(b.n1, b.n2)
 	made := b.block(fsm.Target{VM: "mallory"})
 	b.settle(b.n1, b.n2)
@@ -284,17 +285,34 @@ func TestSharedAddressesAreAProblem(t *testing.T) {
 
 // TestAMissingVMDoesNotOwnItsHints: a VM counts as stopped before it is gone. A block must not drop its hints during that time.
 func TestAMissingVMDoesNotOwnItsHints(t *testing.T) {
-	b := newBench(t)
-	o := newQuietObserver(b, nil)
-	o.removedAfter, o.missing = time.Hour, map[string]time.Time{}
-	o.away = func() bool { return false }
-	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
-		{MAC: fsm.MAC{2, 1}}, {Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr(contested)}},
-	}})
-	known, _ := b.store.View().VM("vm1")
-	op, _ := o.decideGone(b.store.View(), known)
-	b.apply(op)
-	if vm, _ := b.store.View().VM("vm1"); vm.State != fsm.VMStopped || len(vm.NICs) != 1 || len(vm.OwnAddresses()) > 0 {
-		t.Errorf("it is %s with %+v", vm.State, vm.NICs)
+	for format, nics := range map[uint32]int{lastFormatWithoutAssignments: 1, fsm.Format: 2} { // now the hint is kept as a hint
+		b := newBench(t)
+		b.state.Format = format
+		o := newQuietObserver(b, nil)
+		o.removedAfter, o.missing = time.Hour, map[string]time.Time{}
+		o.away = func() bool { return false }
+		b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
+			{MAC: fsm.MAC{2, 1}}, {Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr(contested)}},
+		}})
+		known, _ := b.store.View().VM("vm1")
+		op, _ := o.decideGone(b.store.View(), known)
+		b.apply(op)
+		if vm, _ := b.store.View().VM("vm1"); vm.State != fsm.VMStopped || len(vm.NICs) != nics || len(vm.OwnAddresses()) > 0 {
+			t.Errorf("it is %s with %+v", vm.State, vm.NICs)
+		}
+	}
+}
+
+func TestABlockDropsNoHint(t *testing.T) {
+	for _, phase := range []fsm.Phase{fsm.PhaseRunning, fsm.PhaseStopped} {
+		guest := suspect("mallory", 1, contested)
+		guest.Phase = phase
+		b := newHintBed(t, guest, suspect("victim", 2, ""))
+		b.settle(b.n1, b.n2)
+		made := b.block(fsm.Target{VM: "mallory"})
+		b.settle(b.n1, b.n2)
+		if b.have(contested) != "mallory" || b.dropsAddress(made) {
+			t.Errorf("%s: %s is the address of %q; dropped: %t", phase, contested, b.have(contested), b.dropsAddress(made))
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -137,6 +138,7 @@ func TestWhatANodeClaims(t *testing.T) {
 		},
 		"a VM that vanished, in a fleet with a node of format 1": {
 			func(b *bench) {
+				b.state.Format = 1
 				b.apply(fsm.PutNode{Node: fsm.Node{ID: "old", Format: 1}})
 				observed(b, "n1", "vm1", fsm.PhaseRunning, 3)
 			}, nil, nil, []claim{{fsm.PhaseGone, 3}},
@@ -202,6 +204,7 @@ func TestWhatANodeClaims(t *testing.T) {
 // TestAnIDThatIsGivenAgainIsTold: a new guest has the id of a deleted one, and is blocked because of that until somebody lifts the block.
 func TestAnIDThatIsGivenAgainIsTold(t *testing.T) {
 	b := newBench(t)
+	b.state.Format = 11 // from 12 on, the state itself notices a reused id
 	old := vm("vm1", fsm.PhaseRunning)
 	old.NICs = []fsm.NIC{{MAC: fsm.MAC{2, 1}, Tap: "tap1"}, {MAC: fsm.MAC{2, 2}, Tap: "tap2"}}
 	see := func(o *Observer) {
@@ -389,7 +392,7 @@ func TestARefusedVMDoesNotHideTheOthers(t *testing.T) {
 	}
 	o := newQuietObserver(b, vms)
 	o.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
-		data, err := fsm.MarshalCommand(c)
+		data, err := fsmtest.Marshal(c)
 		if err != nil {
 			return fsm.Result{}, err
 		}

@@ -11,8 +11,11 @@ import (
 
 var contestedPrefix = netip.MustParsePrefix(contested + "/32")
 
+const lastFormatWithoutAssignments = 9
+
 // upgrade raises the format of the log to the one with assignments.
 func (b *hintBed) upgrade() {
+	b.state.Format = fsm.Format
 	b.apply(fsm.AssignAddresses{ID: "unknown", Source: "neutron"})
 	b.n1.dirty, b.n2.dirty = nil, nil
 }
@@ -57,6 +60,7 @@ func TestLabelsAreStoredAfterTheUpgrade(t *testing.T) {
 	guest := suspect("vm1", 1, "")
 	guest.Label, guest.OwnerLabel = "shop\n", "acme"
 	b := newHintBed(t, guest, inventory.VM{})
+	b.state.Format = lastFormatWithoutAssignments
 	b.settle(b.n1)
 	if vm := b.stored("vm1"); vm.Label != "" {
 		t.Errorf("before the upgrade: %+v", vm)
@@ -75,6 +79,7 @@ func TestAStoppedVMDoesNotOwnItsHintsAfterTheUpgrade(t *testing.T) {
 	guest := suspect("mallory", 1, contested)
 	guest.Phase = fsm.PhaseStopped
 	b := newHintBed(t, guest, inventory.VM{})
+	b.state.Format = lastFormatWithoutAssignments
 	b.settle(b.n1)
 	if len(b.stored("mallory").OwnAddresses()) != 1 {
 		t.Error("an entry of an older format applies differently than before")

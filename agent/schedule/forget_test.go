@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // TestGoneVMsAreForgotten: a VM is forgotten only if it has been gone for the time in the settings, and only if its account is not blocked.
 func TestGoneVMsAreForgotten(t *testing.T) {
 	b := newClockFleet(t)
+	b.format = retention.ArchiveFormat - 1
 	for id, phase := range map[string]fsm.Phase{"runs": fsm.PhaseRunning, "stopped": fsm.PhaseStopped, "gone": fsm.PhaseRemoved,
 		"unpaid": fsm.PhaseRemoved} {
 		b.apply(fsm.ObserveVM{ID: id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
@@ -40,6 +42,21 @@ func TestGoneVMsAreForgotten(t *testing.T) {
 	}
 }
 
+func TestGoneVMsAreArchived(t *testing.T) {
+	b := newClockFleet(t)
+	b.apply(fsm.ObserveVM{ID: "stopped", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
+	b.apply(fsm.ObserveVM{ID: "gone", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+	vm := b.apply(fsm.ObserveVM{ID: "gone", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1}).VM
+	f := &Forgetter{Logger: slog.New(slog.DiscardHandler), Store: b.store,
+		Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) { return b.propose(c) }}
+	for _, early := range []time.Duration{time.Second, 0} {
+		f.forget(t.Context(), vm.GoneAt.Add(fsm.DefaultForgetVMsAfter-early))
+		if v := b.store.View(); v.IsArchived("gone") != (early == 0) || v.IsArchived("stopped") {
+			t.Errorf("%v before the time in the settings, %d VMs are archived", early, v.CountArchived())
+		}
+	}
+}
+
 // TestAWrongClockForgetsNoVM: the leader's clock is far ahead of the fleet's time, by which a VM was deleted just now.
 func TestAWrongClockForgetsNoVM(t *testing.T) {
 	bubble(t, func(t *testing.T, b *clockFleet, ctx context.Context) {
@@ -53,8 +70,8 @@ func TestAWrongClockForgetsNoVM(t *testing.T) {
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) { return b.propose(c) }}
 		go func() { _ = f.Run(ctx) }()
 		time.Sleep(forgetInterval + time.Second)
-		if _, known := b.store.View().VM("gone"); !known {
-			t.Error("it was forgotten")
+		if vm, known := b.store.View().VM("gone"); !known || vm.Archived() {
+			t.Error("it was forgotten or archived")
 		}
 	})
 }
@@ -80,6 +97,7 @@ func TestAPoweredOffDomainKeepsItsSettings(t *testing.T) {
 		"reinstalled":      {id, fsm.Batch{Ops: []fsm.Op{owner, fsm.PutObject{Kind: "successor", ID: id, Data: `{"state":"followed"}`}}}, false},
 	} {
 		b := newClockFleet(t)
+		b.format = retention.ArchiveFormat - 1
 		b.apply(fsm.ObserveVM{ID: c.id, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 		b.apply(c.op)
 		before, _ := b.store.View().VM(c.id)

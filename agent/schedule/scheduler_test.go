@@ -15,13 +15,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // clockFleet is the fleet as a scheduler sees it: a log that commits at once, and the clocks of three voters. It is used in a synctest
 // bubble.
 type clockFleet struct {
-	t     *testing.T
-	store *fsm.Store
+	t      *testing.T
+	store  *fsm.Store
+	format uint32 // of entries; 0 for the current one
 
 	mu      sync.Mutex
 	index   uint64
@@ -57,7 +59,8 @@ func (f *clockFleet) propose(c fsm.Command) (fsm.Result, error) {
 	if c.Time = time.Now(); !f.stamp.IsZero() {
 		c.Time, f.stamp = f.stamp, time.Time{}
 	}
-	data, err := fsm.MarshalCommand(c)
+	c.Format = f.format
+	data, err := fsmtest.Marshal(c)
 	if err != nil {
 		return fsm.Result{}, err
 	}

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // apply applies one op on the given nodes.
 func (f *testFleet) apply(op fsm.Op, names ...string) {
 	f.t.Helper()
 	f.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Actor: "token:a", Time: time.Now(), Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Actor: "token:a", Time: time.Now(), Op: op})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -40,7 +41,7 @@ func auditOfALostTime(t *testing.T, lost int) {
 	f.apply(fsm.FormFleet{
 		ID: "f1", CA: fsm.CA{ID: "c1", Certificate: []byte("der"), SealedKey: []byte("sealed")},
 		GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("sealed")},
-		Node:      fsm.Admission{ID: "n1", Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
+		Node:      fsm.Admission{ID: "n1", Format: fsm.Format, Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
 	}, "n1", "n2")
 	f.record(20, "n1", "n2")
 	at := f.index

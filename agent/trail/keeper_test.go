@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -85,7 +86,7 @@ func (f *testFleet) record(n int, names ...string) {
 		}
 		n -= len(batch.Ops)
 		f.index++
-		data, err := fsm.MarshalCommand(fsm.Command{Actor: "token:a", Time: time.Now(), Op: batch})
+		data, err := fsmtest.Marshal(fsm.Command{Actor: "token:a", Time: time.Now(), Op: batch})
 		if err != nil {
 			f.t.Fatal(err)
 		}

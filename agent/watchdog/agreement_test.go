@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // entry applies an op to a store at the next index.
 func entry(t *testing.T, s *fsm.Store, index uint64, op fsm.Op) {
 	t.Helper()
-	data, err := fsm.MarshalCommand(fsm.Command{Actor: "test", Time: time.Unix(1_700_000_000, 0), Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Actor: "test", Time: time.Unix(1_700_000_000, 0), Op: op})
 	if err != nil {
 		t.Fatal(err)
 	}

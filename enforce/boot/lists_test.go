@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // held returns what a node must drop if a list with these prefixes is blocked. guard is a protected prefix.
@@ -25,7 +26,7 @@ func held(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
 	store := fsm.NewStore()
 	var entries []fsm.Entry
 	put := func(op fsm.Op) {
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})
 		if err != nil {
 			t.Fatal(err)
 		}

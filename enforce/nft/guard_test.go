@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestGuard blocks prefixes around the node's address before the node is registered. Once it is, the node must be reachable again, and
@@ -19,7 +20,7 @@ func TestGuard(t *testing.T) {
 	commit := func(ops ...fsm.Op) {
 		t.Helper()
 		index++
-		data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
+		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
@@ -35,7 +36,7 @@ func TestSlowRandomHolds(t *testing.T) {
 						Addresses: []netip.Addr{netip.MustParseAddr("10.7.0.2")}}})
 				ops = append(ops, fsm.DeclareVM{ID: vm, Owner: rapid.SampledFrom([]string{"a1", "a2"}).Draw(rt, "owner")})
 			}
-			data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
+			data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
 			if err != nil {
 				rt.Fatal(err)
 			}

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -86,7 +87,7 @@ func serve(t *testing.T, e *endpoint, port int, network string) {
 func (h *holds) commit(ops ...fsm.Op) []*fsm.Block {
 	h.t.Helper()
 	h.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(h.index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(h.index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -36,7 +37,7 @@ func newListState(t interface{ Fatal(args ...any) }) *listState {
 
 func (s *listState) do(op fsm.Op) fsm.Result {
 	s.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1_700_000_000, 0), Actor: "test", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1_700_000_000, 0), Actor: "test", Op: op})
 	if err != nil {
 		s.t.Fatal(err)
 	}

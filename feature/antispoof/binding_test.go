@@ -24,7 +24,6 @@ func TestBindingOfAVM(t *testing.T) {
 		"no address":          {nics: []fsm.NIC{{MAC: mac, Tap: "t"}}, allowed: open, why: "no IP address"},
 		"no MAC":              {nics: []fsm.NIC{{Tap: "t", Addresses: address}}, why: "its hardware addresses are not known"},
 		"a shared tap":        {nics: []fsm.NIC{on("")}, neighbour: []fsm.NIC{on("")}, why: "other VMs have its interface"},
-		"in an upgrade":       {nics: []fsm.NIC{on(fsm.NetworkMacvtap)}, why: "upgrade is final"},
 		"OVS in a program":    {nics: []fsm.NIC{on(fsm.NetworkUserspace)}, why: "(openvswitch-userspace) do not pass"},
 		"no known switch":     {nics: []fsm.NIC{on(fsm.NetworkUnknown)}, why: "(unknown) do not pass"},
 		"a bridge and SR-IOV": {nics: []fsm.NIC{on(""), {Tap: "m", Network: fsm.NetworkHostdev}}, allowed: bound, why: "(hostdev) do not pass"},
@@ -42,5 +41,15 @@ func TestBindingOfAVM(t *testing.T) {
 	}
 	if r := b.Report(t.Context(), "elsewhere"); r != nil {
 		t.Errorf("the report of a VM on another node is %+v", r)
+	}
+}
+
+func TestMacvtapIsNotFilteredBeforeTheUpgrade(t *testing.T) {
+	b := guardInFormat(t, testnet.NewNamespace(t), 7)
+	address := []netip.Addr{netip.MustParseAddr("10.0.0.1")}
+	b.nics["v"] = []fsm.NIC{{MAC: fsm.MAC{0x52, 0x54, 0, 0, 0, 2}, Tap: "t", Network: fsm.NetworkMacvtap, Addresses: address}}
+	b.sync()
+	if r := b.Report(t.Context(), "v"); r.MACs || r.Addresses || !strings.Contains(r.Why, "upgrade is final") || len(b.elements("a4_32")) > 0 {
+		t.Errorf("the report is %+v, and the kernel allows %q", r, b.elements("a4_32"))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -56,7 +57,7 @@ func (b *bed) restart() {
 
 func (b *bed) apply(op fsm.Op) fsm.Result {
 	b.t.Helper()
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "test", Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Now(), Actor: "test", Op: op})
 	if err != nil {
 		b.t.Fatal(err)
 	}

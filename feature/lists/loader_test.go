@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -108,7 +109,7 @@ func (b *bed) propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
 	}
 	b.index++
 	c.Time = time.Unix(int64(b.index), 0)
-	data, err := fsm.MarshalCommand(c)
+	data, err := fsmtest.Marshal(c)
 	if err != nil {
 		return fsm.Result{}, err
 	}

@@ -131,7 +131,7 @@ func TestAnIndexMatchesEachView(t *testing.T) {
 		if random.IntN(4) == 0 {
 			op = kind.Delete(word(ids), 0)
 		}
-		view := views[max(0, len(views)-1-random.IntN(2))].After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op})
+		view := views[max(0, len(views)-1-random.IntN(2))].After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op, Format: fsm.Format})
 		views = append(views, view)
 		if random.IntN(3) == 0 {
 			check(view)

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // fixture runs a Loop on a real store, in virtual time.
@@ -74,7 +75,7 @@ func (f *fixture) set(change func()) {
 }
 
 func (f *fixture) apply(op fsm.Op) {
-	data, err := fsm.MarshalCommand(fsm.Command{Actor: "test", Time: time.Now(), Format: fsm.Format, Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Actor: "test", Time: time.Now(), Op: op})
 	if err != nil {
 		f.Error(err)
 	}

@@ -28,7 +28,7 @@ func TestEverySettingKeepsItsVM(t *testing.T) {
 		shared.Policies.Put("other", shared.Policy{VM: "other"}, nil): false,
 		shared.Answers.Put("i1", shared.Answer{VM: vm.ID}, nil):       false,
 	} {
-		view := fsm.NewStore().View().After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op})
+		view := fsm.NewStore().View().After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op, Format: ArchiveFormat - 1})
 		if got := New(view).Keeps(&vm); got != want {
 			t.Errorf("%s %s: kept is %t", op.Kind, op.ID, got)
 		}

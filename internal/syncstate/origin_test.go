@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // fleet is a state to which root writes.
@@ -20,7 +21,7 @@ type fleet struct {
 func (f *fleet) write(key string, op fsm.Op) {
 	f.t.Helper()
 	f.now = f.now.Add(time.Second)
-	data, err := fsm.MarshalCommand(fsm.Command{Time: f.now, Actor: "unix:0", Key: key, Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Time: f.now, Actor: "unix:0", Key: key, Op: op})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/inventory/poll"
 )
@@ -86,7 +87,7 @@ func TestAGuestIsDestroyedWhileTheAgentIsDown(t *testing.T) {
 	for _, id := range []string{"pve-100", "pve-103", "pve-500", "pve-other-501", "502"} { // 103 is on the other node
 		batch.Ops = append(batch.Ops, fsm.ObserveVM{ID: id, Name: id, Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 	}
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(1, 0), Actor: "node:n1", Op: batch})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "node:n1", Op: batch})
 	if err != nil {
 		t.Fatal(err)
 	}

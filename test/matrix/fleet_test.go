@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // fleet has the replicated state, and the nodes that enforce it in their kernels.
@@ -94,7 +95,7 @@ func vmID(p *topology, role string) string {
 func (f *fleet) commit(on []*enforcer, ops ...fsm.Op) []*fsm.Block {
 	f.t.Helper()
 	f.index++
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Unix(int64(f.index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(f.index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -88,7 +89,7 @@ func newScene(t *testing.T, leader string) *scene {
 
 func declare(t *testing.T, s *fsm.Store, vm string) {
 	t.Helper()
-	data, err := fsm.MarshalCommand(fsm.Command{Actor: "test", Time: time.Now(), Op: fsm.DeclareVM{ID: vm, Owner: "acct-1"}})
+	data, err := fsmtest.Marshal(fsm.Command{Actor: "test", Time: time.Now(), Op: fsm.DeclareVM{ID: vm, Owner: "acct-1"}})
 	if err == nil {
 		_, err = s.ApplyBatch([]fsm.Entry{{Index: s.View().Index() + 1, Data: data}})
 	}
