@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 func TestMain(m *testing.M) {
@@ -77,6 +78,7 @@ func TestKindsOfBlocks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ns, state, r := nstest.New(t), fsmtest.New(t), New(nil)
+			state.Format = vmdevice.Format - 1
 			ns.IP("link set lo up")
 			handle, err := os.Open("/run/netns/" + ns.Name)
 			must(t, err)
