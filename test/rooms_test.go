@@ -27,7 +27,7 @@ func mayImport() map[string][]string {
 			"deploy/fleet", "internal/configtype", "internal/files", "internal/hook", "internal/logs", "internal/text", "internal/bootwait",
 			"internal/dnsupdate", "internal/networks", "feature/watch", "feature/allvms", "feature/quota", "feature/customer", "feature/report",
 			"feature/owners", "feature/recipes", "feature/networks", "feature/neutron", "internal/loop",
-			"feature/backups", "feature/checklist", "internal/overview",
+			"feature/backups", "feature/checklist", "internal/overview", "internal/relay",
 			"internal/filestore", "internal/datadir", "cmd/palisade/internal/uninstall"},
 		"cmd/palisade/internal/uninstall": {"internal/datadir", "feature", "internal/loop", "internal/netdump"},
 		"cmd/palisade/internal/setup": {"agent", "enforce/nft", "enforce/table", "internal/hook", "internal/links", "internal/namespace",
@@ -98,6 +98,8 @@ func mayImport() map[string][]string {
 			"internal/addrscope"},
 		"internal/nodereport": {"fsm", "internal/sender", "internal/loop", "internal/fanout"},
 		"internal/stall":      {},
+		"internal/wan":        {},
+		"internal/relay":      {},
 		"internal/filestore": {"fsm", "internal/stall", "internal/sender", "internal/memory", "internal/files", "internal/loop",
 			"internal/fanout", "internal/text"},
 		"feature/internal/stored": {"internal/fanout", "fsm", "feature", "httpapi", "httpapi/wire", "internal/filestore", "internal/nodereport"},
@@ -182,7 +184,7 @@ func mayImport() map[string][]string {
 		"recovery": {"fsm", "enforce"},
 		"cluster": {"cluster/apply", "cluster/gossip", "cluster/identity", "cluster/internal", "cluster/logstore", "cluster/members",
 			"cluster/peer", "cluster/quorum", "cluster/stream", "cluster/transport", "fsm", "pki", "internal/files",
-			"internal/hclogslog", "internal/loop", "internal/idscope", "internal/sender"},
+			"internal/hclogslog", "internal/loop", "internal/idscope", "internal/sender", "internal/text"},
 		"cluster/apply":    {"cluster/internal", "cluster/logstore", "cluster/quorum", "fsm"},
 		"cluster/gossip":   {"cluster/internal", "cluster/members", "fsm", "pki", "internal/files", "internal/hclogslog"},
 		"cluster/identity": {"cluster/members", "pki", "internal/files"},
@@ -229,7 +231,7 @@ func mayImport() map[string][]string {
 		"httpapi/wire":   {"internal/configtype"},
 		"httpapi/client": {"httpapi/wire", "internal/loop"},
 		"deploy/fleet": {"httpapi/client", "inventory/static", "inventory", "fsm", "internal/mariadb", "internal/namespace",
-			"internal/cloudkernel", "internal/packetsock"},
+			"internal/cloudkernel", "internal/packetsock", "internal/relay"},
 		"internal/testutil/shop":        {"billing/whmcstest"},
 		"internal/testutil/probe":       {},
 		"internal":                      {},
@@ -419,6 +421,9 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			allowed := table[r]
 			if to == "internal/objects" || to == "internal/sealed" { // the typed form of what is in fsm
 				to = "fsm"
+			}
+			if to == "internal/wan" { // any package may have to wait for another node
+				continue
 			}
 			if to == "internal/supervise" { // any package may start a goroutine for a feature
 				continue
