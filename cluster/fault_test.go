@@ -111,7 +111,7 @@ func TestLeaderThatCannotCommitEndsTheProcess(t *testing.T) {
 			if !strings.Contains(fatal.Error(), "committed nothing") {
 				t.Errorf("Fatal was called with %v", fatal)
 			}
-			if took := time.Since(begin); took < 9*time.Second || took > 12*time.Second {
+			if took := time.Since(begin); took < 10*time.Second || took > 15*time.Second { // its next barrier is up to 5 s away
 				t.Errorf("after %s", took)
 			}
 		case <-time.After(time.Minute):

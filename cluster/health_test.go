@@ -60,9 +60,11 @@ func TestALeaderThatCannotCommitShows(t *testing.T) {
 				disks[n.id].hang.Store(&release)
 			}
 		}
+		log := l.c.running.Load().raft
+		f.await("an entry to wait for its commit", func() bool { return log.LastIndex() > log.CommitIndex() })
 		time.Sleep(9 * time.Second)
 		if d := l.c.Health().CommitStall; d < 5*time.Second || d > 9*time.Second {
-			t.Errorf("9 s after the followers' disks began to hang, Health reports a stall of %s", d)
+			t.Errorf("9 s after an entry was appended, Health reports a stall of %s", d)
 		}
 		if err := <-l.fatal; err == nil {
 			t.Error("it ended without a reason")

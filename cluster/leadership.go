@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,7 +29,6 @@ type leadership struct {
 	now     *leaderTerm
 	ended   time.Time     // when the last term ended
 	leads   bool          // raft says that this node leads
-	since   time.Time     // when raft last said that this node leads
 	idle    time.Duration // how long this leader has committed nothing, while it tries to
 	changed chan struct{} // see change
 }
@@ -69,7 +69,7 @@ func (t *leadership) run(ctx context.Context, run *running) {
 			t.mu.Lock()
 			t.claim++
 			claim := t.claim
-			t.leads, t.since = true, time.Now()
+			t.leads = true
 			t.mu.Unlock()
 			t.c.log.Info("elected leader, waiting for the barrier", "term", r.CurrentTerm())
 			barriers.Go(func() { t.establish(run, claim) })
@@ -138,45 +138,42 @@ func (t *leadership) current() *leaderTerm {
 // watch ends the process if raft says that this node leads, but the node can't commit anything. Followers answer heartbeats even if their
 // disks hang, so no other node would depose this leader. If nothing was committed for some seconds, watch proposes a barrier to find out
 // whether a commit is possible.
+//
+// It counts its own ticks instead of reading the clock, so a pause of the process costs one tick however long it is.
 func (t *leadership) watch(ctx context.Context, run *running) {
-	r, trans := run.raft, run.transport
-	limit := t.c.timing.StuckLead
+	const probeAfter, reportAfter, exitAfter = 4, 7, 10 // ticks
+	r, tick := run.raft, t.c.timing.StuckLead/exitAfter
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	var commit uint64
-	var last time.Time
-	probing := make(chan struct{}, 1)
-	for loop.Sleep(ctx, limit/10) {
+	var probing atomic.Bool
+	var lastCommit, lastClaim uint64
+	var quiet, stuck int // ticks without a commit, and those of them in which an entry waited for one
+	for loop.Sleep(ctx, tick) {
 		t.mu.Lock()
-		leads, wanted := t.leads, t.since
+		leads, claim := t.leads, t.claim
 		t.mu.Unlock()
-		if !leads {
-			last = time.Time{}
+		commit := r.CommitIndex()
+		if !leads || claim != lastClaim || commit != lastCommit || run.transport.Installing.Load() > 0 {
+			lastCommit, lastClaim, quiet, stuck = commit, claim, 0, 0
 			t.stalled(0)
 			continue
 		}
-		if now := r.CommitIndex(); now != commit || trans.Installing.Load() > 0 || last.Before(wanted) {
-			commit, last = now, time.Now()
-			t.stalled(0)
-			continue
+		quiet++
+		if quiet > probeAfter || r.LastIndex() > commit {
+			stuck++
 		}
-		idle := time.Since(last)
-		if idle > 7*limit/10 { // the barrier below has not been committed for some seconds
-			t.stalled(idle)
+		if stuck >= reportAfter {
+			t.stalled(time.Duration(stuck) * tick)
 		}
-		if idle > limit {
-			t.c.fatal(fmt.Errorf("this node leads in term %d but has committed nothing for %s", r.CurrentTerm(), idle.Round(time.Second)))
+		if stuck >= exitAfter {
+			t.c.fatal(fmt.Errorf("this node leads in term %d but has committed nothing for %s", r.CurrentTerm(), t.stall()))
 			return
 		}
-		if idle >= 2*limit/5 {
-			select {
-			case probing <- struct{}{}:
-				probes.Go(func() {
-					_ = run.barrier() // a success shows in the commit index
-					<-probing
-				})
-			default:
-			}
+		if quiet >= probeAfter && !probing.Swap(true) {
+			probes.Go(func() {
+				_ = run.barrier() // a success shows in the commit index
+				probing.Store(false)
+			})
 		}
 	}
 }
