@@ -255,7 +255,11 @@ func (t *Transport) removed(id raft.ServerID) bool {
 func (t *Transport) send(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	t.note(id, target, req)
-	err := t.Transport.AppendEntries(id, target, req, resp)
+	deliver := t.Transport.AppendEntries
+	if isHeartbeat(req) {
+		deliver = t.heartbeat
+	}
+	err := deliver(id, target, req, resp)
 	if err != nil {
 		err = t.hold(err, id, target, req, resp)
 	}
