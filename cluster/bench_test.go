@@ -71,7 +71,7 @@ func BenchmarkSighting(b *testing.B) {
 	f := realFleet(b, 3).start().ready()
 	for _, n := range f.nodes {
 		f.await("all peers to be alive", func() bool {
-			return !slices.ContainsFunc(n.c.Members(), func(m fsm.Member) bool { return !m.Alive })
+			return !slices.ContainsFunc(n.c.Members(), func(m fsm.Member) bool { return !n.c.gossip.Alive(m.ID) })
 		})
 	}
 	samples := make([]time.Duration, 0, b.N)

@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/cluster/transport"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // Cluster is this node's part in the fleet. All methods are safe for concurrent use. Before Run has started raft, and after it has ended,
@@ -39,7 +40,7 @@ type Cluster struct {
 	load      func() (*logstore.Store, error) // opens the store, once
 	metrics   *metrics
 	heard     *members.Heard
-	restarts  restarts
+	live      *liveness
 	sightings *gossip.Sightings
 	env       environment
 
@@ -148,6 +149,7 @@ func newCluster(o Options, w environment) (*Cluster, error) {
 		}
 	}
 	c.heard = members.NewHeard(c.dir)
+	c.live = &liveness{c: c, wake: make(chan struct{}, 1), peers: map[string]peerState{}}
 	c.sightings = gossip.NewSightings(o.ID, o.OnSighting)
 	c.callCtx, c.endCalls = context.WithCancel(context.Background())
 	c.stopping, c.stop = context.WithCancel(context.Background())
@@ -156,8 +158,12 @@ func newCluster(o Options, w environment) (*Cluster, error) {
 	if err := w.connect(c); err != nil {
 		return nil, err
 	}
+	c.rpc = observedCaller{Caller: c.rpc, live: c.live}
 	return c, nil
 }
+
+// Distance returns the source of timeouts for calls to other nodes.
+func (c *Cluster) Distance() wan.Distance { return c.live.farthest }
 
 // Ready is closed once this node has been up to date with a leader for the first time.
 func (c *Cluster) Ready() <-chan struct{} { return c.ready }

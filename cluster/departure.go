@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -25,7 +26,7 @@ import (
 const (
 	departureAsked = 7                // members in one attempt
 	reportWipeTime = 20 * time.Second // outlasts an election
-	departureTime  = 3 * time.Second
+	departureTime  = wan.CallTimeout
 )
 
 // WipeIfRetired calls wipe if this node was certainly retired, and then tells the fleet, as far as a member answers. It is for a node on

@@ -39,6 +39,7 @@ func (w *realEnvironment) connect(c *Cluster) error {
 		Handshake: c.timing.Handshake, Logger: c.log.With("part", "port"),
 		Heard: c.heard.Note, Handlers: c.handlers(), Follow: c.onFollow, Join: c.answerJoin, MayRaft: c.mayRaft,
 		Starts: c.generation, Ask: c.incarnationOf, Explain: c.explainRefusal, End: c.finish, Spawn: c.beside,
+		Measured: c.live.noteRoundTrip, Distance: c.Distance(),
 	})
 	c.contacts = w.port.Contacts
 	c.relocation.whoIsAt = w.port.WhoIsAt
@@ -47,7 +48,7 @@ func (w *realEnvironment) connect(c *Cluster) error {
 	if c.opts.GossipBind != "" {
 		c.gossip = gossip.New(gossip.Options{
 			ID: c.id, Version: c.opts.Version, Bind: c.opts.GossipBind, Advertise: c.opts.GossipAdvertise,
-			Members: c.dir, Keys: c.keyring, Heard: c.heard.Note, Message: c.sightings.Take,
+			Members: c.dir, Keys: c.keyring, Heard: c.heard.Note, Gone: c.live.noteGone, Measured: c.live.noteRoundTrip, Message: c.sightings.Take,
 			Abrupt: errAbrupt, Logger: c.opts.Logger.With("part", "gossip"),
 		})
 	}
@@ -77,7 +78,7 @@ func (w *realEnvironment) transport(c *Cluster) (raft.Transport, error) {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Logger:  hclogslog.New(c.log.With("part", "raft"), raftLevel),
 		Stream:  w.port.OpenRaft(),
-		MaxPool: 4,
+		MaxPool: 6, // for a distant follower: overlapping heartbeats, a commit notice, and entries that are sent ahead
 		Timeout: c.timing.Call,
 	}), nil
 }

@@ -94,7 +94,7 @@ func (c *Cluster) tryGate(ctx context.Context, r *running) error {
 	if leader == "" || leader == c.id {
 		return errNoLeader
 	}
-	call, cancel := context.WithTimeout(ctx, helloTime)
+	call, cancel := context.WithTimeout(ctx, c.callTimeout())
 	defer cancel()
 	resp, err := peer.Hello.Call(call, c.rpc, leader, &peerpb.HelloRequest{Node: c.id, Verify: true})
 	if err != nil {

@@ -6,13 +6,17 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
-	helloTime  = 2 * time.Second
+	helloTime  = 5 * wan.MaxRoundTrip // covers a new connection, but no loss
 	logEvery   = 5 * time.Second
 	catchUpTry = 50 * time.Millisecond
 )
+
+// callTimeout is the timeout of a call that the peer answers at once.
+func (c *Cluster) callTimeout() time.Duration { return c.Distance().Call(helloTime) }
 
 // onHello answers a peer with the state of this node's store and the leader that this node knows. That works as soon as the store is open,
 // before raft runs.

@@ -135,7 +135,7 @@ func (f *fleet) gossips(t *testing.T, e *toldHints, vm string) {
 	t.Helper()
 	for _, n := range f.nodes {
 		f.await("all peers to be alive", func() bool {
-			return !slices.ContainsFunc(n.c.Members(), func(m fsm.Member) bool { return !m.Alive })
+			return !slices.ContainsFunc(n.c.Members(), func(m fsm.Member) bool { return !n.c.gossip.Alive(m.ID) })
 		})
 	}
 	var announced time.Time

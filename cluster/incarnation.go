@@ -14,24 +14,30 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // greet contacts the other nodes before this one does anything else, so that a copy of a node is refused before it does harm. It waits
-// until a few have answered, for helloTime at most.
+// until a few have answered, for helloTime at most. The other calls go on: they tell each node that this one is alive, before gossip does.
 func (c *Cluster) greet(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, helloTime)
 	defer cancel()
 	defer context.AfterFunc(c.finished, cancel)() //nolint:contextcheck // only its end matters
 	var answers atomic.Int32
-	var wg sync.WaitGroup
-	for _, id := range c.dir.Now().Others(c.id) {
-		wg.Go(func() {
-			if _, err := c.helloTo(ctx, id); err == nil && answers.Add(1) >= peer.Witnesses {
-				cancel()
-			}
-		})
-	}
-	wg.Wait()
+	c.beside(func(ctx context.Context) { //nolint:contextcheck,nolintlint // the calls outlive the wait
+		defer cancel()
+		var calls sync.WaitGroup
+		for _, id := range c.peerIDs() {
+			calls.Go(func() {
+				_, err := c.helloWithin(ctx, id, wan.CallTimeout) // no distance is known yet
+				if err == nil && answers.Add(1) >= peer.Witnesses {
+					cancel()
+				}
+			})
+		}
+		calls.Wait()
+	})
+	<-ctx.Done()
 }
 
 // beginIncarnation counts this start of the node, which begins a new incarnation. From then on, the node sends the count with each contact.
@@ -71,7 +77,7 @@ func (c *Cluster) generation(id string) (starts uint64) {
 // incarnationOf asks which incarnation of a node answers at its address. The error wraps peer.ErrNoAnswer if the address accepts
 // connections but does not answer: that may be the node, too busy to answer.
 func (c *Cluster) incarnationOf(ctx context.Context, id string) (identity.Incarnation, error) {
-	call, cancel := context.WithTimeout(ctx, helloTime)
+	call, cancel := context.WithTimeout(ctx, helloTime) // must leave time for the call that waits for this one
 	defer cancel()
 	resp, err := peer.Who.Call(call, c.rpc, id, &peerpb.WhoRequest{})
 	if err != nil {
@@ -88,7 +94,7 @@ func (c *Cluster) classifySilence(ctx context.Context, id string, err error) err
 	if !unsaid || !ok {
 		return err
 	}
-	conn, failed := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", at.Address)
+	conn, failed := (&net.Dialer{Timeout: c.Distance().Dial(dialTime)}).DialContext(ctx, "tcp", at.Address)
 	if failed != nil {
 		return err
 	}
@@ -109,7 +115,7 @@ func (c *Cluster) onWho(context.Context, string, *peerpb.WhoRequest) (*peerpb.Wh
 // the proofs are in the headers of the call and of its answer.
 func (c *Cluster) explainRefusal(id string) {
 	c.beside(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, helloTime)
+		ctx, cancel := context.WithTimeout(ctx, c.callTimeout())
 		defer cancel()
 		_, _ = peer.Hello.Call(ctx, c.rpc, id, &peerpb.HelloRequest{Node: c.id}) // the client itself evaluates the headers of the answer
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -27,7 +28,7 @@ import (
 const (
 	codeCalledBack = "called_back" // code of the refusal whose detail is the CallBack, as JSON
 	codeNoLeader   = "no_leader"
-	callBackTime   = 2 * time.Second
+	callBackTime   = wan.DialTimeout
 	leaderTime     = 5 * time.Second
 	paddingBytes   = 10_000 // request and answer fill a jumbo frame, so that a smaller MTU on the path shows
 )

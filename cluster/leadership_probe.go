@@ -11,14 +11,15 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
 	probeInterval = 5 * time.Second
 	probeRetry    = time.Second // the interval after a failure
-	probeTimeout  = 4 * time.Second
+	probeTimeout  = wan.CallTimeout
 	// unreachableAfter is how long all probes must have failed. It takes at least two, and outlasts the restart of a firewall.
-	unreachableAfter = 8 * time.Second
+	unreachableAfter = 2 * probeTimeout
 	// probeBytes fills a jumbo frame, so that a probe can't pass an MTU black hole.
 	probeBytes = 9216
 )

@@ -69,7 +69,7 @@ func (c *Cluster) awaitRemoval(ctx context.Context, r *running, gone chan<- stru
 		if time.Since(c.leaderSeen()) < 3*c.timing.Election {
 			continue
 		}
-		alive := slices.DeleteFunc(stream.Shuffled(c.peerIDs()), func(id string) bool { return !c.aliveNow(id) })
+		alive := slices.DeleteFunc(stream.Shuffled(c.peerIDs()), func(id string) bool { return !c.live.alive(id) })
 		for _, id := range alive[:min(len(alive), lonelyAsked)] {
 			_, _ = c.helloTo(ctx, id) // the answer has the list of members
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,8 @@ type memNet struct {
 	cuts   map[[2]string]bool         // cut directions: from, to
 	silent string                     // a node that has lost its power: calls to it are neither refused nor answered
 	filter callFilter
+
+	noGossip atomic.Bool
 	measures
 }
 
@@ -109,6 +112,9 @@ func (w *memEnvironment) stop(bool) {
 		return
 	}
 	delete(w.net.worlds, w.id)
+	for _, other := range w.net.worlds {
+		other.c.live.noteGone(w.id)
+	}
 	w.unwire()
 }
 
@@ -240,7 +246,7 @@ func (w *memEnvironment) closeStale() {}
 
 func (w *memEnvironment) Run(ctx context.Context) error { <-ctx.Done(); return nil }
 func (w *memEnvironment) Alive(id string) bool {
-	return id == w.id || w.net.reach(id, w.id) != nil && w.net.reach(w.id, id) != nil
+	return id == w.id || !w.net.noGossip.Load() && w.net.reach(id, w.id) != nil && w.net.reach(w.id, id) != nil
 }
 
 func (w *memEnvironment) Health() int { return 0 }

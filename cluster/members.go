@@ -50,7 +50,7 @@ func (c *Cluster) enforce(r members.Roster) {
 	if !changed {
 		return
 	}
-	c.heard.Tidy()
+	c.live.tidy()
 	c.env.closeStale()
 	if err := c.dir.Save(); err != nil {
 		c.log.Error("the members of the fleet can't be saved for the next start", "err", err)

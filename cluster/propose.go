@@ -144,7 +144,7 @@ func (c *Cluster) attempt(ctx context.Context, cmd fsm.Command, data []byte) out
 
 // waitOwn waits until this node has applied a write, so that its caller can read it here.
 func (c *Cluster) waitOwn(ctx context.Context, index uint64) {
-	ctx, cancel := context.WithTimeout(ctx, ownApply)
+	ctx, cancel := context.WithTimeout(ctx, c.Distance().Call(ownApply))
 	defer cancel()
 	_ = c.applier.Wait(ctx, index) // the write is committed either way
 }

@@ -76,6 +76,8 @@ func (c *Cluster) onReadIndex(ctx context.Context, _ string, req *peerpb.ReadInd
 	r := c.running.Load()
 	if (r == nil || r.leadership.current() == nil) && req.GetHops() > 0 {
 		return c.relay.ask(ctx, c.callCtx, func(ctx context.Context) (*peerpb.ReadIndexResponse, error) {
+			ctx, cancel := context.WithTimeout(ctx, c.callTimeout())
+			defer cancel()
 			return c.readIndexAbove(ctx, req.GetHops()-1)
 		})
 	}
@@ -250,9 +252,7 @@ func (r *relay) run(base context.Context, f func(context.Context) (*peerpb.ReadI
 			return
 		}
 		r.mu.Unlock()
-		ctx, cancel := context.WithTimeout(base, helloTime)
-		next.answer, next.err = f(ctx)
-		cancel()
+		next.answer, next.err = f(base)
 		close(next.done)
 	}
 }

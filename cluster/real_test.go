@@ -242,7 +242,7 @@ func TestGossipNoticesDeathAndSpreadsSightings(t *testing.T) {
 					continue
 				}
 				for _, m := range n.c.Members() {
-					if m.ID == id && m.Alive != want {
+					if m.ID == id && (m.Alive != want || n.c.gossip.Alive(id) != want) {
 						return false
 					}
 				}

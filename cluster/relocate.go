@@ -146,7 +146,7 @@ func (c *Cluster) lookWhereTold(ctx context.Context) {
 		c.log.Warn("the addresses that were given can't be read", "err", err)
 	}
 	for _, address := range list[:min(len(list), maxMeet)] {
-		call, cancel := context.WithTimeout(ctx, helloTime)
+		call, cancel := context.WithTimeout(ctx, c.callTimeout())
 		id, err := c.relocation.whoIsAt(call, address)
 		cancel()
 		p, known := c.dir.Peer(id)

@@ -29,7 +29,7 @@ func (c *Cluster) runNonVoter(ctx context.Context, d *logstore.Store, failed cha
 	f, err := stream.New(stream.Options{
 		ID: c.id, Heartbeat: c.timing.Heartbeat, Caller: c.rpc, Server: c.streams, Logger: c.log,
 		Store: d, Applier: c.applier, Members: c.members, Compaction: c.compaction(),
-		Voters: c.voterIDs, Peers: c.peerIDs, Alive: c.aliveNow,
+		Voters: c.voterIDs, Peers: c.peerIDs, Alive: c.live.alive, Distance: c.Distance(),
 		Room: func(ctx context.Context, id string) (uint32, error) {
 			resp, err := c.helloTo(ctx, id)
 			return resp.GetRoom(), err
@@ -135,12 +135,6 @@ func (c *Cluster) voterIDs() []string {
 // peerIDs returns all other nodes.
 func (c *Cluster) peerIDs() []string {
 	return c.dir.Now().Others(c.id)
-}
-
-// aliveNow reports whether a member is seen alive.
-func (c *Cluster) aliveNow(id string) bool {
-	p, ok := c.dir.Peer(id)
-	return ok && c.alive(p, c.heard.Last(id))
 }
 
 // nonVoterStatus returns the Status of a non-voter.

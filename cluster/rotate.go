@@ -191,7 +191,7 @@ func (c *Cluster) AwaitingGossipKey(ctx context.Context) []string {
 	if !ok {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, helloTime)
+	ctx, cancel := context.WithTimeout(ctx, c.callTimeout())
 	defer cancel()
 	var alive []string
 	for _, m := range c.Members() {
@@ -206,9 +206,13 @@ func (c *Cluster) AwaitingGossipKey(ctx context.Context) []string {
 	return slices.DeleteFunc(alive, func(id string) bool { return slices.Contains(current, id) })
 }
 
-// helloTo calls Hello on any member, this node included. It waits for at most helloTime.
+// helloTo calls Hello on any member, this node included. It waits for at most callTimeout.
 func (c *Cluster) helloTo(ctx context.Context, id string) (*peerpb.HelloResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, helloTime)
+	return c.helloWithin(ctx, id, c.callTimeout())
+}
+
+func (c *Cluster) helloWithin(ctx context.Context, id string, timeout time.Duration) (*peerpb.HelloResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req := &peerpb.HelloRequest{Node: c.id, Membership: c.tellMembers(), Announcements: c.dir.Announcements()}
 	if id == c.id {

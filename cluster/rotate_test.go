@@ -202,7 +202,7 @@ func TestGossipKeyIsRotated(t *testing.T) {
 	allAlive := func() bool {
 		for _, n := range f.nodes {
 			for _, m := range n.c.Members() {
-				if n.alive() && !m.Alive {
+				if n.alive() && !n.c.gossip.Alive(m.ID) {
 					return false
 				}
 			}
@@ -285,7 +285,7 @@ func TestRetiredNodeDoesNotKnowTheGossipKey(t *testing.T) {
 	t.Parallel()
 	f, hold := holdingKeys(t)
 	f.await("everybody alive", func() bool {
-		return !slices.ContainsFunc(f.leader().c.Members(), func(m fsm.Member) bool { return !m.Alive })
+		return !slices.ContainsFunc(f.leader().c.Members(), func(m fsm.Member) bool { return !f.leader().c.gossip.Alive(m.ID) })
 	})
 	gone, old := f.follower(), f.state().GossipKeys[0].ID
 	// A rotation that is under way when the node is retired is not enough, because the node may have the new key already.

@@ -147,6 +147,7 @@ func (c *Cluster) Run(ctx context.Context) (err error) {
 	spawn(func(ctx context.Context) error { c.followState(ctx); return nil })
 	if c.gossip != nil {
 		spawn(c.gossip.Run)
+		spawn(func(ctx context.Context) error { c.live.recheck(ctx); return nil })
 	}
 	if c.keyring != nil {
 		spawn(func(ctx context.Context) error { c.followKeys(ctx); return nil })

@@ -81,7 +81,7 @@ func (c *Cluster) sendSealKey(ctx context.Context, id string, ring sealed.Keyrin
 	if ring == nil {
 		return errNoSeal
 	}
-	ctx, cancel := context.WithTimeout(ctx, helloTime)
+	ctx, cancel := context.WithTimeout(ctx, c.callTimeout())
 	defer cancel()
 	_, err := peer.Entrust.Call(ctx, c.rpc, id, &peerpb.EntrustRequest{SealKey: ring[0], EarlierKeys: ring[1:]})
 	return err

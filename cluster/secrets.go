@@ -63,7 +63,7 @@ func (c *Cluster) takeKeys(ctx context.Context, f *fsm.Fleet) (done bool, err er
 		return true, c.keyring.Put(keys)
 	}
 	for _, id := range c.votersFirst() {
-		call, cancel := context.WithTimeout(ctx, helloTime)
+		call, cancel := context.WithTimeout(ctx, c.callTimeout())
 		resp, err := peer.Secrets.Call(call, c.rpc, id, &peerpb.SecretsRequest{Revision: f.Revision})
 		cancel()
 		if err == nil {

@@ -11,11 +11,11 @@ import (
 
 	"github.com/palisade/palisade/cluster/apply"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
-	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/transport"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // Status returns the state of this node in the fleet. It never blocks on the network.
@@ -155,15 +155,8 @@ func (c *Cluster) Members() []fsm.Member {
 		m := fsm.Member{
 			ID: id, Name: cmp.Or(p.Name, id), Address: p.Address, Voter: voters[id],
 			Leader: id == leader, Self: id == c.id,
-			LastHeard: c.heard.Last(id),
 		}
-		if m.Self {
-			m.LastHeard = time.Now()
-		}
-		m.Alive = m.Self || c.alive(p, m.LastHeard)
-		looked := c.heard.Since(id) // called for living members, too: firstContact counts from the first call, not from a member's death
-		restarted := c.restarts.observe(id, c.newestGeneration(p), m.Alive)
-		m.Awaited = !m.Alive && (time.Since(looked) < firstContact || restarted)
+		c.live.describe(&m)
 		out = append(out, m)
 	}
 	return out
@@ -193,17 +186,6 @@ func (r *running) servers() []raft.Server {
 	return f.Configuration().Servers
 }
 
-func (c *Cluster) alive(p members.Peer, heard time.Time) bool {
-	if p.Gossip == "" || c.gossip == nil {
-		return !heard.IsZero() && time.Since(heard) < 4*c.timing.Heartbeat
-	}
-	return c.gossip.Alive(p.ID)
-}
-
-// firstContact is the grace period before a new or restarted member counts as dead. Gossip usually reports a member one or two seconds
-// after it starts, and later on a busy machine.
-const firstContact = 5 * time.Second
-
 // Health has measurements of this node that Status does not have.
 type Health struct {
 	// StoreSlowest is the duration of the slowest call to the store, among those under way and those of the last minute, accurate to about
@@ -216,6 +198,8 @@ type Health struct {
 	UnreachableLeader string
 	// Gossip is memberlist's measure of how late this node answers: 0 is good, 8 is the worst.
 	Gossip int
+	// WithoutGossip names the members that answer calls but not gossip, with their gossip addresses; "" if there are none.
+	WithoutGossip string
 }
 
 // Health returns the present measurements. It never blocks on the network or the disk.
@@ -232,6 +216,7 @@ func (c *Cluster) Health() Health {
 	}
 	if c.gossip != nil {
 		h.Gossip = c.gossip.Health()
+		h.WithoutGossip = text.FirstFew(c.live.withoutGossip(), 5, ", ")
 	}
 	return h
 }
@@ -279,7 +264,7 @@ func (c *Cluster) proveCommits(ctx context.Context, feed *transport.LeaderCommit
 
 // confirmed returns a log index that covers every write acknowledged before the call.
 func (c *Cluster) confirmed(ctx context.Context, leader string) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, helloTime)
+	ctx, cancel := context.WithTimeout(ctx, c.callTimeout())
 	defer cancel()
 	read, err := peer.ReadIndex.Call(ctx, c.rpc, leader, &peerpb.ReadIndexRequest{})
 	if err == nil {

@@ -155,7 +155,7 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 		case c.Leader:
 			c.Alive, c.Current = true, true
 		case role == quorum.NonVoter:
-			c.Alive = t.c.aliveNow(id)
+			c.Alive = t.c.live.alive(id)
 			c.Current = c.Alive && now.After(t.skipUntil[id])
 		default:
 			// No node counts as dead before this leader has had the time to hear from it. Only contact by raft counts, because a node that
@@ -170,7 +170,7 @@ func (t *voterManager) candidates(ctx context.Context, list *members.Listing, te
 			c.Current = c.Alive && t.upToDate(ctx, id)
 			// Raft can't reach the node until it has started raft, which may take up to stageTime. If it counted as dead meanwhile, a slow
 			// node would be removed and staged again for ever.
-			c.Alive = c.Alive || t.c.aliveNow(id)
+			c.Alive = c.Alive || t.c.live.alive(id)
 			c.Barred = c.Barred || t.overdue(id, c.Current)
 		}
 		out = append(out, c)
@@ -307,7 +307,7 @@ func (t *voterManager) entrustVoters(ctx context.Context) {
 		return // another voter will send this node the key, see greetLeaders
 	}
 	for id := range t.c.voters() {
-		if id == t.c.id || t.entrusted[id] || !t.c.aliveNow(id) {
+		if id == t.c.id || t.entrusted[id] || !t.c.live.alive(id) {
 			continue
 		}
 		resp, err := t.c.helloTo(ctx, id)

@@ -87,10 +87,13 @@ type Member struct {
 	Address   string // peer address, host:port
 	Voter     bool
 	Leader    bool
-	Alive     bool      // by gossip, or without gossip by the time of the last message
-	Awaited   bool      // not alive, but this node or the member has just started: too early to call it dead
+	Alive     bool      // by gossip, or by recent direct contact
+	Awaited   bool      // never heard, but this node has just started or the member has just joined: too early to call it dead
 	LastHeard time.Time // this node's clock; zero if never
 	Self      bool
+
+	Refused   bool          // its peer port refused the last connection, so its agent does not run
+	RoundTrip time.Duration // from this node, as last measured; 0 if unknown
 }
 
 // Status is the state of this node in the cluster.

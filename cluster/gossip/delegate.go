@@ -72,6 +72,9 @@ func (g *delegate) NotifyLeave(n *memberlist.Node) {
 	g.mu.Lock()
 	delete(g.up, n.Name)
 	g.mu.Unlock()
+	if g.opts.Gone != nil {
+		g.opts.Gone(n.Name)
+	}
 	if n.Name != g.opts.ID {
 		g.opts.Logger.Warn("peer is gone", "peer", n.Name)
 	}
@@ -95,6 +98,9 @@ func (g *delegate) NotifyConflict(existing, other *memberlist.Node) {
 func (*delegate) AckPayload() []byte { return nil }
 
 // NotifyPingComplete notes that a peer answered.
-func (g *delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte) {
+func (g *delegate) NotifyPingComplete(n *memberlist.Node, roundTrip time.Duration, _ []byte) {
 	g.opts.Heard(n.Name)
+	if g.opts.Measured != nil {
+		g.opts.Measured(n.Name, roundTrip)
+	}
 }

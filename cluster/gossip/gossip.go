@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/throttle"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/internal/hclogslog"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
@@ -47,6 +48,9 @@ type Options struct {
 	Keys    *Keyring
 	// Heard is called when a member has become alive or has answered a probe.
 	Heard func(id string)
+	// Gone is called when a member has left or counts as dead, and Measured with the round-trip time of each probe. Both may be nil.
+	Gone     func(id string)
+	Measured func(id string, roundTrip time.Duration)
 	// Message is called with each message of a peer. It returns true for a new message, which is then gossiped on.
 	Message func(msg []byte) (isNew bool)
 	// Abrupt, as the cause of Run's context, makes Run end without telling the others.
@@ -72,7 +76,7 @@ func New(o Options) *Gossip {
 	}}
 }
 
-// config tunes memberlist for a LAN: a dead peer is noticed in three to five seconds.
+// config tunes memberlist so that a dead peer is noticed in three to five seconds, and the farthest one answers a probe in time.
 func (g *Gossip) config() (*memberlist.Config, error) {
 	bind, err := netip.ParseAddrPort(g.opts.Bind)
 	if err != nil {
@@ -92,7 +96,7 @@ func (g *Gossip) config() (*memberlist.Config, error) {
 	}
 	conf.Keyring = g.opts.Keys.ring
 	conf.GossipVerifyIncoming, conf.GossipVerifyOutgoing = true, true
-	conf.ProbeInterval, conf.ProbeTimeout = 700*time.Millisecond, 350*time.Millisecond
+	conf.ProbeInterval, conf.ProbeTimeout = wan.MaxRoundTrip*7/4, wan.MaxRoundTrip*9/8
 	conf.SuspicionMult = 3
 	conf.TCPTimeout = 3 * time.Second
 	conf.RequireNodeNames = true

@@ -112,7 +112,7 @@ func (h *httpPeers) Call(ctx context.Context, id, verb string, req, resp proto.M
 	hr.Header.Set(protocolHeader, ownProtocols().String())
 	hr.GetBody = func() (io.ReadCloser, error) { return &sentBody{*bytes.NewReader(body), &left}, nil }
 	if deadline, ok := ctx.Deadline(); ok {
-		hr.Header.Set(timeoutHeader, strconv.FormatInt(budget(time.Until(deadline)).Milliseconds(), 10))
+		hr.Header.Set(timeoutHeader, strconv.FormatInt(budget(time.Until(deadline), h.port.opts.Distance.RoundTrip()).Milliseconds(), 10))
 	}
 	res, err := client.Do(hr)
 	if err != nil {
@@ -163,8 +163,8 @@ func (*sentBody) Close() error { return nil }
 
 // budget returns how much of the caller's remaining time the peer may use. The rest is for the way back, so that the answer arrives before
 // the deadline.
-func budget(left time.Duration) time.Duration {
-	return max(left-min(left/10, 100*time.Millisecond), time.Millisecond)
+func budget(left, roundTrip time.Duration) time.Duration {
+	return max(left-min(left/10, 100*time.Millisecond)-min(left/4, roundTrip), time.Millisecond)
 }
 
 func errorOf(status int, text string) error {

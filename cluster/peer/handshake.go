@@ -154,5 +154,8 @@ func (p *Port) enrol(raw *peerConn, member pki.Member, proto string) error {
 	if p.mustCut(raw, member) { // something has changed since the handshake
 		return fmt.Errorf("%w: node %q has just been retired, has another key, or goes on elsewhere", members.ErrRefused, member.Node)
 	}
+	if d := roundTrip(raw.Conn); d > 0 && p.opts.Measured != nil {
+		p.opts.Measured(member.Node, d)
+	}
 	return nil
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/throttle"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -55,6 +56,9 @@ type Options struct {
 
 	// Heard is called when a member has called.
 	Heard func(id string)
+	// Measured is called with the round-trip time of each new connection, in either direction. It may be nil.
+	Measured func(id string, roundTrip time.Duration)
+	Distance wan.Distance
 	// Handlers answer calls, by verb.
 	Handlers map[string]Handler
 	// Follow sends the committed log to a non-voter, until the connection ends.

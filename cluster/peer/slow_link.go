@@ -37,6 +37,16 @@ func tuneSocket(conn net.Conn) {
 	})
 }
 
+// roundTrip returns the shortest round-trip time that the kernel has seen on a connection, 0 if it is unknown.
+func roundTrip(conn net.Conn) (d time.Duration) {
+	withSocket(conn, func(fd int) {
+		if info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			d = time.Duration(min(info.Min_rtt, info.Rtt)) * time.Microsecond // without a sample, Min_rtt is the maximum and Rtt is 0
+		}
+	})
+	return d
+}
+
 // progressConn turns the deadlines of a TCP connection into limits on the time without progress: a timeout counts from the last time that
 // the peer acknowledged data. That includes reads, because the wait for a response begins while the request is still in the send buffer.
 // It must be below TLS, which can't continue after a timeout.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
@@ -73,6 +74,7 @@ type upstreamFinder struct {
 	self       string
 	rpc        peer.Caller
 	maxSilence time.Duration // an upstream that has heard the leader within this time is preferred
+	distance   wan.Distance
 }
 
 var errNoUpstream = errors.New("no peer can send the log")
@@ -135,7 +137,7 @@ func freshBeat(b *peerpb.FollowBeat, limit time.Duration) bool {
 // open asks one peer to admit this node.
 func (f *upstreamFinder) open(ctx context.Context, id string, first *peerpb.FollowUp) (*upstream, *peerpb.FollowRefused, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	timer := time.AfterFunc(openTime, cancel)
+	timer := time.AfterFunc(f.distance.Call(openTime), cancel)
 	conn, err := f.rpc.Follow(ctx, id, first)
 	if err != nil {
 		timer.Stop()

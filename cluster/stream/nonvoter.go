@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/quorum"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
@@ -45,6 +46,7 @@ var ErrMadeMember = errors.New("this node was made a member of raft")
 type Options struct {
 	ID        string
 	Heartbeat time.Duration // after which a silent leader counts as gone
+	Distance  wan.Distance
 	Caller    peer.Caller
 	Server    *Server // sends the log to the non-voters below this node
 	Logger    *slog.Logger
@@ -87,7 +89,7 @@ func New(o Options) (*NonVoter, error) {
 	return &NonVoter{
 		opts: o, log: l, beat: o.Heartbeat / HeartbeatsPerTimeout,
 		view:   &leaderView{silence: o.Heartbeat, state: Leader{changed: make(chan struct{})}},
-		finder: &upstreamFinder{self: o.ID, rpc: o.Caller, maxSilence: o.Heartbeat},
+		finder: &upstreamFinder{self: o.ID, rpc: o.Caller, maxSilence: o.Heartbeat, distance: o.Distance},
 		better: make(chan *upstream), throttle: throttle.Log{Every: searchLog},
 	}, nil
 }

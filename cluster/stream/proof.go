@@ -46,7 +46,7 @@ func (f *NonVoter) prove(ctx context.Context) {
 		k := f.view.now()
 		if p.due(&k) {
 			begin, last := time.Now(), f.Index()
-			call, cancel := context.WithTimeout(ctx, proofTime)
+			call, cancel := context.WithTimeout(ctx, f.opts.Distance.Call(proofTime))
 			resp, err := peer.ReadIndex.Call(call, f.opts.Caller, k.Upstream(), &peerpb.ReadIndexRequest{Hops: maxHops})
 			cancel()
 			if err == nil {
