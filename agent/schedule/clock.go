@@ -4,19 +4,20 @@ package schedule
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
-	answerTimeout   = 250 * time.Millisecond // for the voters' answers
-	measureInterval = 30 * time.Second       // between measurements on the leader
-	stampTrust      = 2 * time.Minute        // how long stamps rely on the last measurement
-	readingTrust    = time.Hour              // how long the last reading of a silent voter's clock counts
+	measureInterval = 30 * time.Second // between measurements on the leader
+	stampTrust      = 2 * time.Minute  // how long stamps rely on the last measurement
+	readingTrust    = time.Hour        // how long the last reading of a silent voter's clock counts
 	// maxDrift is how far the wall clock may drift from the monotonic clock. A larger difference means that somebody has set the wall
 	// clock, so earlier measurements are void.
 	maxDrift = 500 * time.Millisecond
@@ -40,6 +41,7 @@ type Clock struct {
 	reached   time.Duration // lower bound of the fleet's time, relative to this node's clock
 	bound     time.Duration // upper bound
 	voters    map[string]reading
+	failed    bool          // no majority has answered the last measurement
 	followed  time.Time     // when the time was last taken from the leader's reply
 	offset    time.Duration // how far this node's clock is ahead, according to that reply
 	confirmed confirmation
@@ -68,16 +70,37 @@ func (c *Clock) Stamp(ctx context.Context) (time.Time, error) {
 		ok := c.fresh(stampTrust) || c.measure(ctx, time.Time{})
 		<-c.turn
 		if !ok {
-			return time.Time{}, fmt.Errorf("the clocks of a majority of the voters are not known: no answer in %s", answerTimeout)
+			return time.Time{}, errNoMajority
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if doubt := c.bound - c.reached; doubt > maxDoubt {
-		return time.Time{}, fmt.Errorf("the clocks of the voters that answer are %s apart, and too few voters answer to decide which clock is right: "+
-			"set the wrong one (palisade node ls shows the offsets), or bring the silent voters back", doubt.Round(time.Minute))
+	if err := c.disagreement(); err != nil {
+		return time.Time{}, err
 	}
 	return time.Now().Add(c.bound).UTC(), nil
+}
+
+var errNoMajority = errors.New("the clocks of a majority of the voters are not known: they do not answer")
+
+// disagreement returns an error if the bounds of the fleet's time are too far apart for a stamp. The caller holds mu.
+func (c *Clock) disagreement() error {
+	if doubt := c.bound - c.reached; doubt > maxDoubt {
+		return fmt.Errorf("the clocks of the voters that answer are %s apart, and too few voters answer to decide which clock is right: "+
+			"set the wrong one (palisade node ls shows the offsets), or bring the silent voters back", doubt.Round(time.Minute))
+	}
+	return nil
+}
+
+// StampError returns the error that Stamp would return, judging by the last measurement. It does not block.
+func (c *Clock) StampError() error {
+	trusted := c.fresh(stampTrust)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failed && !trusted {
+		return errNoMajority
+	}
+	return c.disagreement()
 }
 
 // Now returns a time that a majority of the clocks has reached, by the last measurement.
@@ -127,7 +150,7 @@ func (c *Clock) median() time.Duration {
 func (c *Clock) Follow(sent time.Time, reply *fsm.Report) {
 	now := time.Now()
 	voter := slices.ContainsFunc(c.members(), func(m fsm.Member) bool { return m.Self && m.Voter })
-	follows := reply.ClockKnown && steady(sent, now, answerTimeout) && !voter
+	follows := reply.ClockKnown && steady(sent, now, wan.MaxRoundTrip+answerTime) && !voter
 	c.confirmByLeader(sent, reply, follows)
 	if !follows {
 		return
@@ -142,7 +165,7 @@ func (c *Clock) Follow(sent time.Time, reply *fsm.Report) {
 const followTrust = 2 * time.Minute
 
 // Refresh measures the clocks unless that was done in the last 30 seconds, or Follow keeps the time. Until the time is first confirmed, it
-// always measures. It takes at most a quarter of a second, and as long again if another measurement is under way.
+// always measures. It takes at most wan.CallTimeout, and as long again if another measurement is under way.
 func (c *Clock) Refresh(ctx context.Context) {
 	c.mu.Lock()
 	following, confirmed := steady(c.followed, time.Now(), followTrust), !c.confirmed.at.IsZero()
@@ -165,8 +188,8 @@ func steady(earlier, now time.Time, age time.Duration) bool {
 	return passed <= age && (shown-passed).Abs() <= maxDrift
 }
 
-// Measure asks the voters for their clocks, and reports whether a majority answered. It returns when all voters have answered, or after a
-// quarter of a second, or as soon as the clocks of a majority have reached the time given in the parameter enough, unless that is zero.
+// Measure asks the voters for their clocks, and reports whether a majority answered. It returns as soon as the clocks of a majority have
+// reached the time given in the parameter enough, unless that is zero, and after wan.CallTimeout at the latest.
 func (c *Clock) Measure(ctx context.Context, enough time.Time) bool {
 	select {
 	case c.turn <- struct{}{}:
@@ -178,68 +201,28 @@ func (c *Clock) Measure(ctx context.Context, enough time.Time) bool {
 }
 
 func (c *Clock) measure(ctx context.Context, enough time.Time) bool {
-	type answer struct {
-		id      string
-		reading reading
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	var others []string
-	readings, voters := map[string]reading{}, map[string]bool{}
+	voters := map[string]fsm.Member{}
 	for _, m := range c.members() {
-		switch {
-		case !m.Voter:
-		case m.Self:
-			voters[m.ID] = true
-			readings[m.ID] = reading{at: time.Now()}
-		default:
-			voters[m.ID] = true
-			others = append(others, m.ID)
+		if m.Voter {
+			voters[m.ID] = m
 		}
 	}
-	majority := len(voters)/2 + 1
-	answers := make(chan answer, len(others))
-	for _, id := range others {
-		go func() {
-			sent := time.Now()
-			r, err := c.ask(ctx, id, fsm.Query{})
-			if now := time.Now(); err == nil {
-				// The voter read its clock between these two moments.
-				answers <- answer{id, reading{now, r.At.Round(0).Sub(now.Round(0)), r.At.Round(0).Sub(sent.Round(0))}}
-				return
-			}
-			answers <- answer{id: id}
-		}()
-	}
-	reached := func() (time.Duration, bool) {
-		if len(readings) < majority {
-			return 0, false
-		}
-		return latest(readings, majority, func(r reading) time.Duration { return r.low }), true
-	}
-	for range others {
-		if d, ok := reached(); ok && !enough.IsZero() && !time.Now().Add(d).Before(enough) {
-			break
-		}
-		if a := <-answers; !a.reading.at.IsZero() {
-			readings[a.id] = a.reading
-		}
-	}
-	d, ok := reached()
-	if !ok {
-		return false
-	}
+	majority, readings := len(voters)/2+1, c.readVoters(ctx, voters, enough)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.measured, c.reached = time.Now(), d
+	c.failed = len(readings) < majority
+	if c.failed {
+		return false
+	}
+	c.measured, c.reached = time.Now(), latest(readings, majority, lowerBound)
 	for id, r := range c.voters {
-		if _, answered := readings[id]; !answered && voters[id] && steady(r.at, c.measured, readingTrust) {
+		if _, answered := readings[id]; !answered && voters[id].Voter && steady(r.at, c.measured, readingTrust) {
 			readings[id] = r
 		}
 	}
 	c.voters = readings
 	// A voter without a reading may have any time, so it counts as later than all others.
-	c.bound = latest(readings, majority-(len(voters)-len(readings)), func(r reading) time.Duration { return r.high })
+	c.bound = latest(readings, majority-(len(voters)-len(readings)), upperBound)
 	c.confirmByVoters(majority)
 	return true
 }
