@@ -13,13 +13,14 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // newWatchdog creates the checks of this node. All parts that the checks ask must exist.
 func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog {
 	m, v, reg := w.member, &w.vitals, w.metrics
 	v.Status, v.Members, v.Health, v.Halted = m.cluster.Status, m.cluster.Members, m.cluster.Health, m.store.Halted
-	v.ClockOffset, v.Certificate = m.clock.Offset, m.certificateLife
+	v.ClockOffset, v.StampError, v.Certificate = m.clock.Offset, m.clock.StampError, m.certificateLife
 	v.Applied = func() uint64 { return m.store.View().Index() }
 	v.PeerApplied = w.reports.Applied
 	v.TokensEnding = func(now time.Time) string { return watchdog.TokensEnding(m.store.View(), now) }
@@ -65,9 +66,12 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 		[]string{"version"}).WithLabelValues(w.version).Set(1)
 	more = append(more, w.prefixProblem(), w.optional.problem(), w.crashes.Problem())
 	more = append(more, w.addBootWait(h)...)
-	out := watchdog.New(w.log.With("room", "watchdog"), reg, append(v.Checks(reg), more...), func(ctx context.Context) {
-		m.clock.Refresh(ctx)
-		h.flowtables.Refresh(ctx)
+	out := watchdog.New(w.log.With("room", "watchdog"), reg, append(v.Checks(reg), more...), h.flowtables.Refresh)
+	w.plan.add(stageFleet, "clock", func(ctx context.Context) error { // the checks must not wait for silent voters
+		for running := true; running; running = loop.SleepUntilTick(ctx, time.Second) {
+			m.clock.Refresh(ctx)
+		}
+		return nil
 	})
 	out.Changed = func() { w.reports.Changed("problems") }
 	w.plan.add(stageFleet, "watchdog", out.Run)

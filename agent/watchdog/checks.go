@@ -52,6 +52,7 @@ type Vitals struct {
 	Health           func() cluster.Health
 	Halted           func() error
 	ClockOffset      func() (time.Duration, bool)
+	StampError       func() error                             // why commands can't be given a time; may be nil
 	Applied          func() uint64                            // log index of the state
 	PeerApplied      func(node string) uint64                 // the same of another node, as last reported to this leader
 	Blocks           func() (enforced uint64, problem string) // log index of the kernel, and why it is behind
@@ -89,6 +90,8 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 			Advice: "Changes sent to this node fail. Look at the firewalls and the MTU between the two nodes. If most voters can't connect to the leader either, they elect another."},
 		{Code: "cannot_commit", Severity: fsm.Critical, Look: v.cannotCommit,
 			Advice: "The leader exits after 10 s so that another can lead. Look at the disks and the network of the other voters."},
+		{Code: "cannot_write", Severity: fsm.Critical, After: quorumPatience, Look: v.cannotWrite,
+			Advice: "Nothing can be changed; blocks stay in force. Check the voters' clocks, and that this node can connect to their port cluster.listen."},
 		{Code: "state_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.stateBehind(now, l) },
 			Advice: "The node shows old data, and blocks reach its kernel late. Look at its CPU, its disk and the network to the leader."},
 		{Code: "state_halted", Severity: fsm.Critical, Look: v.stateHalted,
@@ -135,10 +138,12 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 			Advice: "Set the clock by NTP (chronyc tracking, timedatectl). Without a leader, this node would start pending blocks at the wrong time."},
 		{Code: "gossip_late", Severity: fsm.Warning, After: gossipPatience, Look: v.gossipLate,
 			Advice: "The node notices late which nodes are alive, and the others may take it for dead. Look at its CPU and at packet loss on the gossip port."},
+		{Code: "gossip_blocked", Severity: fsm.Warning, After: gossipPatience, Look: v.gossipBlocked,
+			Advice: "Blocks still reach these nodes, but failures are noticed later. Open the port cluster.gossip (7421 by default) for UDP and TCP, there and on this node."},
 		{Code: "peers_behind", Severity: fsm.Critical, Look: func(now time.Time) string { return v.peersBehind(now, peers) },
 			Advice: "New blocks and unblocks may not be in force on these nodes. Check their disks, and their network for a saturated link, a one-way firewall or a wrong MTU."},
 		{Code: "peers_silent", Severity: fsm.Warning, After: silentPatience, Look: v.peersSilent,
-			Advice: "Their kernels keep enforcing their blocks. Start their agents, or retire nodes that are permanently gone."},
+			Advice: "Their kernels keep enforcing their blocks. Check their agents and the network to them, or retire nodes that are permanently gone."},
 		{Code: "audit_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.Audit() },
 			Advice: "The other nodes keep the records meanwhile. Look at the disk of data_dir/audit."},
 		{Code: "page_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.Page() },

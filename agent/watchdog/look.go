@@ -2,6 +2,7 @@ package watchdog
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,6 +51,20 @@ func (v *Vitals) leaderUnreachable(time.Time) string {
 func (v *Vitals) cannotCommit(time.Time) string {
 	if d := v.Health().CommitStall; d > 0 {
 		return "this node leads and has committed nothing for " + short(d)
+	}
+	return ""
+}
+
+func (v *Vitals) leads() bool {
+	return slices.ContainsFunc(v.Members(), func(m fsm.Member) bool { return m.Self && m.Leader })
+}
+
+func (v *Vitals) cannotWrite(time.Time) string {
+	if v.StampError == nil {
+		return ""
+	}
+	if err := v.StampError(); err != nil && v.leads() {
+		return "this node leads, but refuses all writes: " + err.Error()
 	}
 	return ""
 }
@@ -152,6 +167,14 @@ func (v *Vitals) gossipLate(time.Time) string {
 	return ""
 }
 
+// gossipBlocked is reported only by the leader, like peersSilent.
+func (v *Vitals) gossipBlocked(time.Time) string {
+	if names := v.Health().WithoutGossip; names != "" && v.leads() {
+		return "these nodes answer calls, but not gossip: " + names
+	}
+	return ""
+}
+
 // peersSilent names the members that are not alive. Only the leader reports them, so that not every node has the same problem.
 func (v *Vitals) peersSilent(time.Time) string {
 	var silent []string
@@ -166,7 +189,7 @@ func (v *Vitals) peersSilent(time.Time) string {
 		return ""
 	}
 	const limit = 5
-	return "not alive by gossip: " + text.FirstFew(silent, limit, ", ")
+	return "no contact with: " + text.FirstFew(silent, limit, ", ")
 }
 
 func (v *Vitals) certificateExpiring(now time.Time) string {

@@ -155,6 +155,9 @@ func TestEachProblemBeginsAndEnds(t *testing.T) {
 			less: func(p *patient) { p.health.StoreSlowest = time.Second }, text: "took 2s"},
 		"clock_offset": {ill: func(p *patient) { p.ahead = -1100 * time.Millisecond }, within: 10 * time.Second,
 			less: func(p *patient) { p.ahead = time.Second }, text: "1.1s behind"},
+		"cannot_write": {ill: func(p *patient) { p.StampError = func() error { return errors.New("no clocks") } }, within: quorumPatience,
+			text: "refuses all writes: no clocks"},
+		"gossip_blocked": {ill: func(p *patient) { p.health.WithoutGossip = "n2 (192.0.2.2:7421)" }, within: gossipPatience, text: ":7421"},
 		"gossip_late": {ill: func(p *patient) { p.health.Gossip = 4 }, within: gossipPatience,
 			less: func(p *patient) { p.health.Gossip = 3 }, text: "score 4 of 8"},
 		"peers_behind": {less: func(p *patient) {

@@ -41,7 +41,7 @@ function noQuorum(alive: number, voters: number): string {
 export const own: Own = {
   problems,
   why: {
-    agent_silent: 'агент этого узла не отвечает; запустите его там: systemctl start palisade', unconfirmed: 'агент узла это ещё не подтвердил', no_member: 'этот узел больше не в кластере',
+    agent_silent: 'агент этого узла не отвечает; проверьте сеть или запустите его там: systemctl start palisade', unconfirmed: 'агент узла это ещё не подтвердил', no_member: 'этот узел больше не в кластере',
     unidentified: 'её интерфейсы и адреса неизвестны: объявите адреса или выясните, почему о них не сообщает гипервизор',
   },
   refusal: (p, label) => {
