@@ -346,6 +346,8 @@ func TestReadyz(t *testing.T) {
 		"hypervisor down": {func(f *apitest.Fleet) {
 			f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}, {Code: fleet.CodeInventoryFailing, Text: "no /run/libvirt"}}
 		}, "inventory"},
+		"no stamps":          {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "cannot_write"}} }, "leader"},
+		"no commits":         {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "cannot_commit"}} }, "leader"},
 		"leader unreachable": {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "leader_unreachable"}} }, "leader"},
 		"another problem":    {func(f *apitest.Fleet) { f.Peers["n1"].Problems = []fsm.Problem{{Code: "clock_offset"}} }, ""},
 	} {

@@ -2,10 +2,15 @@ package test
 
 import (
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // After a restart or a partition, gossip briefly reports a working node as dead. The test blocks the gossip port to keep it that way.
@@ -24,15 +29,18 @@ func TestSlowANodeThatGossipConsidersDeadConfirmsItsBlocks(t *testing.T) {
 	if out, err := l.Exec(t.Context(), g.Node, "nft", noGossip); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	l.Eventually(t, "gossip considers the guest's node dead", func() error {
+	l.Within(t, 2*time.Minute, "the node counts as alive, and a problem names the gossip port", func() error {
 		st, err := l.Clients["node-1"].Status(t.Context())
-		return errors.Join(err, errorUnless(st.Counts.Alive == 2, "it is alive"))
+		named := slices.ContainsFunc(st.Problems, func(p wire.NodeProblem) bool {
+			return p.Code == "gossip_blocked" && strings.Contains(p.Text, ":7421")
+		})
+		return errors.Join(err, errorUnless(named && st.Counts.Alive == 3, fmt.Sprint(st.Counts.Alive, " are alive: ", st.Problems)))
 	})
 	flows := l.Flows(t)
 	traffic := flows.UDP(g.Name, fleet.Outside)
 	flows.Passing(traffic)
 	for range 10 { // the node's answer may come before those of the others by chance
-		b, at := l.Block(t, "node-1", client.Target{VM: g.Name})
+		b, at := l.Block(t, "node-2", client.Target{VM: g.Name})
 		flows.Silent(traffic, at)
 		flows.Restored(traffic, l.Lift(t, "node-1", b.ID))
 	}

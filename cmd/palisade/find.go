@@ -6,16 +6,16 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // findTimeout is short, because the word may only be a mistyped command.
-const findTimeout = 3 * time.Second
+const findTimeout = wan.CallTimeout
 
 // find returns the command line that shows the object which a line of one word names. If there is no such object, or the fleet can't be
 // asked, it returns mistake, the error of parsing that line.

@@ -33,7 +33,8 @@ type NodeCmd struct {
 type NodeLsCmd struct{}
 
 func (c *NodeLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
-	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES", "PROBLEM"}
+	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES",
+		"ZONE", "RTT", "PROBLEM"}
 	critical := map[string]bool{}
 	if !t.JSON() {
 		s, _ := api.Status(ctx) // if the API fails, the request for the list below reports it
@@ -51,7 +52,7 @@ func (c *NodeLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cli
 		}
 		return []string{n.ID, role, n.State, yes(n.Healthy && !critical[n.ID]), strconv.FormatUint(n.AppliedIndex, 10),
 			strconv.FormatUint(n.EnforcedIndex, 10),
-			clock, certificate, strconv.Itoa(n.VMs), n.Version, list.some(n.Addresses, 2), n.Problem}
+			clock, certificate, strconv.Itoa(n.VMs), n.Version, list.some(n.Addresses, 2), n.Zone, roundTripText(&n), n.Problem}
 	})
 }
 
@@ -70,6 +71,9 @@ func printNode(t feature.Terminal, n *client.Node) error {
 	printf(t, "  addresses  %s\n", cell(strings.Join(n.Addresses, ", ")))
 	printf(t, "  index      applied %d, in the kernel %d\n", n.AppliedIndex, n.EnforcedIndex)
 	printf(t, "  clock      %s\n", clockText(n.ClockOffsetMS))
+	if n.RoundTripMS > 0 {
+		printf(t, "  round trip %s\n", roundTripText(n))
+	}
 	printf(t, "  healthy    %s\n", yes(n.Healthy))
 	if n.Certificate != nil {
 		printf(t, "  reached    peers %s, gossip %s, API %s\n", cell(n.Address), cell(n.Gossip), cell(cmp.Or(n.API, "only on the node")))
@@ -92,6 +96,13 @@ func printNode(t feature.Terminal, n *client.Node) error {
 		printf(t, "  heard      %s\n", local(n.LastHeard))
 	}
 	return nil
+}
+
+func roundTripText(n *client.Node) string {
+	if n.RoundTripMS == 0 {
+		return ""
+	}
+	return strconv.FormatFloat(max(n.RoundTripMS, 0.1), 'f', 1, 64) + "ms"
 }
 
 // neededText names the VMs of other nodes whose packets pass a node.

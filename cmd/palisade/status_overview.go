@@ -7,10 +7,11 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/overview"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // overviewTimeout limits how long "palisade status" waits for one feature's document.
-const overviewTimeout = 3 * time.Second
+const overviewTimeout = wan.CallTimeout + time.Second
 
 // fullStatus is the output of "palisade status". A feature's document is nil if the node could not provide it.
 type fullStatus struct {

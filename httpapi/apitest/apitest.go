@@ -266,7 +266,9 @@ func (f *Fleet) Members() []fsm.Member {
 	defer f.mu.Unlock()
 	var out []fsm.Member
 	for _, id := range slices.Sorted(maps.Keys(f.Peers)) {
-		out = append(out, f.Peers[id].Member)
+		m := f.Peers[id].Member
+		m.Refused = f.Peers[id].Down
+		out = append(out, m)
 	}
 	return out
 }

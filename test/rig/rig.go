@@ -264,8 +264,7 @@ func (r *Rig) Heal(t testing.TB) {
 	}
 }
 
-// AwaitGossip waits until gossip on every running agent reports all the others as alive. After a partition, /readyz can succeed several
-// seconds earlier.
+// AwaitGossip waits until every running agent reports all the others as alive. After a partition, /readyz can succeed earlier.
 func (r *Rig) AwaitGossip(t testing.TB) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context()) // cleanups call it too

@@ -227,6 +227,9 @@ func (s *Shared) WireNode(n *fsm.Node, m *fsm.Member, r *receipts.Reply) wire.No
 	out.ID = m.ID
 	out.Name = cmp.Or(out.Name, m.Name)
 	out.Voter, out.Leader, out.LastHeard = m.Voter, m.Leader, m.LastHeard
+	if m.Alive {
+		out.RoundTripMS = float64(m.RoundTrip.Microseconds()) / 1e3
+	}
 	switch {
 	case m.Leader:
 		out.Role = "leader"

@@ -71,7 +71,7 @@ func AskOne[Q, A any](ctx context.Context, f Fleet, question fsm.Question[Q, A],
 
 // AskOneFor is AskOne for long answers, with a limit of its own.
 func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, question fsm.Question[Q, A], q Q, node string) (*A, error) {
-	replies := f.s.Tracker.Gather(ctx, f.s.Tracker.Member(node), question.Ask(q), limit, nil)
+	replies := f.s.Tracker.Read(ctx, f.s.Tracker.Member(node), question.Ask(q), limit)
 	switch {
 	case len(replies) == 0:
 		return nil, errors.New("is not reached")
@@ -90,7 +90,7 @@ type Answered[A any] struct {
 // Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}
-	for _, r := range f.s.Tracker.Gather(ctx, f.members(), q, max(limit, f.s.Opts.AskTimeout), nil) {
+	for _, r := range f.s.Tracker.Read(ctx, f.members(), q, max(limit, f.s.Opts.AskTimeout)) {
 		if r.Ok {
 			reports[r.Member.ID] = &r.Report
 		} else {

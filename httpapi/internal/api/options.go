@@ -72,7 +72,7 @@ type Options struct {
 	ReadTimeout        time.Duration // of a whole request, 10 s
 	IdleTimeout        time.Duration // 2 min
 	ProposeTimeout     time.Duration // 10 s
-	AskTimeout         time.Duration // for receipts and counters in reads, 300 ms
+	AskTimeout         time.Duration // for receipts and counters in reads, 300 ms; distant nodes get more
 	Heartbeat          time.Duration // of event streams, 15 s
 	StreamWriteTimeout time.Duration // of one write to an event stream, 10 s
 	ShutdownTimeout    time.Duration // for requests in flight when Serve's context ends, 5 s

@@ -84,6 +84,9 @@ const CodeInventoryFailing = "inventory_failing"
 // codeLeaderUnreachable is the problem of a node that can't forward writes.
 const codeLeaderUnreachable = "leader_unreachable"
 
+// The problems of a leader that has a quorum, and still fails every write.
+const codeCannotWrite, codeCannotCommit = "cannot_write", "cannot_commit"
+
 // problems returns the problems that members report, and one for each member that did not answer. Critical ones come first, then by node
 // and code.
 func problems(replies map[string]*receipts.Reply, quorum bool) []wire.NodeProblem {
@@ -118,19 +121,26 @@ func silent(r *receipts.Reply, quorum bool) wire.NodeProblem {
 		p.Text = known.Diagnosis()
 		return p
 	}
+	var advice string
 	switch {
-	case r.Refused:
-		p.Text = "its agent does not run"
+	case r.Stopped():
+		p.Text, advice = "its agent does not run", "Start its agent, or retire the node if it is permanently gone."
+		if r.Member.Alive { // gossip has not noticed yet, or still reaches it
+			advice = "Start its agent. If that runs, a firewall rejects connections to " + r.Member.Address + "."
+		}
 	case !r.Member.Alive:
 		p.Text = "there is no contact with it"
+		advice = "Check that it runs, and that the network lets its ports cluster.listen and cluster.gossip through " +
+			"(7420 and 7421 by default). Retire the node if it is permanently gone."
 	default:
 		p.Text = "it " + fanout.NoAnswer(r.Err)
+		advice = "It was alive a moment ago: check its load, and whether a firewall drops connections to " + r.Member.Address + "."
 	}
-	if !quorum && !r.Refused { // this node may be the one that is cut off
+	if !quorum && !r.Stopped() { // this node may be the one that is cut off
 		p.Text += ". This node has no quorum, so the fault may be here: run palisade check, and look at its firewall."
 		return p
 	}
-	p.Text += ". Its kernel keeps enforcing what it has. Start its agent, or retire the node if it is permanently gone."
+	p.Text += ". Its kernel keeps enforcing what it has. " + advice
 	return p
 }
 
@@ -179,6 +189,9 @@ func (s *Resource) readyz(ctx context.Context, _ *struct{}) (*readyzOutput, erro
 		for _, p := range r.Problems {
 			if p.Code == codeLeaderUnreachable {
 				not("leader", "this node can't connect to the leader")
+			}
+			if p.Code == codeCannotWrite || p.Code == codeCannotCommit {
+				not("leader", "this node leads, but can't write")
 			}
 			if p.Code == CodeInventoryFailing {
 				not("inventory", "this node can't read which VMs it runs") // the reason is not public, and this route needs no token

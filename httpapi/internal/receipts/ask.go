@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
@@ -33,14 +34,35 @@ func (r *Reply) Live() bool {
 	return r.Member.Self || (r.Member.Alive || r.Member.Awaited) && !r.Refused
 }
 
-// Ask asks one member once, or all if node is empty. It returns the replies in the order of the ids, after AskTimeout at the latest. If
+// Stopped reports whether the member's machine answers, but its agent does not run.
+func (r *Reply) Stopped() bool { return r.Refused || r.Member.Refused }
+
+// Ask asks one member once, or all if node is empty. It returns the replies in the order of the ids; Read says how long it waits. If
 // node is not a member, there are no replies.
 func (t *Tracker) Ask(ctx context.Context, q fsm.Query, node string) []*Reply {
 	members := t.opts.Backend.Members()
+	t.forgetRetired(members)
 	if node != "" {
 		members = t.Member(node)
 	}
-	return t.Gather(ctx, members, q, t.opts.AskTimeout, nil)
+	return t.Read(ctx, members, q, t.opts.AskTimeout)
+}
+
+// Read asks each member once. A member on the LAN has limit to answer, and a distant one as long as a new connection may take. A member
+// that has just timed out gets only one more round trip, so that it does not hold up every page.
+func (t *Tracker) Read(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration) []*Reply {
+	replies := t.gather(ctx, members, q, nil, func(m fsm.Member) time.Duration {
+		if time.Since(t.ProgressOf(m.ID).timedOut) < slowPause {
+			return limit + m.RoundTrip
+		}
+		return wan.Timeout(limit, m.RoundTrip)
+	})
+	for _, r := range replies {
+		if !r.Ok && r.Live() && ctx.Err() == nil && (r.Err == nil || errors.Is(r.Err, context.DeadlineExceeded)) {
+			t.noteTimeout(r.Member.ID)
+		}
+	}
+	return replies
 }
 
 // Member returns the member with this id as a list, which is empty if there is none.
@@ -48,18 +70,22 @@ func (t *Tracker) Member(id string) []fsm.Member {
 	return slices.DeleteFunc(slices.Clone(t.opts.Backend.Members()), func(m fsm.Member) bool { return m.ID != id })
 }
 
-// Gather asks members in parallel. It returns when each live member has answered, or after limit. Members that gossip considers dead, or
+// Gather asks members in parallel. It returns when each live member has answered, or after limit. Members that are dead, or
 // that refuse the connection, are asked but not waited for. If enough is not nil, members are asked again after an error or an answer that
 // it does not accept. There is one reply for each member, in the order of their ids.
 func (t *Tracker) Gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration,
 	enough func(*fsm.Report) bool) []*Reply {
-	return t.gather(ctx, members, q, limit, enough, (*Reply).Live)
+	return t.gather(ctx, members, q, enough, func(fsm.Member) time.Duration { return limit })
 }
 
-// gather is like Gather, but waits for a member as long as expected returns true for it.
-func (t *Tracker) gather(ctx context.Context, members []fsm.Member, q fsm.Query, limit time.Duration, enough func(*fsm.Report) bool,
-	expected func(*Reply) bool) []*Reply {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// gather is like Gather, with a limit for each member.
+func (t *Tracker) gather(ctx context.Context, members []fsm.Member, q fsm.Query, enough func(*fsm.Report) bool,
+	limitOf func(fsm.Member) time.Duration) []*Reply {
+	var longest time.Duration
+	for _, m := range members {
+		longest = max(longest, limitOf(m))
+	}
+	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
 	replies := make(map[string]*Reply, len(members))
 	got := make(chan Reply, len(members))
@@ -69,13 +95,17 @@ func (t *Tracker) gather(ctx context.Context, members []fsm.Member, q fsm.Query,
 	}
 	for _, m := range members {
 		replies[m.ID] = &Reply{Member: m}
-		t.opts.Background.Go(func() { t.askOne(ctx, m, q, enough, got) })
+		t.opts.Background.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, limitOf(m))
+			defer cancel()
+			t.askOne(ctx, m, q, enough, got)
+		})
 	}
 	recheck := time.NewTicker(recheckAlive)
 	defer recheck.Stop()
 	pending := func() bool {
 		for _, r := range replies {
-			if expected(r) && !r.Ok && r.Err == nil {
+			if r.Live() && !r.Ok && r.Err == nil {
 				return true
 			}
 		}

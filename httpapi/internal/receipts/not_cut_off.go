@@ -4,26 +4,36 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // Reasons why a node possibly does not enforce what the state says.
 const (
-	whySilent       = "its agent does not answer; start it there: systemctl start palisade"
-	whySilentSince  = "its agent does not answer, and whether its kernel has the block is not known; start it there: systemctl start palisade"
-	whyChanged      = "the VM was changed, and its agent does not answer since; start it there: systemctl start palisade"
+	whySilent       = "its agent does not answer"
+	whySilentSince  = "its agent does not answer, and whether its kernel has the block is not known"
+	whyChanged      = "the VM was changed, and its agent does not answer since"
 	whyUnconfirmed  = "its agent has not confirmed it yet"
 	whyNoMember     = "that node is no longer a member of the fleet"
 	whyUnidentified = "no interface and no address of it is known: declare its addresses, or see why its hypervisor reports none"
 )
 
+// withAdvice adds to a reason what to do about a member that does not answer.
+func withAdvice(why string, r *Reply) string {
+	if r.Stopped() {
+		return why + "; start it there: systemctl start palisade"
+	}
+	return why + "; check that the node runs, and that the network lets its ports cluster.listen and cluster.gossip through"
+}
+
 // WhyCode returns the code of one of these reasons, "" for any other, which is a text from a node.
 func WhyCode(why string) wire.WhyCode {
-	switch why {
+	switch reason, _, _ := strings.Cut(why, ";"); reason {
 	case whySilent, whySilentSince, whyChanged:
 		return wire.WhyAgentSilent
 	case whyUnconfirmed:
@@ -124,12 +134,13 @@ func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) st
 		}
 		return whyUnconfirmed
 	}
+	appliedBy := changedAt(b).Add(wan.Timeout(time.Second, r.Member.RoundTrip))
 	switch last := t.ProgressOf(node); {
 	case !last.at.IsZero() && last.Enforced >= b.Index, b.Target.List == "" && last.blocks >= max(b.Index, 1):
 		return ""
-	case !r.Live() && r.Member.LastHeard.After(changedAt(b).Add(time.Second)): // it was alive for long enough to apply the change
+	case !r.Live() && r.Member.LastHeard.After(appliedBy): // it was alive for long enough to apply the change
 		if b.State == fsm.BlockActive { // but a living node can be behind
-			return whySilentSince
+			return withAdvice(whySilentSince, r)
 		}
 		return ""
 	case b.State.Over() && !r.Live() && t.neverHad(&r.Member, b, len(replies)):
@@ -138,7 +149,7 @@ func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) st
 		if r.Live() && (r.unasked || b.State != fsm.BlockActive) {
 			return ""
 		}
-		return whySilentSince
+		return withAdvice(whySilentSince, r)
 	}
 	switch {
 	case r.Live() && r.unasked:
@@ -146,7 +157,7 @@ func (t *Tracker) WithoutReceipt(node string, b *fsm.Block, replies []*Reply) st
 	case r.Live() && r.Err == nil:
 		return whyUnconfirmed
 	}
-	return whySilent
+	return withAdvice(whySilent, r)
 }
 
 // NotInForce returns why the blocks on a running VM are possibly not in force on its node, "" if that node has confirmed them. It only
@@ -173,5 +184,5 @@ func (t *Tracker) changedAway(vm *fsm.VM, members []*Reply) string {
 	if last := t.ProgressOf(vm.Node); m == nil || m.Live() || last.at.IsZero() || vm.Revision <= last.Enforced {
 		return ""
 	}
-	return whyChanged
+	return withAdvice(whyChanged, m)
 }

@@ -5,14 +5,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
 	// refreshTimeout is how long a read waits for a missing receipt. A node that is merely busy answers within it.
 	refreshTimeout = 2 * time.Second
-	// refreshPause is how long reads do not wait for a node after it has failed to give a receipt, so that one slow node does not delay
+	// slowPause is how long reads do not wait for a node after it has failed to answer in time, so that one slow node does not delay
 	// each row of a list and each event. The node is still asked.
-	refreshPause = 10 * time.Second
+	slowPause = 10 * time.Second
 )
 
 // required has the log indexes that a node's kernel must have reached. Lists have their own, because they load slowly.
@@ -40,7 +41,7 @@ type refresh struct {
 }
 
 // Refresh asks the nodes of restricted VMs for the receipts that NotInForce needs, all at once. It asks no node whose receipt is known, and
-// waits for refreshTimeout at most.
+// waits for refreshTimeout at most on a LAN.
 func (t *Tracker) Refresh(v *fsm.View, vms []*fsm.VM, members []*Reply) {
 	needs := map[string]required{}
 	for _, vm := range vms {
@@ -69,7 +70,7 @@ func (t *Tracker) startRefresh(node string, need required) (_ <-chan struct{}, w
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := t.refreshes[node]
-	wait = time.Since(last.failed) > refreshPause
+	wait = time.Since(last.failed) > slowPause
 	sufficient := last.need.blocks >= need.blocks && last.need.lists >= need.lists
 	if last.done != nil && (sufficient || !wait) {
 		return last.done, wait
@@ -79,7 +80,8 @@ func (t *Tracker) startRefresh(node string, need required) (_ <-chan struct{}, w
 	t.opts.Background.Go(func() {
 		defer close(done)
 		enough := func(*fsm.Report) bool { return t.ProgressOf(node).covers(need) }
-		replies := t.Gather(context.Background(), t.Member(node), fsm.Query{WaitIndex: need.blocks}, refreshTimeout, enough)
+		limit := func(m fsm.Member) time.Duration { return wan.Timeout(refreshTimeout, m.RoundTrip) }
+		replies := t.gather(context.Background(), t.Member(node), fsm.Query{WaitIndex: need.blocks}, enough, limit)
 		var next refresh
 		if !enough(nil) && len(replies) > 0 && replies[0].Live() { // a node that is down costs no wait
 			next.failed = time.Now()

@@ -5,6 +5,7 @@ package receipts
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +23,7 @@ type Backend interface {
 type Options struct {
 	Backend    Backend
 	Now        func() time.Time
-	AskTimeout time.Duration   // how long Ask waits for answers
+	AskTimeout time.Duration   // how long Ask waits for answers on a LAN
 	Closing    <-chan struct{} // once it is closed, answers are no longer waited for
 	Background *sync.WaitGroup // counts calls to members, which can outlive Ask and Gather
 }
@@ -34,14 +35,13 @@ type Tracker struct {
 	lifts lateLifts
 
 	mu        sync.Mutex
-	last      map[string]Progress  // by member, also of those that do not answer now
-	refreshes map[string]refresh   // by member
-	silent    map[string]time.Time // by member: when the wait for it last timed out; any answer clears it
+	last      map[string]Progress // by member, also of those that do not answer now
+	refreshes map[string]refresh  // by member
 }
 
 // NewTracker returns a tracker that has heard from no member yet.
 func NewTracker(o Options) *Tracker {
-	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}, refreshes: map[string]refresh{}, silent: map[string]time.Time{}}
+	return &Tracker{opts: o, began: o.Now(), last: map[string]Progress{}, refreshes: map[string]refresh{}}
 }
 
 // Progress has the log indexes that a member last reported.
@@ -49,15 +49,38 @@ type Progress struct {
 	Applied, Enforced uint64
 	blocks            uint64    // like Enforced, but without lists
 	at                time.Time // by this node's clock; zero if the member never answered
+	timedOut          time.Time // when it last failed to answer a read; zero if it has answered since
 }
 
 // remember stores the progress in a member's report, unless a later one is known.
 func (t *Tracker) remember(member string, r *fsm.Report, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.silent, member)
 	if last := t.last[member]; !now.Before(last.at) {
 		t.last[member] = Progress{Applied: r.Applied, Enforced: r.Enforced, blocks: max(r.EnforcedBlocks, r.Enforced), at: now}
+	}
+}
+
+func (t *Tracker) noteTimeout(member string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last := t.last[member]
+	last.timedOut = time.Now()
+	t.last[member] = last
+}
+
+// forgetRetired deletes what is known about nodes other than the given members.
+func (t *Tracker) forgetRetired(members []fsm.Member) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.last) <= len(members) {
+		return
+	}
+	for id := range t.last {
+		if !slices.ContainsFunc(members, func(m fsm.Member) bool { return m.ID == id }) {
+			delete(t.last, id)
+			delete(t.refreshes, id)
+		}
 	}
 }
 

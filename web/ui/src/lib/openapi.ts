@@ -1901,6 +1901,7 @@ export interface components {
             revision: number;
             /** @enum {string} */
             role: "leader" | "voter" | "follower";
+            round_trip_ms?: number;
             /** @enum {string} */
             state?: "active" | "drained" | "retired";
             version: string;
