@@ -195,7 +195,7 @@ func (b *bundler) peers(ctx context.Context, w io.Writer) error {
 		Error  string      `json:",omitempty"`
 	}
 	out, byID := []*peer{}, map[string]*peer{}
-	nodes := fanout.Nodes{Call: b.member.cluster.Ask, Timeout: bundlePeerTime}
+	nodes := fanout.Nodes{Call: b.member.cluster.Ask, Timeout: b.member.cluster.Distance().Call(bundlePeerTime)}
 	for _, m := range b.member.cluster.Members() {
 		byID[m.ID] = &peer{Member: m}
 		out, nodes.IDs = append(out, byID[m.ID]), append(nodes.IDs, m.ID)

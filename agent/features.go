@@ -201,8 +201,8 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,
 			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports, Voters: out.backups.voters, Backups: out.backups,
 			Doubt: w.doubt, Leaderless: m.cluster.Leaderless,
-			ConfirmedNow: m.clock.Confirmed,
-			Guests:       h.enforcer.Guests, Links: h.links, Logged: w.logged, Publish: publish,
+			ConfirmedNow: m.clock.Confirmed, Distance: m.cluster.Distance(),
+			Guests: h.enforcer.Guests, Links: h.links, Logged: w.logged, Publish: publish,
 			Discarded: func(ctx context.Context, vm string) ([]feature.Discarded, error) {
 				byBlocks, err := h.enforcer.Discarded(ctx, vm)
 				byFeatures, failed := out.discarded(ctx, vm)

@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/restrict"
 	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // Feature is one capability.
@@ -126,6 +127,8 @@ type Node struct {
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
 	// Ask asks another node; see fsm.Question.
 	Ask func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
+	// Distance extends the timeout of a question if the fleet spans a WAN, as in Distance.Call(time.Second).
+	Distance wan.Distance
 	// Reports has, on the leader, the last report of each node. Loops read these reports instead of asking all nodes; see Parts.Reported.
 	Reports *nodereport.Exchange
 	// Now returns the time by the voters' clocks, as far as it is known. Take the times that you put into the state from Now: other nodes act

@@ -116,7 +116,7 @@ func (l *limitReader) ask(ctx context.Context, n *feature.Node, node string, lim
 	if l.silent[node] {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimitsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.Distance.Call(askLimitsTimeout))
 	defer cancel()
 	report, err := n.Ask(ctx, node, fsm.Query{Blocks: limits})
 	l.silent[node] = err != nil

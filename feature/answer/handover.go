@@ -89,7 +89,7 @@ func (p *proxy) handOver(ctx context.Context) {
 		}
 	}
 	if len(migrating)+len(finished) > 0 {
-		limited, cancel := context.WithTimeout(ctx, askTime)
+		limited, cancel := context.WithTimeout(ctx, p.node.Distance.Call(askTime))
 		defer cancel()
 		p.take(limited, migrating, true)
 		p.take(limited, finished, false)

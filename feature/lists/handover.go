@@ -57,7 +57,7 @@ func (l *loader) PastLoads(context.Context, struct{}) *map[string]pastLoad {
 func (l *loader) takeOver(ctx context.Context) {
 	feeds, view := map[string]*feed{}, l.node.View()
 	// A feed that only a silent node has loaded is loaded early once. Waiting for that node could leave the list stale for ever.
-	answers, _ := fanout.Ask(ctx, fanout.Members(view, l.node.Ask, handoverTimeout), askPastLoads, struct{}{})
+	answers, _ := fanout.Ask(ctx, fanout.Members(view, l.node.Ask, l.node.Distance.Call(handoverTimeout)), askPastLoads, struct{}{})
 	for _, loads := range answers {
 		for name, past := range *loads.Answer {
 			list, _, known := view.List(name)

@@ -88,7 +88,7 @@ func (a *alone) look(ctx context.Context, now time.Time) {
 // another node hears a leader, which sends messages, or another node comes first by its id and tells them.
 func (a *alone) leaderlessSince(ctx context.Context) (since time.Time) {
 	// Silent nodes are ignored. Each side of a partition may then send the message, which is better than none.
-	reports, _ := fanout.Members(a.node.View(), a.node.Ask, askTimeout).Reports(ctx, askCanSend.Ask(struct{}{}), 0)
+	reports, _ := fanout.Members(a.node.View(), a.node.Ask, a.node.Distance.Call(askTimeout)).Reports(ctx, askCanSend.Ask(struct{}{}), 0)
 	first := ""
 	for id, report := range reports {
 		i := slices.IndexFunc(report.Problems, func(p fsm.Problem) bool { return p.Code == codeNoQuorum })

@@ -41,7 +41,7 @@ func (s *sender) begin(ctx context.Context) {
 	s.mu.Unlock()
 	if len(due) > 0 {
 		// A message that a silent node has sent may be sent again, which is better than losing it.
-		answers, _ := fanout.Ask(ctx, fanout.Members(s.node.View(), s.node.Ask, handoverTimeout), askHandled, struct{}{})
+		answers, _ := fanout.Ask(ctx, fanout.Members(s.node.View(), s.node.Ask, s.node.Distance.Call(handoverTimeout)), askHandled, struct{}{})
 		for _, a := range answers {
 			if a.Node == s.node.ID {
 				continue

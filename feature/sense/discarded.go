@@ -137,7 +137,7 @@ func (d *detector) readDiscarded(ctx context.Context) error {
 
 // readOnce updates the readings, and sets d.discarded from them.
 func (d *detector) readOnce(ctx context.Context, readings map[discardCounter]discardReading) {
-	ctx, cancel := context.WithTimeout(ctx, step)
+	ctx, cancel := context.WithTimeout(ctx, d.node.Distance.Call(step))
 	defer cancel()
 	var mu sync.Mutex // guards readings
 	var asked sync.WaitGroup

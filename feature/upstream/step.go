@@ -76,7 +76,7 @@ const askWait = time.Second
 // anySpeaker reports whether a node that answers has a router.
 func (k *announcer) anySpeaker(ctx context.Context) bool {
 	// A silent node does not count: the step must not claim a route that perhaps no node announces.
-	answers, _ := fanout.Ask(ctx, fanout.Members(k.node.View(), k.node.Ask, askWait), askState, struct{}{})
+	answers, _ := fanout.Ask(ctx, fanout.Members(k.node.View(), k.node.Ask, k.node.Distance.Call(askWait)), askState, struct{}{})
 	for _, a := range answers {
 		if a.Answer.Peer != "" {
 			return true

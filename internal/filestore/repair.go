@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/memory"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
 	// repairTimeout is how long a reader waits for one node. Replication repairs a file that takes longer.
-	repairTimeout = 2 * time.Second
+	repairTimeout = wan.CallTimeout
 	// repairPause is how long readers skip a node that has timed out, and a file that no node has.
 	repairPause = 10 * time.Second
 )

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/sender"
 	"github.com/palisade/palisade/internal/stall"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // A node offers a shard, and the other one fetches what it lacks: questions must be small, but answers may be large.
@@ -24,7 +25,7 @@ const (
 
 const (
 	askTimeout = 15 * time.Second // without progress
-	fetchTime  = 3 * time.Second  // after which a node answers an offer, even if it still lacks files
+	fetchTime  = wan.CallTimeout  // after which a node answers an offer, even if it still lacks files
 	// handOverTime is shorter than askTimeout, and than the time that clients of the API wait.
 	handOverTime = 8 * time.Second
 )

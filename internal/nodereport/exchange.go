@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
 	// Interval is the time between two reports of a node on which nothing changes.
 	Interval   = 15 * time.Second
-	askTimeout = 3 * time.Second
+	askTimeout = wan.CallTimeout
 )
 
 // Options connect an Exchange with the fleet.

@@ -112,7 +112,7 @@ func (c *Tracker) Answer(_ context.Context, q Query) *map[string]Contact {
 // OtherNodes returns the other members of the fleet, any of which a host may have reported to.
 func OtherNodes(n *feature.Node) fanout.Nodes {
 	const timeout = 2 * time.Second
-	nodes := fanout.Members(n.View(), n.Ask, timeout)
+	nodes := fanout.Members(n.View(), n.Ask, n.Distance.Call(timeout))
 	nodes.IDs = slices.DeleteFunc(nodes.IDs, func(id string) bool { return id == n.ID })
 	return nodes
 }
