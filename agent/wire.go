@@ -181,7 +181,7 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	binder := guests.NewBinder(m.store, h.links, h.enforcer.SetLocal)
 	o := guests.New(guests.Options{
 		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Fleet: m.cluster, Kernel: h.enforcer, Binder: binder, Driver: driver,
-		Links: h.links, Networks: h.devices.Networks, Arriving: features.arriving(), Logger: log,
+		Links: h.links, Networks: h.devices.Networks, Arriving: features.arriving(), Distance: m.cluster.Distance(), Logger: log,
 	})
 	h.devices.Changed = o.Relabel
 	w.plan.add(stageKernel, "taps", binder.Run)

@@ -39,6 +39,8 @@ type arrival struct {
 	were  bool               // it was already defined here when it was announced
 	asked bool               // Expect is confirming it
 	boots bool               // it starts here instead of coming from another node
+	// answeredIn is how long Expect took. The hypervisor waited meanwhile.
+	answeredIn time.Duration
 	preparation
 }
 
@@ -51,7 +53,7 @@ const (
 	// startFor is expectFor for a guest that starts on this node, because allocating the memory of a large guest takes time. If the start
 	// fails, libvirt's hook calls Dismiss.
 	startFor = 10 * time.Minute
-	// armTimeout limits one attempt to confirm a guest, and armAgain is the pause before the next one.
+	// armTimeout limits one attempt to confirm a guest on a LAN, and armAgain is the pause before the next one.
 	armTimeout = 2 * time.Second
 	armAgain   = 200 * time.Millisecond
 )
@@ -85,7 +87,7 @@ func (o *Observer) Expect(ctx context.Context, vm inventory.VM) error {
 		o.setArmed(a, vm)
 	}
 	o.mu.Lock()
-	a.asked = false
+	a.asked, a.answeredIn = false, time.Since(a.since)
 	o.mu.Unlock()
 	loop.Wake(o.toArm) // the guest may arrive in spite of an error, and more may be known about it by now
 	loop.Wake(o.wake)
@@ -250,7 +252,7 @@ func (a *arrival) patience() time.Duration {
 	if a.boots {
 		return startFor
 	}
-	return expectFor
+	return a.answeredIn + expectFor
 }
 
 // leftFrom reports whether a VM has migrated from the node and now runs elsewhere. The migration is settled once the VM has disappeared

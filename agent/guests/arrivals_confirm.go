@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -65,7 +66,7 @@ func (o *Observer) confirmOnce(ctx context.Context) (all bool) {
 	if len(open) == 0 {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, armTimeout)
+	ctx, cancel := context.WithTimeout(ctx, o.distance.Sequence(armTimeout, wan.ArrivalRoundTrips))
 	defer cancel()
 	current := sync.OnceValue(func() error { return o.gate.current(ctx) })
 	var waiting atomic.Int32

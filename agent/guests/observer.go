@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -33,6 +34,7 @@ type Observer struct {
 	removedAfter time.Duration // see the constant; 0 in some tests
 	missed       chan struct{} // wakes seek
 
+	distance wan.Distance
 	// arriving is Options.Arriving.
 	arriving func(ctx context.Context, vm inventory.VM, from string) error
 
@@ -90,6 +92,7 @@ type Options struct {
 	// Arriving is called for every guest that migrates to this node, while the node checks that its kernel enforces the guest's blocks; see
 	// feature.Parts.Arriving. from is the id of the other node on which the state shows the guest, "" if there is none. May be nil.
 	Arriving func(ctx context.Context, vm inventory.VM, from string) error
+	Distance wan.Distance
 	Logger   *slog.Logger
 }
 
@@ -101,7 +104,7 @@ func New(o Options) *Observer {
 		silent: newSilence(o.Fleet.Members).lasts, away: func() bool {
 			return slices.ContainsFunc(o.Fleet.Members(), func(m fsm.Member) bool { return !m.Alive })
 		},
-		wake: make(chan struct{}, 1), missed: make(chan struct{}, 1), removedAfter: removedAfter,
+		wake: make(chan struct{}, 1), missed: make(chan struct{}, 1), removedAfter: removedAfter, distance: o.Distance,
 		claims: map[string]bool{}, missing: map[string]time.Time{}, reused: map[string]uint64{}, deleted: map[string]bool{},
 		arrivals: newArrivals(&gate{kernel: o.Kernel, caughtUp: o.CaughtUp, readIndex: o.Fleet.ReadIndex}, listenFor),
 	}

@@ -188,7 +188,6 @@ func (f *Fleet) config(s state, n Node) []byte {
 	if s.Guests == GuestsQEMU {
 		p("[inventory]\ndriver = \"libvirt\"\n[inventory.libvirt]\nsocket = \"/run/libvirt/libvirt-sock\"")
 		p("migrate_uri = \"qemu+tcp://{address}/system\"")
-		p("hook_timeout = \"30s\"") // all nodes and their emulated guests compete for the cores of one machine
 	} else {
 		p("[inventory]\ndriver = \"static\"\n[inventory.static]\ndir = %q", filepath.Join(n.Dir, vmsName))
 	}

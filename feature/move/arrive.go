@@ -163,7 +163,7 @@ func (m *mover) inSegmentOf(ctx context.Context, l *state.StoredLink, place stri
 		if l.Former.Node == m.node.ID {
 			return true, nil
 		}
-		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, 2*protocol.HearTime))
+		limited, cancel := context.WithTimeout(ctx, shareOf(ctx, 8, m.node.Distance.Call(2*protocol.HearTime)))
 		here, _ = m.hears(limited, 1, *l.Former, on) // that node may be gone by now
 		cancel()
 		if here {
@@ -184,7 +184,7 @@ func (m *mover) hearsSegment(ctx context.Context, l *state.StoredLink, on frameF
 		return m.hears(ctx, rounds, l.Home, on)
 	}
 	try := func(home state.Home) (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, shareOf(ctx, maxSpares+1, minHearTime))
+		ctx, cancel := context.WithTimeout(ctx, shareOf(ctx, maxSpares+1, m.node.Distance.Call(minHearTime)))
 		defer cancel()
 		if home != l.Home {
 			if err := m.prove(ctx, l, home, false); err != nil {

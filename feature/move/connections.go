@@ -58,7 +58,7 @@ func (m *mover) onNeutron(vm *fsm.VM) bool {
 func (m *mover) copyConnections(ctx context.Context) error {
 	round := func(ctx context.Context) (time.Duration, error) {
 		began := time.Now()
-		limited, cancel := context.WithTimeout(ctx, copyTime)
+		limited, cancel := context.WithTimeout(ctx, m.node.Distance.Call(copyTime))
 		var copying sync.WaitGroup
 		view, now := m.node.View(), m.node.Now()
 		for vm := range view.VMsOn(m.node.ID) {
@@ -79,7 +79,7 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		}
 		copying.Wait()
 		cancel()
-		if excess := time.Since(began) - copyInterval; excess > 0 {
+		if excess := time.Since(began) - copyInterval - m.node.Distance.RoundTrip(); excess > 0 {
 			loop.Sleep(ctx, excess) // many connections must not keep both nodes busy
 		}
 		return reconcile.Idle, nil
@@ -116,7 +116,7 @@ func (m *mover) copyFirst(ctx context.Context, g feature.Guest) {
 	if g.From == "" || g.From == m.node.ID {
 		return
 	}
-	limit := copyInterval
+	limit := m.node.Distance.Call(copyInterval)
 	if deadline, limited := ctx.Deadline(); limited {
 		limit = min(limit, time.Until(deadline)/2)
 	}

@@ -90,12 +90,6 @@ func endOf(number uint32) frameFilter {
 
 // arrives calls send to send a test frame, and reports whether another node receives it.
 func (m *mover) arrives(ctx context.Context, node string, q protocol.HearQuestion, send func() error) (bool, error) {
-	place, err := m.arrivesAt(ctx, node, q, send)
-	return place != "", err
-}
-
-// arrivesAt is arrives, but returns the place that the frame has entered.
-func (m *mover) arrivesAt(ctx context.Context, node string, q protocol.HearQuestion, send func() error) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	failed := make(chan error, 1)
@@ -110,9 +104,9 @@ func (m *mover) arrivesAt(ctx context.Context, node string, q protocol.HearQuest
 	answer, err := ask(ctx, m, node, protocol.AskHear, q)
 	cancel()
 	if err = cmp.Or(err, <-failed); err != nil {
-		return "", err
+		return false, err
 	}
-	return answer.Bridge, nil
+	return answer.Bridge != "", nil
 }
 
 // within calls hear up to attempts times. It stops when hear reports a frame or returns an error.

@@ -82,7 +82,7 @@ func (m *mover) watchPaths(ctx context.Context) error {
 // The direction to this node needs a broadcast. So it is tested only if the link is silent: if its tunnel has received nothing since the
 // last test.
 func (m *mover) testPath(ctx context.Context, l *state.StoredLink, silent bool) (why string) {
-	ctx, cancel := context.WithTimeout(ctx, pathTime)
+	ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(pathTime, pathRounds))
 	defer cancel()
 	q := hearAtHome(l)
 	frame := q.Token.Frame(state.HardwareAddr(l.Number, state.MACBridge))

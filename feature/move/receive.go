@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // receive connects guests that Arriving has not connected: they have started here, or the agent did not run when they came. It also
@@ -47,7 +48,7 @@ func (m *mover) receive(ctx context.Context) {
 		}
 		tried[taskArrive+id] = true
 		m.tasks.Try(ctx, taskArrive+id, func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime)
+			ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(protocol.ArriveTime, wan.ArrivalRoundTrips))
 			defer cancel()
 			return m.arrive(ctx, g)
 		})

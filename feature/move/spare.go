@@ -63,22 +63,16 @@ func (m *mover) spares(ctx context.Context, l *state.StoredLink, limit time.Dura
 // searchSpares returns the nodes whose bridge receives a broadcast of the home node. A known spare that does not answer within the limit is
 // kept, at the end of the list, because its agent may only be restarting.
 func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit time.Duration) ([]state.Home, error) {
-	listening, stop := context.WithCancel(ctx)
-	defer stop()
-	t, nodes := ether.NewToken(), candidates(m.node.View(), l)
-	var sender sync.WaitGroup
-	var err error
-	sender.Go(func() { // repeat the broadcast, because each node begins to listen at another moment
-		defer supervise.Recover(ctx)
-		for err == nil && loop.Sleep(listening, protocol.HearTime/10) {
-			_, err = ask(ctx, m, l.Home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: l.Home.Bridge, Token: t})
-		}
-	})
-	listeners := fanout.Nodes{IDs: nodes, Call: m.node.Ask, Timeout: limit}
-	answers, silent := fanout.Ask(ctx, listeners, protocol.AskHear, protocol.HearQuestion{Token: t})
-	stop()
-	sender.Wait()
-
+	listeners := fanout.Nodes{IDs: candidates(m.node.View(), l), Call: m.node.Ask, Timeout: limit}
+	if len(listeners.IDs) == 0 {
+		return nil, nil
+	}
+	token, stop, err := m.broadcast(ctx, l.Home)
+	if err != nil {
+		return nil, err
+	}
+	answers, silent := fanout.Ask(ctx, listeners, protocol.AskHear, protocol.HearQuestion{Token: token})
+	err = stop()
 	var all []state.Home
 	for _, a := range answers {
 		spare := state.Home{End: state.End{Node: a.Node, Address: a.Answer.Address}, Bridge: a.Answer.Bridge, Wiring: a.Answer.Wiring}
@@ -132,22 +126,62 @@ func (m *mover) prove(ctx context.Context, l *state.StoredLink, spare state.Home
 // spareHears reports whether a spare receives a broadcast of the home node at its place.
 func (m *mover) spareHears(ctx context.Context, home, spare state.Home) (bool, error) {
 	return within(rounds, func() (bool, error) {
-		q := protocol.HearQuestion{Token: ether.NewToken()}
-		place, err := m.arrivesAt(ctx, spare.Node, q, func() error {
-			_, err := ask(ctx, m, home.Node, protocol.AskSend, protocol.SendQuestion{Bridge: home.Bridge, Token: q.Token})
-			return err
-		})
-		return place == spare.Bridge, err
+		token, stop, err := m.broadcast(ctx, home)
+		if err != nil {
+			return false, err
+		}
+		answer, err := ask(ctx, m, spare.Node, protocol.AskHear, protocol.HearQuestion{Token: token})
+		if err := cmp.Or(err, stop()); err != nil {
+			return false, err
+		}
+		return answer.Bridge == spare.Bridge, nil
 	})
+}
+
+// broadcast makes a home node send a test frame again and again, because each node begins to listen at another moment. It returns once the
+// first frame was sent. stop ends the broadcast, and returns an error if it has broken off.
+//
+// The requests overlap: a round trip to a distant home node takes longer than its neighbours listen.
+func (m *mover) broadcast(ctx context.Context, home state.Home) (token ether.Token, stop func() error, err error) {
+	q := protocol.SendQuestion{Bridge: home.Bridge, Token: ether.NewToken()}
+	send := func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Call(minHearTime))
+		defer cancel()
+		_, err := ask(ctx, m, home.Node, protocol.AskSend, q)
+		return err
+	}
+	if err := send(ctx); err != nil {
+		return token, nil, err
+	}
+	sending, cancel := context.WithCancelCause(ctx)
+	var senders sync.WaitGroup
+	senders.Go(func() {
+		defer supervise.Recover(ctx)
+		for loop.Sleep(sending, protocol.HearTime/5) {
+			senders.Go(func() {
+				defer supervise.Recover(ctx)
+				if err := send(sending); err != nil {
+					cancel(err)
+				}
+			})
+		}
+	})
+	return q.Token, func() error {
+		defer senders.Wait()
+		defer cancel(nil)
+		return context.Cause(sending)
+	}, nil
 }
 
 // firstSpares looks for the spares of a new link before the VM arrives. The search needs the home node, so it is too late once that node
 // has failed. The search is short, because the migration waits for it; watchHomes later finds spares that it missed.
 func (m *mover) firstSpares(ctx context.Context, l state.StoredLink) []state.Home {
 	l.Away = state.End{Node: m.node.ID}
-	spares, _ := m.spares(ctx, &l, firstSparesTime) // m.test reports it later if the home node does not answer
+	// A dead node must not use up the arrival's time.
+	limit := min(m.node.Distance.Call(firstSparesTime), shareOf(ctx, 5, firstSparesTime))
+	spares, _ := m.spares(ctx, &l, limit) // m.test reports it later if the home node does not answer
 	if len(spares) == 0 && len(candidates(m.node.View(), &l)) > 0 {
-		spares, _ = m.spares(ctx, &l, firstSparesTime) // a busy node may have missed the first search
+		spares, _ = m.spares(ctx, &l, limit) // a busy node may have missed the first search
 	}
 	return spares
 }
@@ -155,7 +189,7 @@ func (m *mover) firstSpares(ctx context.Context, l state.StoredLink) []state.Hom
 // findSpares keeps the spares of a link up to date, and what is known of its segment.
 func (m *mover) findSpares(ctx context.Context, l *state.StoredLink) (err error) {
 	updated := *l
-	if updated.Spares, err = m.spares(ctx, l, sparesTime); err != nil {
+	if updated.Spares, err = m.spares(ctx, l, m.node.Distance.Call(sparesTime)); err != nil {
 		return err
 	}
 	q := protocol.SurveyQuestion{Place: l.Home.Bridge, Routers: l.Routers, Addresses: state.AddressesOf(m.node.View(), l.VM, l.MACs)}

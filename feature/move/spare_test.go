@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -14,7 +15,9 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // segmentOfThree returns the mover of node b, in a fleet where c and d hear what the home node a broadcasts.
@@ -117,4 +120,39 @@ func TestASpareThatMissesOneBroadcastStays(t *testing.T) {
 	if spares, err := m.spares(t.Context(), &l, time.Minute); err != nil || !slices.Equal(nodesOf(spares), []string{"c", "d"}) {
 		t.Errorf("spares %v, %v", nodesOf(spares), err)
 	}
+}
+
+// The spares listen for less than a round trip, and begin at any moment.
+func TestSparesAreFoundAtADistance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, f := segmentOfThree(t)
+		var frames atomic.Int32
+		m.node.Distance = func() time.Duration { return wan.MaxRoundTrip }
+		m.node.Ask = func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error) {
+			loop.Sleep(ctx, wan.MaxRoundTrip/2)
+			if node == "a" {
+				frames.Add(1)
+			} else {
+				loop.Sleep(ctx, wan.MaxRoundTrip/4)
+				before := frames.Load()
+				if loop.Sleep(ctx, protocol.HearTime) && frames.Load() == before {
+					t.Errorf("no frame was sent while %s listened", node)
+				}
+			}
+			if !loop.Sleep(ctx, wan.MaxRoundTrip/2) {
+				return fsm.Report{}, ctx.Err()
+			}
+			return f.Ask(ctx, node, q)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), wan.ArrivalTimeout)
+		defer cancel()
+		l := linktest.LinkTo(7, "b", 1)
+		spares := m.firstSpares(ctx, l)
+		if !slices.Equal(nodesOf(spares), []string{"c", "d"}) {
+			t.Fatalf("spares: %v", nodesOf(spares))
+		}
+		if heard, err := m.spareHears(ctx, l.Home, spares[0]); !heard || err != nil {
+			t.Errorf("the spare hears the home node: %t, %v", heard, err)
+		}
+	})
 }

@@ -142,7 +142,7 @@ func (h *health) check(ctx context.Context, wg *sync.WaitGroup, pause time.Durat
 // connections to the port of its agent. A kernel that does neither is dead or can't be reached.
 func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
 	began := time.Now()
-	ok := lives(ctx, home.Address)
+	ok := lives(ctx, home.Address, m.node.Distance.Dial(homeTimeout))
 	if ok {
 		m.setDelay(home.ID, time.Since(began))
 	}
@@ -151,7 +151,7 @@ func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
 
 // inSegment returns false if the home node of a link says that it has lost the segment.
 func (m *mover) inSegment(ctx context.Context, l *state.StoredLink) bool {
-	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
+	ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(takeoverTime, rounds))
 	defer cancel()
 	view := m.node.View()
 	s, surveyed, _ := m.surveyAt(ctx, l.Home.Node, protocol.SurveyQuestion{Place: l.Home.Bridge, Routers: withoutVMs(view, l.Routers)})
@@ -159,8 +159,8 @@ func (m *mover) inSegment(ctx context.Context, l *state.StoredLink) bool {
 }
 
 // lives reports whether a kernel answers at a TCP address.
-func lives(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: homeTimeout}).DialContext(ctx, "tcp", address)
+func lives(ctx context.Context, address string, timeout time.Duration) bool {
+	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)
 	if err == nil {
 		_ = conn.Close()
 	}
@@ -184,7 +184,7 @@ func (m *mover) takeOver(ctx context.Context, l *state.StoredLink, why trouble) 
 		if state.Leaves(m.node.View(), spare.Node) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, takeoverTime)
+		limited, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(takeoverTime, rounds))
 		err := m.prove(limited, l, spare, why == drained)
 		cancel()
 		if err == nil {
@@ -207,7 +207,7 @@ func (m *mover) replaceHome(ctx context.Context, l *state.StoredLink, spare stat
 	if err := m.store(ctx, &replacement); err != nil { // waits for a new leader if the home node was the leader
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, takeoverTime)
+	limited, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(takeoverTime, rounds))
 	defer cancel()
 	if err := m.test(limited, &replacement); err != nil {
 		return errors.Join(err, m.remove(ctx, &replacement))

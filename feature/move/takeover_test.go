@@ -27,15 +27,15 @@ func TestAHomeNodeNeedsNoAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := ln.Addr().String()
-	if !lives(t.Context(), address) {
+	if !lives(t.Context(), address, homeTimeout) {
 		t.Error("a node whose agent runs is dead")
 	}
 	_ = ln.Close()
-	if !lives(t.Context(), address) {
+	if !lives(t.Context(), address, homeTimeout) {
 		t.Error("a node whose agent does not run is dead")
 	}
 	if err := nstest.New(t).Do(func() error { // a network namespace without routes
-		if lives(t.Context(), "10.0.0.1:7420") {
+		if lives(t.Context(), "10.0.0.1:7420", homeTimeout) {
 			t.Error("a node that can't be reached lives")
 		}
 		return nil

@@ -13,13 +13,14 @@ import (
 
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 // Defaults and limits that the agent and the hook must agree on without asking each other.
 const (
 	DefaultConfig  = "/etc/palisade/palisade.toml"
 	DefaultSocket  = "/run/palisade/palisade.sock"
-	DefaultTimeout = 2 * time.Second
+	DefaultTimeout = wan.ArrivalTimeout * 10 / 8 // the agent uses eight tenths of it
 	MinTimeout     = 50 * time.Millisecond
 	MaxTimeout     = time.Minute
 	// maxConfigBytes limits the size of the agent's config file.

@@ -22,7 +22,7 @@ const DefaultSocket = "/run/libvirt/libvirt-sock"
 // Config is the section [inventory.libvirt] of the config file.
 type Config struct {
 	Socket string `toml:"socket"`
-	// HookTimeout is how long a migration to this node may wait until libvirt's hook decides without the agent. Default 2 s.
+	// HookTimeout is how long a migration to this node may wait until libvirt's hook decides without the agent. Default 15 s.
 	HookTimeout configtype.Duration `toml:"hook_timeout"`
 	// HookStrict refuses migrations to this node while the agent does not run, or may not know all blocks. Without it, the VMs may come, and
 	// the kernel enforces the last known blocks.

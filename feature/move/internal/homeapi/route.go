@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 type homeInput struct {
@@ -248,7 +249,7 @@ func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.Hom
 // awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
 // "" if it has.
 func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
-	ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime+3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime+wan.ArrivalTimeout+3*time.Second)
 	defer cancel()
 	for loop.Sleep(ctx, protocol.HearTime) {
 		view := f.View()

@@ -94,5 +94,5 @@ type HearAnswer struct {
 // HearTime is how long a node listens for a frame. In a segment it arrives within a millisecond, unless a machine is busy.
 const HearTime = 100 * time.Millisecond
 
-// ArriveTime limits one attempt to connect a guest.
+// ArriveTime limits one attempt to connect a guest on a LAN.
 const ArriveTime = 5 * time.Second
