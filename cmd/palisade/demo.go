@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/relay"
 )
 
 // DemoCmd has the commands for the demo fleet: nodes, agents and guests on this one machine.
@@ -24,6 +26,7 @@ type DemoCmd struct {
 	Site      demoSiteCmd      `cmd:"" hidden:"" help:"Passes connections from this machine on to the example site."`
 	Connect   demoConnectCmd   `cmd:"" hidden:"" help:"What a light VM runs while it misbehaves."`
 	Visit     demoVisitCmd     `cmd:"" hidden:"" help:"Downloads files from light VMs, as their visitors do."`
+	Relay     demoRelayCmd     `cmd:"" hidden:"" help:"Delays and drops the packets of a distant machine."`
 	Hold      demoHoldCmd      `cmd:"" hidden:"" help:"Keeps the user namespace of a demo without root open."`
 }
 
@@ -111,3 +114,22 @@ type demoSiteCmd struct {
 }
 
 func (c *demoSiteCmd) Run(ctx context.Context) error { return fleet.ServeSite(ctx, c.Address) }
+
+type demoRelayCmd struct {
+	Delay time.Duration `arg:""`
+	Loss  float64       `arg:""`
+}
+
+// Run serves the two taps that the fleet has passed to this process, one for each direction.
+func (c *demoRelayCmd) Run(ctx context.Context) error {
+	failed := make(chan error, 2)
+	for _, fd := range []uintptr{3, 4} {
+		go func() { failed <- relay.Run(os.NewFile(fd, "tap"), c.Delay, c.Loss) }()
+	}
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+		return nil
+	}
+}

@@ -24,6 +24,9 @@ type demoUpCmd struct {
 	Hoster        bool   `help:"Make the VMs of six customers, with private networks, NAT, a failover address and DHCP, instead of the usual ones."`
 	Sample        bool   `help:"Add customers, traffic, a scheduled block, a list, a quota, an incident, an abuse report and a login, and print only a summary."`
 	Prefix        string `help:"First part of the names of the network namespaces (default pal, or pal2 and so on while another demo has it)."`
+
+	RTT  time.Duration `name:"rtt" placeholder:"DURATION" help:"Put the last node this far away, or the last subnet with --segments: a round-trip time such as 150ms."`
+	Loss float64       `placeholder:"PERCENT" help:"Drop this percentage of the packets to and from the last node or subnet."`
 }
 
 // demoUpOutput is what up prints as JSON: the status, and the steps of the proof.
@@ -59,6 +62,7 @@ func (c *demoUpCmd) build(ctx context.Context, self string, progress func(string
 	return fleet.Up(ctx, fleet.Options{
 		Dir: c.State, Binary: self, Prefix: c.Prefix, Nodes: c.Nodes, Segments: c.Segments, Subnet: c.Subnet, GuestsPerNode: guests,
 		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Hoster: c.Hoster, Progress: progress, Config: config,
+		Distance: fleet.Distance{RoundTrip: c.RTT, LossPercent: c.Loss},
 	})
 }
 

@@ -89,6 +89,9 @@ func (f *Fleet) join(ctx context.Context, n Node) error {
 		return err
 	}
 	argv := n.enter(f.snapshot().Binary, "join", at, "--config", n.configFile(), "--token-file", "-", "--wait", "0", "-o", "json")
+	if _, far := f.snapshot().Relays[n.Name]; far {
+		argv = append(argv, "--zone", farZone)
+	}
 	if _, err := tool(ctx, token+"\n", argv...); err != nil {
 		return fmt.Errorf("join %s: %w", n.Name, err)
 	}

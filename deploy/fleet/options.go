@@ -44,6 +44,8 @@ type Options struct {
 	// drops packets with a source address of another segment. Default 1: all nodes are in the same segment as the outside, without a
 	// router.
 	Segments int
+	// Distance puts the last segment far away, or the last node if there is only one segment. See Fleet.SetDistance.
+	Distance Distance
 	// Subnet chooses the fleet's addresses: the first segment is 10.N.0.0/16 and fdN::/64, and the others follow it. Default 90.
 	Subnet        int
 	GuestsPerNode int    // default 2, negative for none
@@ -116,10 +118,15 @@ func (o Options) complete() (Options, error) {
 		return o, fmt.Errorf("apart: %d of %d nodes, want fewer", o.Apart, o.Nodes)
 	case o.Hoster && (o.Nodes != hosterNodes || o.Segments != 1 || o.Guests != GuestsNetns || o.RoutedGuests+o.Apart > 0):
 		return o, fmt.Errorf("hoster: needs %d nodes in one segment, and light VMs on bridges", hosterNodes)
+	case o.Distance.isSet() && o.Nodes < 2:
+		return o, errors.New("delay and loss need at least 2 nodes")
 	case o.RoutedGuests < 0:
 		return o, errors.New("routed guests: negative")
 	}
-	var err error
+	err := o.Distance.validate()
+	if err != nil {
+		return o, err
+	}
 	if o.Dir, err = cleanDir(o.Dir); err != nil {
 		return o, err
 	}

@@ -85,6 +85,8 @@ type state struct {
 	VMs        []Guest  `json:"guests"`
 	Lent       []Lent   `json:"lent,omitempty"`
 	Site       *Site    `json:"site,omitempty"`
+
+	Relays map[string]Process `json:"relays,omitempty"` // by machine
 }
 
 // Fleet is a fleet that Up has built. Its methods may be called concurrently, also from several processes.

@@ -110,6 +110,12 @@ func (f *Fleet) build(ctx context.Context, o Options) error {
 		if err := f.hold(ctx, n, o); err != nil {
 			return err
 		}
+		if o.isFar(i + 1) {
+			f.progress(fmt.Sprintf("putting %s %v away, with %v %% loss", n.Name, o.Distance.RoundTrip, o.Distance.LossPercent))
+			if err := f.SetDistance(ctx, n.Name, o.Distance); err != nil {
+				return err
+			}
+		}
 	}
 	if o.Unmanaged {
 		if err := f.unmanaged(ctx); err != nil {
