@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const roleLeader, roleVoter, roleNonVoter = "leader", "voter", "non-voter"
@@ -43,7 +44,8 @@ func (l *lab) partialFaults() (faults []soakFault) {
 			suffer := func(t *testing.T, node string) { l.impairNetwork(t, node, fault) }
 			faults = append(faults, soakFault{name: "has " + fault.name + " as " + role, role: role, nodes: nodes, suffer: suffer})
 		}
-		faults = append(faults, soakFault{name: "has a stalled disk as " + role, role: role, nodes: nodes, suffer: l.stallDisk})
+		faults = append(faults, soakFault{name: "has a stalled disk as " + role, role: role, nodes: nodes, suffer: l.stallDisk},
+			soakFault{name: "is far away as " + role, role: role, nodes: nodes, suffer: l.goFarAway})
 	}
 	return faults
 }
@@ -165,6 +167,18 @@ func (l *lab) impairNetwork(t *testing.T, node string, fault networkFault) {
 		counter := m.exec(t, "nft", "list counter inet fault dropped")
 		return errorUnless(!strings.Contains(counter, "packets 0 "), counter)
 	})
+}
+
+// goFarAway gives a node's agent the longest supported distance. Unlike the other faults, that is no excuse for a missing receipt.
+func (l *lab) goFarAway(t *testing.T, node string) {
+	near := l.but(node)[0]
+	l.PutAway(t, fleet.Distance{RoundTrip: wan.MaxRoundTrip, LossPercent: 1, AgentsOnly: true}, node) // bystanders may lose no packet
+	defer l.PutAway(t, fleet.Distance{}, node)
+	l.AwaitRoundTrip(t, near, node, wan.MaxRoundTrip)
+	l.checkProgress(t, node, time.Now())
+	b, _ := l.Block(t, node, client.Target{Prefix: "192.0.2.98/32"})
+	l.Lift(t, near, b.ID)
+	l.Eventually(t, "the distance causes no problem", func() error { return l.inContact(t, near) })
 }
 
 // uploadBacklog puts about a megabyte into the log, as a list that no block uses. That may fail if the leader has the fault.
