@@ -95,7 +95,10 @@ func TestFollowersFormATree(t *testing.T) {
 		// Each voter serves three non-voters, except the leader: it serves one, or those that it served before it was elected. Each non-voter
 		// serves up to three.
 		if byDepth[1] < 7 || byDepth[1] > 9 || byDepth[2] < 21 || byDepth[3] > 2 || byDepth[4] > 0 {
-			t.Errorf("followers by depth: %v", byDepth)
+			t.Errorf("followers by depth: %v; %s leads in term %d", byDepth, f.leader().id, f.leader().c.Status().Term)
+			for _, n := range f.nodes {
+				t.Logf("%s has the path %v, and a free place %d levels below it", n.id, n.path(), n.c.streams.Room())
+			}
 		}
 		for _, n := range followers {
 			s := n.c.Status()
