@@ -7,7 +7,7 @@ declare -A tiers=(
 	[changed]="changed"
 	[test]="smoke kernel system unit format"
 	[rest]="race storm slow_platforms fleet slow_fleet slow_parallel browser slow_browser networks package qemu slow_qemu slow_kernel rigs"
-	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_promises fuzz"
+	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu release_promises fuzz"
 	[platforms]="platforms"
 	[soak]="soak"
 	[storms]="moves"
@@ -15,7 +15,7 @@ declare -A tiers=(
 tiers[rest]+=" lint slow web promises next_format generated workflow vuln"
 # The tests of these stages wait for slots in the machine's pool (internal/testutil/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
-pooled+=" slow_platforms smoke rigs"
+pooled+=" slow_platforms smoke rigs release_qemu"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
 alone="race storm release_fleet release_soak platforms soak"
@@ -210,6 +210,7 @@ browser_half() { # 1 or 2
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
+release_qemu() { for_release $qemu; }
 release_demo() { for_release ./test/readme; }
 release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
