@@ -35,12 +35,11 @@ func (op DeclareVM) apply(a *applier) Result {
 	if refused := checkRevision(op.IfRevision, vm.Revision); refused != nil {
 		return Result{Err: refused}
 	}
-	ownerOnly := op.OwnerOnly
-	if ownerOnly {
+	if op.OwnerOnly || op.KeepOwner || op.KeepAddresses || op.KeepDoNotBlock {
 		if !known {
 			return Result{Err: &Error{CodeNotFound, "id", noSuchVM + quote(op.ID)}}
 		}
-		op = DeclareVM{ID: op.ID, Owner: op.Owner, DoNotBlockUntil: old.DoNotBlockUntil, Addresses: old.Declared}
+		op = op.withKeptFields(old)
 	}
 	if op.Name != "" {
 		vm.Name = op.Name
@@ -61,18 +60,38 @@ func (op DeclareVM) apply(a *applier) Result {
 	if refused := first(a.checkGuarding(old, vm), a.checkDeclared(old, vm)); refused != nil {
 		return Result{Err: refused}
 	}
+	store := a.changeVM
 	switch {
 	case !known:
+	case op.SameCustomer && op.Owner != "":
+		store = a.correctOwner
 	case vm.Predecessor == nil:
-		a.noteSale(old, vm, ownerOnly)
+		a.noteSale(old, vm, op.OwnerOnly || op.KeepAddresses)
 	case a.compareOwners(old, vm, op.Owner):
 		old = nil
 	case equalVMs(old, vm):
 		return Result{VM: old}
 	}
-	a.changeVM(old, vm, EventVMDeclared)
+	store(old, vm, EventVMDeclared)
 	a.postpone(vm.Owner, func(yield func(*VM) bool) { yield(vm) })
 	return Result{VM: vm}
+}
+
+// withKeptFields returns the op with the VM's values in the fields that must not change.
+func (op DeclareVM) withKeptFields(vm *VM) DeclareVM {
+	if op.OwnerOnly {
+		op.Name, op.SourceGuard = "", SourceInherit
+	}
+	if op.KeepOwner {
+		op.Owner = vm.ConfirmedOwner()
+	}
+	if op.OwnerOnly || op.KeepAddresses {
+		op.Addresses = vm.Declared
+	}
+	if op.OwnerOnly || op.KeepDoNotBlock {
+		op.DoNotBlockUntil = vm.DoNotBlockUntil
+	}
+	return op
 }
 
 // checkGuarding refuses a blocked address for a protected VM, because the protection would end the block.
@@ -151,7 +170,7 @@ func (a *applier) changeVM(old, vm *VM, event EventType) *VM {
 	vm.Revision = a.index
 	a.setVM(old, vm)
 	a.emit(Event{Type: event, VM: vm})
-	a.followVM(old, vm)
+	a.followVM(old, vm, old != nil && isSale(old, vm))
 	return vm
 }
 
@@ -364,7 +383,10 @@ func (op ForgetVM) apply(a *applier) Result {
 	}
 	a.setVM(vm, nil)
 	a.emit(Event{Type: EventVMForgotten, VM: vm})
-	a.followVM(vm, nil)
+	a.followVM(vm, nil, true)
+	if op.Archive {
+		a.archiveIdentity(vm, op.Settings)
+	}
 	return Result{VM: vm}
 }
 

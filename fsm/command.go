@@ -116,6 +116,12 @@ type DeclareVM struct {
 	IfRevision      uint64      `pb:"5"`                      // if not zero, must equal the VM's revision
 	// OwnerOnly changes the owner of a known VM and ignores the other fields.
 	OwnerOnly bool `pb:"8,since=4"`
+	// SameCustomer says that Owner is another account of the VM's customer, so the change is not a Sale.
+	SameCustomer bool `pb:"9,since=14"`
+	// Each of these leaves one field of a known VM as it is.
+	KeepOwner      bool `pb:"10,since=14"`
+	KeepAddresses  bool `pb:"11,since=14"`
+	KeepDoNotBlock bool `pb:"12,since=14"`
 }
 
 // ForgetVM removes a VM from the registry. It is refused with CodeConflict if the VM runs or is migrating, and with CodeGuardConflict if
@@ -123,6 +129,10 @@ type DeclareVM struct {
 type ForgetVM struct {
 	ID         string `pb:"1"`
 	IfRevision uint64 `pb:"2"` // if not zero, must equal the VM's revision
+	// Archive leaves the VM's identity and owner in the archive, so that Reuse can tell whose the blocks are. It deletes Settings, which
+	// would otherwise stay with the archived VM.
+	Archive  bool        `pb:"3,since=14"`
+	Settings []ObjectRef `pb:"4,since=14"`
 }
 
 // PutAccount replaces the settings of an account. DoNotBlockUntil also moves the start of its pending blocks of ReasonUnpaid. An account

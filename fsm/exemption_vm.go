@@ -52,11 +52,11 @@ func (s *state) inheritable(replaced string, b *Block) []*Exemption {
 }
 
 // followVM updates exemptions and blocks after a change of a VM. old is nil for a new VM, and vm for a removed one.
-func (a *applier) followVM(old, vm *VM) {
+func (a *applier) followVM(old, vm *VM, customerLeft bool) {
 	if a.format < exemptionFormat {
 		return
 	}
-	subject, removed := Target{VM: cmp.Or(vm, old).ID}, vm == nil
+	subject := Target{VM: cmp.Or(vm, old).ID}
 	old, vm = cmp.Or(old, &VM{}), cmp.Or(vm, &VM{})
 	if !old.DoNotBlockUntil.Equal(vm.DoNotBlockUntil) && !vm.Archived() {
 		a.setDoNotBlock(subject, vm.DoNotBlockUntil)
@@ -66,7 +66,7 @@ func (a *applier) followVM(old, vm *VM) {
 	}
 	sameIdentity := old.ID == vm.ID && old.Owner == vm.Owner && (old.State == VMGone) == (vm.State == VMGone)
 	wasExempt := len(a.ExemptionsOf(old))+len(a.ExemptionsOf(vm)) > 0
-	if removed || isSale(old, vm) {
+	if customerLeft {
 		a.removeExemptions(a.MovableExemptions(subject.VM)...)
 	}
 	switch {

@@ -28,7 +28,7 @@ func newOp(op Op) uint32 {
 			return max(13, codec().Since(op))
 		}
 	case ForgetVM:
-		return 2
+		return max(2, codec().Since(op))
 	case ArchiveVM, ReplaceVM, ConfirmVM:
 		return livesFormat
 	case PutObject, DeleteObject:

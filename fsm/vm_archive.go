@@ -26,6 +26,23 @@ func (op ArchiveVM) apply(a *applier) Result {
 	return Result{VM: a.changeVM(old, vm, EventVMArchived)}
 }
 
+// archiveIdentity stores what identifies a VM that was just removed, and deletes its settings.
+func (a *applier) archiveIdentity(old *VM, settings []ObjectRef) {
+	for _, ref := range settings {
+		DeleteObject{Kind: ref.Kind, ID: ref.ID}.apply(a)
+	}
+	vm := &VM{
+		ID: old.ID, Name: old.Name, Kind: old.Kind, Fingerprint: old.Fingerprint, LastMACs: old.MACs(), Node: old.Node, Epoch: old.Epoch,
+		Owner: old.Owner, LastOwner: old.LastOwner, Sale: old.Sale, Life: old.Life, IDReusedAt: old.IDReusedAt,
+		State: VMGone, GoneAt: soonest(old.GoneAt, a.Time()), ArchivedAt: a.Time(),
+	}
+	if old.Predecessor != nil {
+		vm.Predecessor = new(*old.Predecessor)
+		vm.Predecessor.Declared, vm.Predecessor.Settings = nil, nil
+	}
+	a.changeVM(nil, vm, EventVMArchived)
+}
+
 // notePresence updates the fields that depend on whether a VM is gone. vm is the observed version of old.
 func (a *applier) notePresence(old, vm *VM) {
 	switch {

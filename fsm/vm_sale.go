@@ -37,6 +37,37 @@ func (a *applier) noteSale(old, vm *VM, ownerOnly bool) {
 	vm.endAllowances(old)
 }
 
+// correctOwner is changeVM for a VM that stays with its customer under another account. Its exemptions stay, and so do the blocks and
+// exemptions that last while the customer holds its addresses.
+func (a *applier) correctOwner(old, vm *VM, event EventType) *VM {
+	if vm.Predecessor != nil {
+		vm.continueLife()
+	}
+	vm.LastOwner, vm.Revision = "", a.index
+	a.setVM(old, vm)
+	a.emit(Event{Type: event, VM: vm})
+	former, holder := Holder{Account: cmp.Or(old.Owner, old.LastOwner)}, &Holder{Account: vm.Owner}
+	wouldEnd := func(t Target, h *Holder) bool { return a.reassigned(&Block{Target: t, Holder: h}) && *h == former }
+	for _, p := range vm.HeldAddresses() {
+		for _, b := range a.OpenOnAddresses(p) {
+			if wouldEnd(b.Target, b.Holder) {
+				kept := *b
+				kept.Holder = holder
+				a.changeBlock(b, &kept, EventBlockChanged)
+			}
+		}
+		for _, e := range a.ExemptionsAt(p) {
+			if wouldEnd(e.Subject, e.Holder) {
+				kept := *e
+				kept.Holder = holder
+				a.changeExemption(e, &kept, EventExemptionMoved)
+			}
+		}
+	}
+	a.followVM(old, vm, false)
+	return vm
+}
+
 // isSale reports whether the next version of a VM belongs to another customer.
 func isSale(old, vm *VM) bool {
 	seller := cmp.Or(old.Owner, old.LastOwner)

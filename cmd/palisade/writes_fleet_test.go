@@ -38,14 +38,14 @@ type writeWalk struct {
 }
 
 func newWriteWalk(t *testing.T) *writeWalk {
-	w := &writeWalk{Fleet: apitest.NewUpgraded(t, fsm.Format-1), t: t, answers: map[string]fsm.Answerer{}, variables: map[string]string{
+	w := &writeWalk{Fleet: apitest.NewUpgraded(t, 12), t: t, answers: map[string]fsm.Answerer{}, variables: map[string]string{
 		"image": imageArchive(t), "now": time.Now().UTC().Format(time.RFC3339),
 		"host_hash": fmt.Sprintf("%x", sha256.Sum256([]byte(walkHostKey))),
 	}}
 	w.Admit("n2")
 	w.RunVM("vm-1", "web", "n1", "198.51.100.7")
 	w.Apply(fsm.ObserveVM{ID: "vm-2", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1, NICs: []fsm.NIC{{MAC: apitest.MAC("vm-2")}}})
-	o := httpapi.Options{Backend: w}
+	o := httpapi.Options{Backend: w, VMDetails: map[string]*httpapi.VMDetail{}}
 	screens := []func(fsm.Op) (fsm.Op, *fsm.Error, error){func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
 		return httpapi.ScreenCodes(w.View(), plainSecrets{}, time.Now(), op)
 	}}
@@ -54,6 +54,9 @@ func newWriteWalk(t *testing.T) *writeWalk {
 		o.Routes = append(o.Routes, p.Routes...)
 		if f.Name == "report" || f.Name == "customer" { // the answers of other features need a kernel or an outside server
 			maps.Copy(w.answers, p.Answers)
+		}
+		if f.Name == "billing" {
+			o.VMDetails[f.Name] = p.VMDetail
 		}
 		if p.Callers != nil {
 			o.Callers = append(o.Callers, p.Callers)
