@@ -67,6 +67,12 @@ func TestAnAllowedMACPassesUntilItIsSomebodyElses(t *testing.T) {
 		check(step.when, step.passes)
 	}
 	vm, _ := b.state.View().VM("vnet1")
+	for _, owner := range []fsm.DeclareVM{{Owner: "first"}, {Owner: "corrected", SameCustomer: true}} {
+		owner.ID, owner.KeepAddresses = vm.ID, true
+		b.state.Apply(owner)
+		b.sync()
+		check("the "+owner.Owner+" owner", true)
+	}
 	b.state.Apply(fsm.DeclareVM{ID: vm.ID, Addresses: vm.Declared, Owner: "buyer"})
 	b.sync()
 	check("another owner", false)

@@ -11,7 +11,7 @@ const maxAllowedMACs = 16 // of one VM
 
 // macGrants are the MAC addresses that staff have allowed a VM, besides those of its NICs.
 type macGrants struct {
-	Owner string     `json:"owner,omitempty"` // the account for which they were allowed
+	Owner string     `json:"owner,omitempty"` // the account for which they were allowed; 0.7 ignores them if it is not the owner
 	MACs  []macGrant `json:"macs"`
 }
 
@@ -23,12 +23,10 @@ type macGrant struct {
 }
 
 var kindGrants = objects.Declare(objects.Spec[macGrants]{
-	Name:    "allowed_macs",
-	Formats: []objects.Format[macGrants]{{Since: 13}}, // an older node would go on dropping the packets
-	Owner: func(id string, g *macGrants) objects.Owner {
-		return objects.Owner{VM: objects.OwnerInID(id, g).VM, VMAccount: g.Owner}
-	},
-	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsWithOwner: true},
+	Name:      "allowed_macs",
+	Formats:   []objects.Format[macGrants]{{Since: 13}}, // an older node would go on dropping the packets
+	Owner:     objects.OwnerInID[macGrants],
+	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[macGrants]{
 		Title: func(_ string, _ *macGrants, o objects.Owner) string {
 			return "the allowed MAC addresses of " + o.String()
