@@ -106,6 +106,7 @@ func (a *api) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, 
 		if q.Stored == nil && !q.Upgrading { // its first period must not reach back into one that has ended
 			js := state.NewJournals(f.View(), a.tenancy, now)
 			q.Journaled, q.Past[0].Until = true, bill.Later(q.Past[0].Until, js.UnbilledSince(js.UpToDate(q.ID), q.Owner, now))
+			q.Past[0].Until = bill.Later(q.Past[0].Until, js.ReusedAt(q.VM))
 		}
 		return nil
 	})

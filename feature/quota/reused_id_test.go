@@ -64,3 +64,39 @@ func TestAQuotaAppliesWhileTheOwnerIsUnconfirmed(t *testing.T) {
 		}
 	})
 }
+
+func TestTheNextVMWithAnIDStartsWithoutTraffic(t *testing.T) {
+	for name, replace := range map[string]func(*hoster){
+		"vm rm": func(h *hoster) { h.forget("web"); h.idle(); h.create("web", "") },
+		"reused": func(h *hoster) {
+			h.Apply(fsm.ReplaceVM{ID: "web", Settings: objects.OfLife(h.View(), "web")})
+			h.create("web", "")
+		},
+	} {
+		for _, hadQuota := range []bool{false, true} {
+			for _, owner := range []string{"", "bob"} {
+				withHoster(t, fsm.Format, func(h *hoster) {
+					terms := state.QuotaTerms{Bytes: 20, Then: state.ThenBlock}
+					h.create("web", "")
+					h.setQuota("account:other", terms) // so that the fleet counts
+					if hadQuota {
+						h.setQuota("vm:web", terms)
+					}
+					h.send("web", 15)
+					h.destroy("web")
+					h.idle()
+					replace(h)
+					h.sell("web", owner)
+					h.setQuota("vm:web", terms)
+					for blocks := range 2 {
+						h.send("web", 15)
+						h.enforce()
+						if got := len(openBlocks(h.View())); got != blocks {
+							h.t.Errorf("%s, earlier quota %t, owner %q: %d blocks, want %d", name, hadQuota, owner, got, blocks)
+						}
+					}
+				})
+			}
+		}
+	}
+}

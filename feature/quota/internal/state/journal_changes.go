@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -153,6 +154,24 @@ func (js *Journals) UnbilledSince(j *Journal, owner string, at time.Time) time.T
 		}
 	}
 	return since
+}
+
+// ReusedAt returns when a VM without an owner got the id of an earlier VM, or zero. Only that time keeps the traffic of the two apart.
+func (js *Journals) ReusedAt(id string) time.Time {
+	vm, known := js.View.VM(id)
+	if !known || vm.Owner != "" {
+		return time.Time{}
+	}
+	var since time.Time
+	if vm.Predecessor != nil {
+		since = vm.Predecessor.Since
+	}
+	for _, p := range js.Tenancy.Read(js.View).Periods(id) {
+		if p.Life < vm.Life {
+			since = bill.Later(since, cmp.Or(p.Until, js.now)) // the history follows a moment later
+		}
+	}
+	return since.UTC().Truncate(time.Millisecond)
 }
 
 // isFirstOwner reports whether a VM's traffic without an owner, from a time on, counts for an account.
