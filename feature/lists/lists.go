@@ -41,13 +41,14 @@ func New() feature.Feature {
 			return &statuses
 		})
 		past, answerPast := askPastLoads.By(l.PastLoads)
+		listedLoop, listed := listedVMs(&n)
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "feeds", Run: l.Run}},
+			Leading: []feature.Loop{{Name: "feeds", Run: l.Run}, listedLoop},
 			Answers: map[string]fsm.Answerer{topic: answer, past: answerPast},
 			Problems: []feature.Problem{{
 				Code: "list_source_failing", Severity: fsm.Warning, Advice: "The list keeps its last content. Read the error in palisade list show, then fix the feed or set another with palisade list source.",
 				Look: func(time.Time) string { return l.Problem() },
-			}},
+			}, listed},
 			Routes: routes(maxContentBytes),
 			Screen: l.screen, Screened: []string{feature.ScreenedFeeds},
 		}

@@ -48,6 +48,7 @@ func russianProblems() map[string]string {
 		"kernel_behind":         "новые правила не применяются в ядре",
 		"kernel_drift":          "другая программа изменила правила Palisade",
 		"kernel_lacks":          "в ядре нет того, что нужно блокировке",
+		"list_restricts_vms":    "список ограничивает ваши собственные ВМ",
 		"list_source_failing":   "список не загружается из источника",
 		"lists_behind":          "новые списки не применяются в ядре",
 		"memory_low":            "кончается память",
