@@ -61,7 +61,7 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 		printf(t, "  note     %s\n", cell(a.Note))
 	}
 	if !a.DoNotBlockUntil.IsZero() {
-		printf(t, "  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil))
+		printf(t, "  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil)+lastDay(a.DoNotBlockUntil))
 	}
 	printf(t, "  blocked  %s\n", blockedBy(a.Blocks, a.OtherReasons))
 	if a.Restriction != nil {
@@ -80,8 +80,8 @@ type AccountSetCmd struct {
 
 // Protection has the flags that protect an account or a VM from blocks for the reason unpaid.
 type Protection struct {
-	DoNotBlockUntil moment `xor:"protect" placeholder:"TIME" help:"Refuse blocks with the reason unpaid that start before this time: +7d from now, or a time like 2026-01-31T08:00:00+01:00."`
-	NoProtection    bool   `xor:"protect" help:"Allow blocks with the reason unpaid again."`
+	DoNotBlockUntil lastMoment `xor:"protect" placeholder:"TIME" help:"Refuse blocks with the reason unpaid that start before this time: +7d from now, or a time like 2026-01-31T08:00:00+01:00."`
+	NoProtection    bool       `xor:"protect" help:"Allow blocks with the reason unpaid again."`
 }
 
 // apply changes t, the time before which blocks for the reason unpaid are refused, if one of the flags is given.

@@ -414,7 +414,7 @@ func until(b *client.Block) string {
 func due(b *client.Block) string {
 	out := ""
 	if b.Paused {
-		out = ", returns " + local(b.StartsAt)
+		out = ", returns " + local(b.StartsAt) + lastDay(b.StartsAt)
 	} else if b.State == "pending" {
 		out = ", starts " + local(b.StartsAt)
 	}

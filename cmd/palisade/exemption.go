@@ -62,7 +62,7 @@ func (c *ExemptionLsCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	head := []string{"ID", "SUBJECT", "FROM", "UNTIL", "BLOCKS", "BY", "NOTE"}
 	items := recent(list.since, api.Exemptions(ctx, client.ExemptionFilter{Subject: subject, Block: c.Block}))
 	return printList(t, items, head, func(e wire.Exemption) []string {
-		from, end := e.What, optional(e.EndsAt)
+		from, end := e.What, optional(e.EndsAt)+lastDay(e.EndsAt)
 		if len(e.StillApplies) > 0 {
 			from += ", but not " + list.some(e.StillApplies, 3)
 		}
@@ -75,9 +75,9 @@ func (c *ExemptionLsCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 
 // ExemptionTerms has the flags for the end and the note of an exemption.
 type ExemptionTerms struct {
-	For   span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End this long from now, for example 30m or 3d."`
-	Until moment `xor:"end" placeholder:"TIME" help:"End at this time, for example friday 18:00."`
-	Note  string `help:"Note for your staff."`
+	For   span       `sets:"duration" xor:"end" placeholder:"DURATION" help:"End this long from now, for example 30m or 3d."`
+	Until lastMoment `xor:"end" placeholder:"TIME" help:"End at this time, for example friday 18:00. A day's name alone includes that day."`
+	Note  string     `help:"Note for your staff."`
 }
 
 func (f *ExemptionTerms) change() wire.ExemptionChange {

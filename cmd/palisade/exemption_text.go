@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
@@ -25,8 +26,17 @@ func exemptionScope(e *wire.Exemption) string {
 	case e.EndsAt.IsZero():
 		return from + ", without an end"
 	default:
-		return from + " until " + local(e.EndsAt)
+		return from + " until " + local(e.EndsAt) + lastDay(e.EndsAt)
 	}
+}
+
+// lastDay names the last day that an exemption covers, if it ends at midnight. Its end then has the date of the next day.
+func lastDay(end time.Time) string {
+	last := end.Local().Add(-time.Nanosecond)
+	if end.IsZero() || last.Day() == end.Local().Day() {
+		return ""
+	}
+	return last.Format(" (last day: Monday, 2 Jan)")
 }
 
 // exemptionLine describes an exemption in one line.

@@ -11,11 +11,11 @@ import (
 // UnblockFlags has the flags of both "unblock" and "block lift".
 type UnblockFlags struct {
 	Sort
-	At    moment `sets:"at" xor:"when" placeholder:"TIME" help:"Unblock at this time, for example friday 9am."`
-	In    span   `xor:"when" placeholder:"DURATION" help:"Unblock after this time, for example 2h."`
-	For   span   `sets:"duration" xor:"when" placeholder:"DURATION" help:"Unblock now for this long, for example 3d. Then the block returns."`
-	Until moment `sets:"until" xor:"when" placeholder:"TIME" help:"Unblock now, and let the block return at this time."`
-	Note  string `help:"Note for your staff: why it is unblocked."`
+	At    moment     `sets:"at" xor:"when" placeholder:"TIME" help:"Unblock at this time, for example friday 9am."`
+	In    span       `xor:"when" placeholder:"DURATION" help:"Unblock after this time, for example 2h."`
+	For   span       `sets:"duration" xor:"when" placeholder:"DURATION" help:"Unblock now for this long, for example 3d. Then the block returns."`
+	Until lastMoment `sets:"until" xor:"when" placeholder:"TIME" help:"Unblock now, and let the block return at this time. A day's name alone includes that day."`
+	Note  string     `help:"Note for your staff: why it is unblocked."`
 
 	Reason   string `complete:"unpaid abuse attack maintenance legal manual" help:"Only blocks with this reason."`
 	Actor    string `help:"With --reason: lift only blocks that this caller created, for example token:billing."`

@@ -37,7 +37,7 @@ func exceptionText(e wire.BlockException) string {
 	if e.EndsAt.IsZero() {
 		return name
 	}
-	return name + " until " + local(e.EndsAt)
+	return name + " until " + local(e.EndsAt) + lastDay(e.EndsAt)
 }
 
 // consequences returns warnings about a written block whose target will not be free, or not blocked, when the caller expects it.

@@ -11,6 +11,9 @@ import (
 // moment is a time on the command line: relative to now, or absolute.
 type moment = when.FutureFlag
 
+// lastMoment is the end of an exemption. The name of a day includes that day.
+type lastMoment = when.ThroughFlag
+
 // span is a duration on the command line, in the form in which it is sent.
 type span string
 

@@ -12,6 +12,13 @@ func (f *fields) resolve(now time.Time, direction Direction) (Result, *Error) {
 	if err != nil {
 		return Result{}, err
 	}
+	wholeDay := direction == Through && !f.has(hasClock|hasDate)
+	if wholeDay {
+		f.clock = 24 * time.Hour // on a Friday, the end of "friday" is still ahead
+	}
+	if direction == Through {
+		direction = Future
+	}
 	date, exists := f.date(now.In(zone), direction)
 	switch {
 	case !exists:
@@ -20,6 +27,9 @@ func (f *fields) resolve(now time.Time, direction Direction) (Result, *Error) {
 		return Result{}, refuse(NoSuchDate, "%s is a %s", date.Format(time.DateOnly), date.Weekday())
 	}
 	zoned := f.has(hasOffset | hasZoneName)
+	if wholeDay {
+		return Result{Time: startOfDay(date.AddDate(0, 0, 1), zone), Zoned: zoned}, nil
+	}
 	if !f.has(hasClock) {
 		start := startOfDay(date, zone)
 		return Result{Time: start, Precision: startOfDay(date.AddDate(0, 0, 1), zone).Sub(start), Zoned: zoned}, nil

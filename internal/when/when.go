@@ -21,11 +21,13 @@ type Direction int
 const (
 	Future Direction = 1
 	Past   Direction = -1
+	// Through is Future for the end of an exemption. The name of a day, such as "friday" or "tomorrow", then includes that day.
+	Through Direction = 2
 )
 
 // Result is a parsed time.
 type Result struct {
-	Time      time.Time     // a day without a time of day is its first moment
+	Time      time.Time     // a day without a time of day is its first moment, but see Through
 	Precision time.Duration // length of the day, hour or minute that the text names; 0 if it has seconds or is relative
 	Duration  time.Duration // set if the text is a plain duration such as "2 days", without "in" or "ago"
 	Zoned     bool          // the result does not depend on the caller's time zone

@@ -14,16 +14,22 @@ import (
 )
 
 type parseTimeInput struct {
-	Text string `query:"text" required:"true" minLength:"1" maxLength:"255" example:"friday 9am" doc:"A time or a duration, in English or Russian"`
-	Zone string `query:"zone" maxLength:"64" example:"Europe/Berlin" doc:"Zone of a time that names none; UTC by default"`
-	Past bool   `query:"past" doc:"true: friday is the last Friday, and 2h is two hours ago"`
+	Text    string `query:"text" required:"true" minLength:"1" maxLength:"255" example:"friday 9am" doc:"A time or a duration, in English or Russian"`
+	Zone    string `query:"zone" maxLength:"64" example:"Europe/Berlin" doc:"Zone of a time that names none; UTC by default"`
+	Past    bool   `query:"past" doc:"true: friday is the last Friday, and 2h is two hours ago"`
+	Through bool   `query:"through" doc:"true: friday or tomorrow means the end of that day, as for an exemption"`
 }
 
 // parseTime answers GET /v1/time.
 func (s *Resource) parseTime(_ context.Context, in *parseTimeInput) (*api.BodyOutput[wire.ParsedTime], error) {
 	direction := when.Future
-	if in.Past {
+	switch {
+	case in.Past && in.Through:
+		return nil, api.RefuseField("query.through", true, "is for a time in the future; leave out past")
+	case in.Past:
 		direction = when.Past
+	case in.Through:
+		direction = when.Through
 	}
 	return &api.BodyOutput[wire.ParsedTime]{Body: s.parsedTime(in.Text, in.Zone, direction)}, nil
 }
