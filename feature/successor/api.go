@@ -18,7 +18,7 @@ import (
 // Successors is the body of GET /v1/successors.
 type Successors struct {
 	Follow
-	Items []Successor `json:"items" nullable:"false" doc:"The newest first"`
+	Items []Successor `json:"items" nullable:"false" doc:"Open questions with blocks first, then the newest"`
 }
 
 // Successor is a VM that has replaced one that is gone.
@@ -62,10 +62,10 @@ func (s *Successor) text() string {
 	return text
 }
 
-// successors returns the VMs that have replaced others, the newest first. If nobody has accepted or declined yet, a VM is only included
-// while it lacks something of the old VM.
-func successors(b *belongings) []Successor {
-	view, out := b.view, append([]Successor{}, reusedIDs(b.view)...)
+// successors returns the VMs that have replaced others, the most urgent first. If nobody has accepted or declined yet, a VM is only
+// included while it lacks something of the old VM.
+func successors(b *belongings, now time.Time) []Successor {
+	view, out := b.view, append([]Successor{}, reusedIDs(b.view, now)...)
 	for o, f := range kindFormer.All(view) {
 		gone, _ := view.VM(o.ID)
 		vm, known := view.VM(f.VM)
@@ -85,14 +85,25 @@ func successors(b *belongings) []Successor {
 		}
 		out = append(out, s)
 	}
-	slices.SortStableFunc(out, func(a, b Successor) int { return b.Since.Compare(a.Since) })
+	slices.SortStableFunc(out, func(a, b Successor) int { return cmp.Or(b.urgency()-a.urgency(), b.Since.Compare(a.Since)) })
 	return out
+}
+
+// urgency is highest for a question about a VM that may be cut off for another customer, and 0 if no block depends on an answer.
+func (s *Successor) urgency() int {
+	switch {
+	case s.State != stateAsked || len(s.Blocks) == 0:
+		return 0
+	case s.reusesID():
+		return 2
+	}
+	return 1
 }
 
 type output = feature.Output[Successors]
 
 func (w *worker) show(view *fsm.View) *output {
-	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(w.belongings(view))}}
+	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(w.belongings(view), w.node.Now())}}
 }
 
 func (w *worker) routes() []httpapi.Route {
@@ -143,7 +154,7 @@ func (w *worker) decision(verb, state, summary string) httpapi.Route {
 		if reused {
 			ops = append(ops, decideReuse(vm, state))
 		}
-		for _, s := range successors(w.belongings(f.View())) {
+		for _, s := range successors(w.belongings(f.View()), w.node.Now()) {
 			if reused || s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}

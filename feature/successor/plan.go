@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
 )
@@ -30,6 +31,9 @@ type step struct {
 func plan(b *belongings, arrived map[string]time.Time, departed map[string]departure, now time.Time) (steps []step) {
 	view := b.view
 	p := planner{belongings: b, arrived: arrived, follow: followOf(view), now: now, known: map[string]former{}}
+	if steps = p.answerReuses(); len(steps) > 0 { // the other steps depend on the answers
+		return steps
+	}
 	for o, f := range kindFormer.All(view) {
 		vm, known := view.VM(o.ID)
 		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() || vm.Life > o.Revision {
@@ -93,6 +97,9 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	case f.State == stateAsked && there && !f.Gone.IsZero() && otherCustomer(gone, heir): // the owner has arrived
 		f.State, f.VM = stateAlone, ""
 		return &step{ops: []fsm.Op{put(f)}}
+	case f.State == stateAsked && there && p.lapses(gone, f):
+		f.State, f.VM = stateAlone, ""
+		return &step{ops: []fsm.Op{put(f)}}
 	case f.State == stateAsked && there && f.Why == "" && p.restored(gone, heir, f.Same):
 		f.State = stateFollows
 		return &step{ops: []fsm.Op{put(f)}}
@@ -134,6 +141,12 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	}
 	f.State = stateFollowed
 	return &step{instead: instead, ops: append(lacks.ops, put(f))}
+}
+
+// lapses reports whether a question about a VM with a new id has waited long enough, although only settings depend on it.
+func (p *planner) lapses(gone *fsm.VM, f former) bool {
+	blocks := slices.DeleteFunc(slices.Collect(p.view.OpenOn(fsm.Target{VM: gone.ID})), causes.IsOfQuota)
+	return gone.Owner == "" && len(blocks) == 0 && !f.Gone.IsZero() && p.now.Sub(f.Since) >= lapseAfter
 }
 
 // copied returns the op that puts a copy of a block on another VM. The caller proposes it in the name of the block's actor, who can then
@@ -203,6 +216,8 @@ func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
 func (p *planner) plausible(gone, vm *fsm.VM, same []string) bool {
 	settings := p.view.Settings()
 	switch {
+	case p.now.Sub(p.arrived[vm.ID]) >= lapseAfter:
+		return false
 	case gone.OriginalID == vm.ID && !p.arrived[vm.ID].After(gone.ArchivedAt): // they were just found to differ
 		return false
 	case gone.Archived() && p.now.Sub(gone.GoneAt) > settings.KeepsGoneVMs():

@@ -3,8 +3,10 @@ package successor
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
@@ -14,17 +16,28 @@ import (
 // A new VM can also have the id of the old one. The state machine then compares the owners (fsm.Reuse), because a block must neither open
 // nor hit the next customer while the leader thinks. Only the undecided cases are left for this file.
 
-// reusedIDs returns the open questions about VMs that have the id of an earlier one.
-func reusedIDs(view *fsm.View) (out []Successor) {
-	for vm := range view.VMs("") {
+// questioned iterates over the existing VMs that have the id of an earlier one, and may belong to another customer.
+func questioned(view *fsm.View) iter.Seq[*fsm.VM] {
+	return func(yield func(*fsm.VM) bool) {
+		for vm := range view.VMs("") {
+			if vm.Predecessor != nil && isThere(vm) && !yield(vm) {
+				return
+			}
+		}
+	}
+}
+
+// reusedIDs returns the questions about reused ids that people have to answer.
+func reusedIDs(view *fsm.View, now time.Time) (out []Successor) {
+	for vm := range questioned(view) {
 		p := vm.Predecessor
-		if p == nil || !isThere(vm) {
+		if now.Sub(p.Since) < answerTime && len(blocksAtStake(view, vm)) == 0 {
 			continue
 		}
 		s := Successor{
 			VM: vm.ID, Name: vm.Name, Gone: vm.ID, Same: []string{}, Since: p.Since, State: stateAsked, Owner: p.Owner, Blocks: []string{},
 		}
-		for _, b := range slices.AppendSeq(blocksUpTo(view, vm, p.LastBlock), view.OpenOn(fsm.Target{Account: p.Owner})) {
+		for _, b := range inheritedBlocks(view, vm) {
 			s.Blocks = append(s.Blocks, b.ID)
 		}
 		if len(p.Declared) > 0 {
@@ -100,7 +113,7 @@ func (f *former) close() { f.State, f.VM, f.By = stateDeclined, "", "" }
 func soldWhileBlocked(view *fsm.View) string {
 	var texts []string
 	for vm := range view.VMs("") {
-		if vm.Sale == nil || !isThere(vm) {
+		if vm.Sale == nil || vm.Sale.Seller == vm.Owner || !isThere(vm) {
 			continue
 		}
 		var ids []string

@@ -10,6 +10,8 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -19,6 +21,8 @@ const (
 	lookEvery = 5 * time.Second
 	// ownerPatience is how long a new VM may have no owner before people are told: panels create the VM first and set its owner later.
 	ownerPatience = 5 * time.Minute
+	// lapseAfter is how long people are asked whether a VM with a new id should get the settings of one that had no owner and no block.
+	lapseAfter = 24 * time.Hour
 )
 
 // worker carries out on the leader what plan says.
@@ -27,6 +31,10 @@ type worker struct {
 	memory *memory
 	open   atomic.Value // the text of the problem, a string
 	sold   atomic.Value // the result of soldWhileBlocked
+
+	undecided atomic.Bool // a question is open
+	resting   atomic.Bool // the checks at lookEvery have stopped until the state changes
+	seen      uint64      // the log index at the last check
 }
 
 func (w *worker) belongings(view *fsm.View) *belongings {
@@ -37,23 +45,59 @@ func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	defer w.sold.Store("")
 	w.memory.read(w.node.View())
-	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Reconcile: w.reconcile}.Run(ctx)
+	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Events: w.concerns, Reconcile: w.reconcile}.Run(ctx)
+}
+
+// concerns reports whether an event must start a round at once. A new service may free a customer who is cut off.
+func (w *worker) concerns(e *fsm.Event) bool {
+	return w.resting.Load() || w.undecided.Load() && syncstate.ChangesService(e)
 }
 
 // reconcile runs a round, and updates the problem once nothing is left to change.
 func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
+	w.resting.Store(false)
+	now := w.node.Now()
 	changed, err := w.round(ctx)
 	if changed {
 		return reconcile.Again, err
 	}
-	message, undecided := problem(w.belongings(w.node.View()), w.node.Now())
-	w.open.Store(message)
-	sold := soldWhileBlocked(w.node.View())
+	view := w.node.View()
+	all := successors(w.belongings(view), now)
+	w.open.Store(problem(all, now))
+	sold := soldWhileBlocked(view)
 	w.sold.Store(sold)
-	if undecided || sold != "" {
+	due, undecided := nextDeadline(view, all, now)
+	w.undecided.Store(undecided)
+	switch {
+	case !undecided && sold == "":
+		return reconcile.Idle, err
+	case view.Index() != w.seen:
+		w.seen = view.Index()
 		return lookEvery, err
 	}
-	return reconcile.Idle, err
+	w.resting.Store(true)
+	return reconcile.Until(due, now), err
+}
+
+// nextDeadline returns when time alone can next change a question, zero if it can't, and whether any question is open.
+func nextDeadline(view *fsm.View, all []Successor, now time.Time) (due time.Time, open bool) {
+	consider := func(since time.Time, waits ...time.Duration) {
+		open = true
+		for _, wait := range waits {
+			if at := since.Add(wait); !at.Before(now) && (due.IsZero() || at.Before(due)) {
+				due = at
+			}
+		}
+	}
+	for vm := range questioned(view) {
+		consider(vm.Predecessor.Since, retention.ClaimTime, answerTime)
+	}
+	for _, s := range all {
+		if !s.reusesID() && (s.State == stateAsked || s.State == stateFollows) { // the latter becomes a question if its source keeps running
+			consider(s.Since, time.Minute, ownerPatience, remembered, lapseAfter) // after a minute, the old VM may count as deleted
+		}
+	}
+	return due, open
 }
 
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
@@ -75,19 +119,21 @@ func (w *worker) round(ctx context.Context) (changed bool, err error) {
 	return changed && err == nil, err
 }
 
-// problem names the VMs whose predecessors had blocks, an owner or settings, "" if there are none. asked reports whether any question is
-// open. While one is, the text can change without a change of the state, because of ownerPatience.
-func problem(b *belongings, now time.Time) (message string, asked bool) {
-	const limit = 3
-	var texts []string
-	for _, s := range successors(b) {
-		if s.State != stateAsked {
-			asked = asked || s.State == stateFollows // it becomes a question if its source keeps running
-			continue
-		}
-		if asked = true; len(s.Blocks) > 0 || s.reusesID() || now.Sub(s.Since) > ownerPatience {
+// problem describes the open questions, "" if there are none. The VMs with an earlier customer's blocks come first, and get more room.
+func problem(all []Successor, now time.Time) string {
+	const described, named = 3, 50
+	var texts, blocked []string
+	for _, s := range all {
+		switch {
+		case s.State != stateAsked:
+		case s.reusesID() && len(s.Blocks) > 0 && len(texts) == described:
+			blocked = append(blocked, s.VM)
+		case len(s.Blocks) > 0 || s.reusesID() || now.Sub(s.Since) > ownerPatience:
 			texts = append(texts, s.text())
 		}
 	}
-	return text.FirstFew(texts, limit, "; "), asked
+	if len(blocked) > 0 {
+		texts[described-1] += "; also blocked for an earlier VM: " + text.FirstFew(blocked, named, ", ")
+	}
+	return text.FirstFew(texts, described, "; ")
 }

@@ -1,6 +1,10 @@
 package syncstate
 
-import "github.com/palisade/palisade/internal/objects"
+import (
+	"slices"
+
+	"github.com/palisade/palisade/internal/objects"
+)
 
 var (
 	// kindRun has the objects that each write of a sync changes. Their revisions make syncs run one after the other.
@@ -9,4 +13,8 @@ var (
 	kindLines = objects.Declare(objects.Spec[map[string]string]{Name: "sync-lines"})
 	// kindService has no Owner: a service must outlive its VM, to remember that the next VM with that id is another one.
 	kindService = objects.Declare(objects.Spec[Service]{Name: "billing-service", Limit: MaxServices})
+	// servicesByVM finds services by each VM that they have, had or name.
+	servicesByVM = kindService.Index(func(_ string, s *Service) []string {
+		return slices.DeleteFunc(slices.Compact([]string{s.Name, s.VM, s.PreviousVM}), func(vm string) bool { return vm == "" })
+	})
 )

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // MaxServices is the number of services that the fleet stores for all billing systems together, including those that ended recently.
@@ -66,6 +67,34 @@ func (s *Service) WasBoundTo(vm *fsm.VM) bool {
 	}
 	return vm.Life == s.Life || !s.Appeared.IsZero() && vm.IDReusedAt.Equal(s.Appeared)
 }
+
+// HadPredecessorOf reports whether the service was bound to the VM that had an id before, while the question about that id is open.
+func (s *Service) HadPredecessorOf(vm *fsm.VM) bool {
+	stayed := s.VM == vm.ID && s.Life == vm.Life && !s.WasBoundTo(vm)
+	return vm.Predecessor != nil && (stayed || s.PreviousVM == vm.ID && s.PreviousLife == vm.Life)
+}
+
+// AwaitsVM reports whether the service is a recent order whose VM the fleet has not seen yet.
+func (s *Service) AwaitsVM(at time.Time) bool {
+	return s.VM == "" && s.State == Active && at.Sub(s.LostAt) < retention.MaxInstallTime
+}
+
+// ServicesOf iterates over the services of all billing systems that have, had or name a VM's id, in any of its lives.
+func ServicesOf(view *fsm.View, vm string) iter.Seq2[*fsm.Object, Service] {
+	return kindService.Each(servicesByVM.Objects(view, vm))
+}
+
+// RunOf returns the last run of the billing system that has reported a stored service.
+func RunOf(view *fsm.View, service *fsm.Object) Run {
+	run, _ := kindRun.Get(view, service.ID[:max(0, strings.LastIndexByte(service.ID, ':'))])
+	return run
+}
+
+// ChangesService reports whether an event is about a stored service.
+func ChangesService(e *fsm.Event) bool { return kindService.ChangedBy(e) }
+
+// AskPlatformOwners asks a node for which of some VMs its hypervisor names an owner. The node would undo any other owner.
+const AskPlatformOwners fsm.Question[[]string, []string] = "platform_owners"
 
 // HasServices reports whether the fleet stores a service of any billing system.
 func HasServices(view *fsm.View) bool {

@@ -1,0 +1,102 @@
+package successor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+// answerTime is how long a question without blocks is left to the leader and the billing system, before people are asked.
+const answerTime = 3 * retention.ClaimTime
+
+// claims is what billing systems say about a reused id.
+type claims struct {
+	earlier, current []string // the clients of the earlier VM's services and of the new VM's, each once
+	billed           bool     // the earlier VM had a service
+	continues        bool     // such a service has not ended, so its next reports may follow the new VM
+	followed         bool     // such a service has followed it
+	byID             bool     // a new service names the VM by its id, which no customer can choose
+}
+
+func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
+	note := func(clients []string, client string) []string {
+		if client == "" || slices.Contains(clients, client) {
+			return clients
+		}
+		return append(clients, client)
+	}
+	for _, s := range syncstate.ServicesOf(view, vm.ID) {
+		hadEarlier := s.HadPredecessorOf(vm)
+		if hadEarlier {
+			c.earlier, c.billed = note(c.earlier, s.Client), true
+			c.continues = c.continues || s.VM == vm.ID && s.State != syncstate.Ended
+		}
+		bound := s.VM == vm.ID && s.WasBoundTo(vm) && s.State != syncstate.Ended
+		ordered := s.Name == vm.ID && s.AwaitsVM(vm.Predecessor.Since) // the order was reported before the hypervisor listed its VM
+		if bound || ordered {
+			c.current, c.followed, c.byID = note(c.current, s.Client), c.followed || hadEarlier, c.byID || s.Name == vm.ID
+		}
+	}
+	return c
+}
+
+// answerReuse returns the answer to the question about a reused id: stateFollows, stateDeclined, or "" if it stays open. Billing's
+// clients decide as owners would. Without them, the rule for a service's reinstallation decides, unless a block depends on the answer.
+func answerReuse(view *fsm.View, vm *fsm.VM, now time.Time) string {
+	p, c, blocked := vm.Predecessor, claimsOn(view, vm), len(blocksAtStake(view, vm)) > 0
+	switch claimed := len(c.current) == 1; {
+	case len(c.current) > 1:
+		return ""
+	case len(c.earlier) <= 1 && (claimed || c.followed) && slices.Equal(c.earlier, c.current):
+		return stateFollows
+	case claimed && c.current[0] == p.Owner:
+		return stateFollows
+	case claimed && len(c.earlier) > 0 && !slices.Contains(c.earlier, c.current[0]) && (c.byID || !blocked):
+		return stateDeclined
+	case blocked:
+		return ""
+	}
+	reinstalled := retention.ReplacedQuickly(p) && (c.continues || !c.billed && len(c.current) == 0)
+	switch waited := now.Sub(p.Since) >= retention.ClaimTime; {
+	case !reinstalled && (waited || p.Owner == "" && !c.billed):
+		return stateDeclined
+	case waited && p.Owner == "" && (!c.billed || c.followed): // a guess must not show a VM to an account, or put it on its invoice
+		return stateFollows
+	}
+	return ""
+}
+
+// blocksAtStake returns the blocks of staff, billing and policies that would leave a VM if it belongs to another customer than its
+// predecessor.
+func blocksAtStake(view *fsm.View, vm *fsm.VM) []*fsm.Block {
+	return slices.DeleteFunc(inheritedBlocks(view, vm), causes.IsOfQuota)
+}
+
+// inheritedBlocks returns the open blocks that a VM has from its predecessor.
+func inheritedBlocks(view *fsm.View, vm *fsm.VM) []*fsm.Block {
+	p := vm.Predecessor
+	blocks := slices.AppendSeq(blocksUpTo(view, vm, p.LastBlock), view.OpenOn(fsm.Target{Account: p.Owner}))
+	for _, address := range vm.HeldAddresses() {
+		for _, b := range view.OpenOnAddresses(address) {
+			held := b.Holder != nil && (b.Holder.VM == vm.ID || p.Owner != "" && b.Holder.Account == p.Owner)
+			if held && !slices.Contains(blocks, b) {
+				blocks = append(blocks, b)
+			}
+		}
+	}
+	return blocks
+}
+
+// answerReuses returns the steps that answer the questions about reused ids which need no person.
+func (p *planner) answerReuses() (steps []step) {
+	for vm := range questioned(p.view) {
+		if answer := answerReuse(p.view, vm, p.now); answer != "" {
+			steps = append(steps, step{ops: []fsm.Op{decideReuse(vm, answer)}})
+		}
+	}
+	return steps
+}
