@@ -92,7 +92,7 @@ func TestUnknownRoutesAndMethods(t *testing.T) {
 		}
 	}
 	for path, allow := range map[string]string{"/v1/blocks": "GET, POST, DELETE", "/v1/blocks/b1/confirm": "POST",
-		"/v1/vms/x": "GET, PUT, DELETE", "/v1/guards/10.0.0.0/8": "DELETE", "/v1/status": "GET"} {
+		"/v1/accounts/x": "GET, PUT", "/v1/guards/10.0.0.0/8": "DELETE", "/v1/status": "GET"} {
 		for _, m := range []string{"PATCH", "BREW"} {
 			res := s.do(t, request{method: m, path: path})
 			p := decode[wire.Problem](t, res, 405)

@@ -213,9 +213,17 @@ type VM struct {
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused"`
 	SourceGuard     string    `json:"source_guard" enum:"on,off,inherit,report" doc:"Anti-spoofing: whether it can only use its registered addresses. report: only record what on would drop. inherit: as the fleet's settings say"`
 	// GuardedSource is nil in lists and in answers to writes.
-	GuardedSource *SourceGuard `json:"guarded_source,omitempty" doc:"State of the anti-spoofing, if that is on; only in responses about a single VM"`
-	SynProxy      *SynProxy    `json:"syn_proxy,omitempty" doc:"The ports on which its node responses connection requests for it; only in responses about a single VM"`
-	Details       Details      `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in responses about a single VM"`
+	GuardedSource *SourceGuard  `json:"guarded_source,omitempty" doc:"State of the anti-spoofing, if that is on; only in responses about a single VM"`
+	SynProxy      *SynProxy     `json:"syn_proxy,omitempty" doc:"The ports on which its node responses connection requests for it; only in responses about a single VM"`
+	Details       Details       `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in responses about a single VM"`
+	Warning       string        `json:"warning,omitempty" doc:"Only in the response to a write that replaces or removes the owner: what that ends"`
+	OwnerEffects  []OwnerEffect `json:"owner_effects,omitempty" nullable:"false" doc:"The parts of warning, for programs. Callers with the role billing get none"`
+}
+
+// OwnerEffect is something that ends or begins because a VM's owner changes.
+type OwnerEffect struct {
+	Kind string `json:"kind" doc:"What ends: exemption, setting, block or usage. new_block begins to apply"`
+	ID   string `json:"id,omitempty" doc:"The id of the exemption or block, or the name of the setting"`
 }
 
 // Details are the documents that features add to an answer, by the name of the feature. The OpenAPI document has their types.
@@ -254,6 +262,7 @@ type VMRequest struct {
 	Addresses       []string  `json:"addresses,omitempty" nullable:"false" doc:"Addresses and prefixes routed to the VM, at most 1024"`
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused. Only the role admin can change it"`
 	SourceGuard     string    `json:"source_guard,omitempty" enum:"on,off,inherit,report" doc:"Anti-spoofing: whether it can only use its registered addresses. report: only record what on would drop. If absent, it stays as it is. Only the role admin can change it"`
+	SameCustomer    bool      `json:"same_customer,omitempty" doc:"The new owner is the same customer, so the VM keeps its exemptions and settings"`
 }
 
 // Node is a peer of the fleet on a virtualization host.

@@ -33,6 +33,7 @@ func fieldAliases() map[string]map[string]string {
 		"TokenRequest":    {"role": "scope"},
 		"UserRequest":     {"role": "scope"},
 		"VMRequest":       {"anti_spoofing": "source_guard"},
+		"VMPatchRequest":  {"anti_spoofing": "source_guard"},
 		"SettingsRequest": {"anti_spoofing": "source_guard"},
 		"AppRequest":      {"entry_hosts": "fronts", "app_hosts": "backs", "connect": "link", "disconnect": "unlink"},
 	}

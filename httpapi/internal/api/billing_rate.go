@@ -96,43 +96,50 @@ func accountsOf(v *fsm.View, former map[string]string, t fsm.Target) map[string]
 	return accounts
 }
 
+// blockedBy returns the accounts that an actor has blocked in the last hour. Callers add those of the request.
+func (p *MistakeCheck) blockedBy(actor string) map[string]bool {
+	if p.accounts == nil {
+		p.maxAccounts, p.former = BillingRateOf(p.view).AccountsPerHour, p.past.FormerOwners(p.view, p.now.Add(-billingHour))
+		p.accounts = BlockedByBilling(p.view, p.former, p.now)
+	}
+	if p.accounts[actor] == nil {
+		p.accounts[actor] = map[string]bool{}
+	}
+	return p.accounts[actor]
+}
+
 // exceedsRate returns a refusal if a caller with the scope billing would block more accounts than allowed. The blocks of one request count
 // together.
 func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	if p.caller.Scope != ScopeBilling {
 		return nil
 	}
-	if p.accounts == nil {
-		p.maxAccounts, p.former = BillingRateOf(p.view).AccountsPerHour, p.past.FormerOwners(p.view, p.now.Add(-billingHour))
-		p.accounts = BlockedByBilling(p.view, p.former, p.now)[p.caller.Actor]
-		if p.accounts == nil {
-			p.accounts = map[string]bool{}
-		}
-	}
+	accounts := p.blockedBy(p.caller.Actor)
 	more := accountsOf(p.view, p.former, add.Target)
-	maps.DeleteFunc(more, func(account string, _ bool) bool { return p.accounts[account] })
-	if len(more) > 0 && len(p.accounts)+len(more) > p.maxAccounts {
-		p.facts = &wire.Facts{Accounts: len(p.accounts)}
+	maps.DeleteFunc(more, func(account string, _ bool) bool { return accounts[account] })
+	if len(more) > 0 && len(accounts)+len(more) > p.maxAccounts {
+		p.facts = &wire.Facts{Accounts: len(accounts)}
 		return &fsm.Error{Code: fsm.CodeTooMany, Field: "target", Detail: fmt.Sprintf(
 			"%s has blocked %d accounts within an hour, and this would cut off %d more, which is not allowed; "+
-				"an admin can allow more: palisade account limit NUMBER", p.caller.Actor, len(p.accounts), len(more))}
+				"an admin can allow more: palisade account limit NUMBER", p.caller.Actor, len(accounts), len(more))}
 	}
-	maps.Copy(p.accounts, more)
+	maps.Copy(accounts, more)
 	return nil
 }
 
-// MayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
-// hourly limit. The new owner's block would cut off the VM, too.
-func MayCutOff(v *fsm.View, past Past, account string, now time.Time) *wire.Problem {
-	for b := range v.OpenOn(fsm.Target{Account: account}) {
+// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
+// hourly limit. The new owner's block would cut off the VM, too. The changes of one request count together.
+func (p *MistakeCheck) mayCutOff(vm *fsm.VM, account string) *wire.Problem {
+	for b := range p.view.OpenOn(fsm.Target{Account: account}) {
 		if !Billable(b) {
 			continue
 		}
-		blocked := BlockedByBilling(v, past.FormerOwners(v, now.Add(-billingHour)), now)[b.Actor]
-		if len(blocked) >= BillingRateOf(v).AccountsPerHour {
+		blocked := p.blockedBy(b.Actor)
+		if len(blocked) >= p.maxAccounts {
 			return Refuse(wire.CodeTooMany, "account %s is blocked, so this would cut off the VM, and %d accounts were blocked within an hour; "+
 				"an admin can allow more: palisade account limit NUMBER", account, len(blocked))
 		}
+		maps.Copy(blocked, accountsOf(p.view, p.former, fsm.Target{VM: vm.ID}))
 	}
 	return nil
 }

@@ -175,6 +175,9 @@ func refine(schemas huma.Registry) {
 		describeHidden(schema, schemas.TypeFromRef("#/components/schemas/"+name))
 	}
 	allowShortPorts(schemas)
+	acceptAnswer(all["SettingsRequest"], all["Settings"])
+	acceptAnswer(all["PolicyRequest"], all["NamedPolicy"])
+	acceptAnswer(all["AccountRequest"], all["Account"])
 	for _, name := range []string{"BlockPatch", "BulkPatch"} {
 		for field, format := range map[string]string{"starts_at": "date-time", "ends_at": "date-time", "note": "", "public_note": ""} {
 			old := all[name].Properties[field]
@@ -188,6 +191,20 @@ func refine(schemas huma.Registry) {
 			delete(all, name)
 		}
 	}
+}
+
+// acceptAnswer lets a request have the other fields of an answer, so that callers can send back what they have read. The schemas are nil
+// if the server lacks their feature.
+func acceptAnswer(request, answer *huma.Schema) {
+	if request == nil || answer == nil {
+		return
+	}
+	for name := range answer.Properties {
+		if request.Properties[name] == nil {
+			request.Properties[name] = &huma.Schema{ReadOnly: true, Description: "It is ignored in requests"}
+		}
+	}
+	request.PrecomputeMessages()
 }
 
 // allowShortPorts lets requests have ports in their short form. It can be called again after more routes were registered.

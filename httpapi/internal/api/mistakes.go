@@ -21,9 +21,9 @@ type MistakeCheck struct {
 	// administrators returns who administers the fleet, and from which addresses. It searches the state only once for all blocks of a
 	// request.
 	administrators func() []fsm.Administrator
-	// accounts has the accounts that the caller has blocked in the last hour or in this request, and maxAccounts is the limit for their
+	// accounts has the accounts that each actor has blocked in the last hour or in this request, and maxAccounts is the limit for their
 	// number. See exceedsRate.
-	accounts    map[string]bool
+	accounts    map[string]map[string]bool
 	maxAccounts int
 	past        Past
 	former      map[string]string // see Past.FormerOwners

@@ -37,6 +37,9 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	if mistake == nil && res.Exemption != nil {
 		out.Would.Exemption = s.previewExemption(ctx, v, c, res)
 	}
+	if declare, ok := op.(fsm.DeclareVM); ok && out.Would.VM != nil {
+		s.WarnOfOwnerChange(ctx, v, declare, out.Would.VM)
+	}
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)
 		b.OutlastedBy = append(b.OutlastedBy, outlasting(ctx, v, res.Block)...)

@@ -2,6 +2,7 @@ package vms
 
 import (
 	"cmp"
+	"context"
 	"net/netip"
 	"slices"
 	"time"
@@ -9,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Some fields of a VM or an account need another scope than the route that writes them. The functions in this file refuse only changes of
@@ -43,34 +43,35 @@ func (s *Resource) mayPostpone(c *api.Caller, before, after time.Time) *wire.Pro
 }
 
 // mayDeclare refuses changes of a VM that the caller may not make. For the scope billing, it reduces the op to a change of the owner.
-func mayDeclare(c *api.Caller, v *fsm.View, past api.Past, op *fsm.DeclareVM, now time.Time) *wire.Problem {
+func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareVM) *wire.Problem {
+	c := api.CallerOf(ctx)
 	vm, known := v.VM(op.ID)
 	if !known {
 		vm = &fsm.VM{}
 	}
 	if c.Scope == api.ScopeBilling {
-		if p := mayOwn(c, v, past, vm, op); p != nil || op.Owner == vm.Owner {
+		if p := mayOwn(c, vm, op); p != nil || op.KeepOwner {
 			return p
 		}
-		return api.MayCutOff(v, past, op.Owner, now)
+		return s.NewMistakeCheck(ctx, v).OwnerRefusal(vm, op.Owner)
 	}
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
 	}
-	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, api.Covering(api.ScopeAdmin)); p != nil {
+	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, api.Covering(api.ScopeAdmin)); p != nil && !op.KeepDoNotBlock {
 		return p
 	}
-	if _, guarded := v.GuardedVMs()[op.ID]; guarded {
+	if _, guarded := v.GuardedVMs()[op.ID]; guarded && !op.KeepAddresses {
 		return mayGuard(c, vm.Declared, op.Addresses)
 	}
 	return nil
 }
 
-// mayOwn lets billing change the owner of a VM and nothing else. It refuses even that if the old or the new owner is blocked for a reason
-// other than unpaid, because that would free the VM or cut it off. The same holds if one of them has a policy of its own, unless the VM is
-// new.
-func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
+// mayOwn lets billing change the owner of a VM and nothing else.
+func mayOwn(c *api.Caller, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 	switch {
+	case op.SameCustomer:
+		return api.NotBillable(c, api.ScopeOperator, "body.same_customer", true)
 	case op.Name != "" && op.Name != vm.Name:
 		return api.NotBillable(c, api.ScopeOperator, "body.name", op.Name)
 	case len(op.Addresses) > 0 && !sameAddresses(op.Addresses, vm.Declared):
@@ -81,55 +82,8 @@ func mayOwn(c *api.Caller, v *fsm.View, past api.Past, vm *fsm.VM, op *fsm.Decla
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
 	}
-	for _, account := range []string{vm.ConfirmedOwner(), op.Owner} {
-		if account == "" || vm.Owner == op.Owner {
-			continue
-		}
-		for b := range v.OpenOn(fsm.Target{Account: account}) {
-			if !api.Billable(b) {
-				return api.ProblemAt(wire.CodeForbidden,
-					wire.FieldError{Location: "body.owner", Message: "is or was an account that is blocked for another reason", Value: op.Owner},
-					"account %s is blocked for another reason; %s", account,
-					api.TooNarrow(c, "to give it a VM or take one from it", api.Covering(api.ScopeOperator)))
-			}
-		}
-		if hasPolicy(v, account) && hadOwner(v, past, vm) && vm.Predecessor == nil {
-			field := wire.FieldError{Location: "body.owner", Message: "is or was an account with a policy of its own", Value: op.Owner}
-			return api.ProblemAt(wire.CodeForbidden, field, "account %s has a policy of its own, which says what follows an incident; %s",
-				account, api.TooNarrow(c, "to choose for which VMs it counts", api.Covering(api.ScopeOperator)))
-		}
-	}
-	if op.Owner != vm.Owner && holdsBlockedAddress(v, vm) {
-		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: op.Owner}
-		return api.ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
-			vm.ID, api.TooNarrow(c, "to change the owner", api.Covering(api.ScopeOperator)))
-	}
-	*op = fsm.DeclareVM{ID: op.ID, Owner: op.Owner, IfRevision: op.IfRevision, OwnerOnly: true}
+	*op = fsm.DeclareVM{ID: op.ID, Owner: op.Owner, IfRevision: op.IfRevision, OwnerOnly: true, KeepOwner: op.KeepOwner}
 	return nil
-}
-
-// holdsBlockedAddress reports whether a sale of the VM would end a block on one of its addresses, see fsm.Block.Holder.
-func holdsBlockedAddress(v *fsm.View, vm *fsm.VM) bool {
-	owner := vm.ConfirmedOwner()
-	return owner != "" && slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool {
-		return slices.ContainsFunc(v.OpenOnAddresses(p), func(b *fsm.Block) bool { return b.Holder != nil && b.Holder.Account == owner })
-	})
-}
-
-// hasPolicy reports whether there is a policy for the VMs of one account.
-func hasPolicy(v *fsm.View, account string) bool {
-	for range shared.Policies.OfAccount(v, account) {
-		return true
-	}
-	return false
-}
-
-// hadOwner reports whether a VM has an owner, or had one lately. Billing may choose the first owner of a new VM, even an account with a
-// policy.
-func hadOwner(v *fsm.View, past api.Past, vm *fsm.VM) bool {
-	return vm.Owner != "" || slices.ContainsFunc(past.ChangedHands(v, fsm.Target{VM: vm.ID}), func(t wire.Tenancy) bool {
-		return t.VM == vm.ID && t.Owner != ""
-	})
 }
 
 // mayGuard refuses a change of a protected VM's addresses by a caller who may not set guards, because the new addresses could not be

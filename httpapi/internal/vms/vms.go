@@ -11,6 +11,9 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -171,6 +174,15 @@ type putVMInput struct {
 }
 
 func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput[wire.VM], error) {
+	out, err := s.declare(ctx, in, fsm.DeclareVM{})
+	if err == nil && out.Body.Warning != "" && out.Body.Owner == "" {
+		out.Body.Warning += ". PUT removes what it leaves out; PATCH keeps it"
+	}
+	return out, err
+}
+
+// declare answers PUT and PATCH. kept says which fields stay as they are.
+func (s *Resource) declare(ctx context.Context, in *putVMInput, kept fsm.DeclareVM) (*api.ObjectOutput[wire.VM], error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -186,6 +198,10 @@ func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput
 	op := fsm.DeclareVM{
 		ID: id, Name: in.Body.Name, Owner: text.Trim(in.Body.Owner), DoNotBlockUntil: in.Body.DoNotBlockUntil,
 		SourceGuard: fsm.SourceGuard(in.Body.SourceGuard), IfRevision: rev, Addresses: make([]netip.Prefix, 0, len(in.Body.Addresses)),
+		SameCustomer: in.Body.SameCustomer, KeepOwner: kept.KeepOwner, KeepAddresses: kept.KeepAddresses, KeepDoNotBlock: kept.KeepDoNotBlock,
+	}
+	if op.SameCustomer && op.Owner == "" {
+		return nil, api.RefuseField("body.same_customer", true, "needs the customer's account as the owner")
 	}
 	fields := api.Fields{
 		"id":          api.At("path.id", in.ID),
@@ -202,15 +218,19 @@ func (s *Resource) putVM(ctx context.Context, in *putVMInput) (*api.ObjectOutput
 		}
 		op.Addresses = append(op.Addresses, p)
 	}
-	if p := mayDeclare(api.CallerOf(ctx), s.Opts.Backend.View(), s.Opts.Past, &op, s.Clock()); p != nil {
+	before := s.Opts.Backend.View()
+	if p := s.mayDeclare(ctx, before, &op); p != nil {
 		return nil, p
 	}
 	res, err := s.Propose(ctx, in.With(in.ForceInput), op, fields)
 	if err != nil {
 		return nil, err
 	}
-	return &api.ObjectOutput[wire.VM]{WriteHeaders: api.Wrote(res, res.VM.Revision), Body: s.WireVM(s.Opts.Backend.View(), res.VM,
-		api.CallerOf(ctx).Scope, s.Tracker.Unasked())}, nil
+	out := s.WireVM(s.Opts.Backend.View(), res.VM, api.CallerOf(ctx).Scope, s.Tracker.Unasked())
+	if !res.Replayed {
+		s.WarnOfOwnerChange(ctx, before, op, &out)
+	}
+	return &api.ObjectOutput[wire.VM]{WriteHeaders: api.Wrote(res, res.VM.Revision), Body: out}, nil
 }
 
 // declared returns the id of the VM that a declaration is for: the existing one with this id or name, or else a new one with this id. If a
@@ -239,8 +259,26 @@ func (s *Resource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.Delete
 			id = vm.ID
 		}
 	}
+	op := fsm.ForgetVM{ID: id}
+	if vm, known := v.VM(id); known && leavesBlocks(v, vm) && v.Readable(fsm.ForgetVM{Archive: true}) == nil {
+		// A retry would make another op, because the settings are gone by then.
+		actor := api.CallerOf(ctx).Actor
+		first, retried := v.Remembered(actor, api.PresentKey(v, s.Clock(), actor, in.Key, ""))
+		if retried && !in.DryRun && first.Index == vm.Revision && first.VM != nil && first.VM.Revision < first.Index {
+			first.Replayed = true
+			return &api.DeletedOutput{WriteHeaders: api.Wrote(first, 0)}, nil
+		}
+		op.Archive, op.Settings = true, objects.OfLife(v, id)
+	}
 	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"id": api.At("path.id", in.ID)},
-		func(rev uint64) fsm.Op { return fsm.ForgetVM{ID: id, IfRevision: rev} })
+		func(rev uint64) fsm.Op { op.IfRevision = rev; return op })
+}
+
+// leavesBlocks reports whether a removed VM would leave blocks on an id that another customer may get. A quota's block just ends.
+func leavesBlocks(v *fsm.View, vm *fsm.VM) bool {
+	reusable := vm.State != fsm.VMDeclared && idscope.Numbered(v, vm)
+	blocks := slices.DeleteFunc(slices.Collect(v.OpenOn(fsm.Target{VM: vm.ID})), causes.IsOfQuota)
+	return reusable && len(blocks) > 0
 }
 
 func (s *Resource) libvirtHook(ctx context.Context, in *api.BodyOutput[wire.LibvirtHook]) (*api.BodyOutput[wire.LibvirtAnswer], error) {

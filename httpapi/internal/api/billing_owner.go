@@ -1,0 +1,71 @@
+package api
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// OwnerRefusal returns why a caller with the scope billing may not give a VM to an owner, or nil. It refuses if the old or the new owner
+// is blocked for a reason other than unpaid, because the change would free the VM or cut it off. The same holds if one of them has a
+// policy of its own, unless the VM is new.
+func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string) *wire.Problem {
+	c, v := p.caller, p.view
+	if c.Scope != ScopeBilling || owner == vm.Owner {
+		return nil
+	}
+	for _, account := range []string{vm.ConfirmedOwner(), owner} {
+		if account == "" {
+			continue
+		}
+		for b := range v.OpenOn(fsm.Target{Account: account}) {
+			if !Billable(b) {
+				return ProblemAt(wire.CodeForbidden,
+					wire.FieldError{Location: "body.owner", Message: "is or was an account that is blocked for another reason", Value: owner},
+					"account %s is blocked for another reason; %s", account,
+					TooNarrow(c, "to give it a VM or take one from it", Covering(ScopeOperator)))
+			}
+		}
+		if hasPolicy(v, account) && hadOwner(v, p.past, vm) && vm.Predecessor == nil {
+			field := wire.FieldError{Location: "body.owner", Message: "is or was an account with a policy of its own", Value: owner}
+			return ProblemAt(wire.CodeForbidden, field, "account %s has a policy of its own, which says what follows an incident; %s",
+				account, TooNarrow(c, "to choose for which VMs it counts", Covering(ScopeOperator)))
+		}
+	}
+	if holdsBlockedAddress(v, vm) {
+		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: owner}
+		return ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
+			vm.ID, TooNarrow(c, "to change the owner", Covering(ScopeOperator)))
+	}
+	return p.mayCutOff(vm, owner)
+}
+
+// holdsBlockedAddress reports whether a sale of the VM would end a block on one of its addresses, see fsm.Block.Holder.
+func holdsBlockedAddress(v *fsm.View, vm *fsm.VM) bool {
+	owner := vm.ConfirmedOwner()
+	return owner != "" && slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool {
+		return slices.ContainsFunc(v.OpenOnAddresses(p), func(b *fsm.Block) bool { return b.Holder != nil && b.Holder.Account == owner })
+	})
+}
+
+// hasPolicy reports whether there is a policy for the VMs of one account.
+func hasPolicy(v *fsm.View, account string) bool {
+	for range shared.Policies.OfAccount(v, account) {
+		return true
+	}
+	return false
+}
+
+// hadOwner reports whether a VM has an owner, or had one lately. Billing may choose the first owner of a new VM, even an account with a
+// policy.
+func hadOwner(v *fsm.View, past Past, vm *fsm.VM) bool {
+	if !vm.IDReusedAt.IsZero() { // the history also has the owners of earlier VMs with this id
+		return vm.Owner != "" || vm.LastOwner != ""
+	}
+	return vm.Owner != "" || slices.ContainsFunc(past.ChangedHands(v, fsm.Target{VM: vm.ID}), func(t wire.Tenancy) bool {
+		return t.VM == vm.ID && t.Owner != ""
+	})
+}
