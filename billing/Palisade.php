@@ -133,9 +133,10 @@ final class Palisade
      *
      * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string}> $services
      *     state: "active", "suspended", "ended" or "unmanaged".
-     * @param array{queried_at: float, by: string, complete?: bool, kind?: string, keep_debtors_blocked?: bool, allow_lifting?: int, dry_run?: bool} $options
+     * @param array{queried_at: float, by: string, complete?: bool, set_owners?: bool, kind?: string, keep_debtors_blocked?: bool, allow_lifting?: int, dry_run?: bool} $options
      *     queried_at: microtime(true) from just before you read the services.
      *     complete: these are all active and suspended services.
+     *     set_owners: true makes the client of each service the owner of its VM. It needs Palisade 0.8.
      *
      * @return array as for sync(), and "services" with each "problem", "missing" with the ids that you have left out, and "warnings"
      */

@@ -1,7 +1,7 @@
 <?php
 
 require_once __DIR__ . '/Palisade.php';
-require_once __DIR__ . '/PalisadeOwners.php';
+require_once __DIR__ . '/PalisadeAddresses.php';
 require_once __DIR__ . '/PalisadeQuotas.php';
 require_once __DIR__ . '/PalisadeReporter.php';
 
@@ -117,15 +117,15 @@ final class PalisadeModule
         });
     }
 
-    /** Reports all services, which repairs what was missed. Then it sets their owners and quotas. */
+    /** Reports all services, which repairs what was missed. Then it sets their addresses and quotas. */
     public function sync(): void
     {
         $this->attempt('to compare the services', function (): void {
             [$services, $result] = $this->reporter($this->config)->all(false);
             $this->logResult($result);
             $services = self::withMatch($services, $result);
-            if ($this->config['set_owners']) { // first, because a new owner moves the quota of a reused id to the archive
-                $this->attempt('to set the owners of VMs', fn () => $this->owners($services)->apply(fn (string $text) => $this->say($text)));
+            if ($this->config['set_owners'] && $this->config['address_fields'] !== []) {
+                $this->attempt('to set addresses', fn () => $this->addresses($services)->apply(fn (string $text) => $this->say($text)));
             }
             $this->attempt('to compare the traffic quotas', fn () => $this->setQuotas($this->config, $services, true));
         });
@@ -169,6 +169,7 @@ final class PalisadeModule
         foreach ($services as &$service) {
             $own = $results[$service['id']] ?? [];
             $service['match'] = $own['match'] ?? 'bound';
+            $service['new_owner'] = $own['new_owner'] ?? null;
             $trusted = in_array($service['match'], ['bound', 'shared'], true) || $service['match'] === 'none' && !$service['suspended'];
             if (!$trusted || !empty($own['outdated']) || !empty($own['stale_name'])) {
                 $service['vm'] = '';
@@ -178,8 +179,8 @@ final class PalisadeModule
         return $services;
     }
 
-    /** Compares the owners and addresses of services with those of their VMs. */
-    private function owners(array $all): PalisadeOwners
+    /** Compares the addresses of services with those of their VMs. */
+    private function addresses(array $all): PalisadeAddresses
     {
         $services = [];
         foreach (array_filter($all, static fn (array $service): bool => $service['vm'] !== '') as $service) {
@@ -193,7 +194,7 @@ final class PalisadeModule
             }
         }
 
-        return new PalisadeOwners($this->config, $services);
+        return new PalisadeAddresses($this->config, $services);
     }
 
     /** Returns the text of a field by the number of the service. */
@@ -202,15 +203,22 @@ final class PalisadeModule
         try {
             return array_column($this->system->services(array_map('intval', $this->config['products']), $field, null), 'vm', 'id');
         } catch (PalisadeSetupError $e) {
-            throw new PalisadeSetupError("no owner is set until each product has one field \"$field\" that only staff can write");
+            throw new PalisadeSetupError("no address is set until each product has one field \"$field\" that only staff can write");
         }
     }
 
     /** Prints the owners and addresses that a cron job would set, and returns whether something is wrong. */
     private function printOwners(array $services): bool
     {
+        $say = static fn (string $text) => print(self::printable($text) . "\n");
+        if ($this->config['by'] === 'name') {
+            $say('No owner is set while "by" is "name", because customers can rename their VMs.');
+        }
+        foreach (array_filter($services, static fn (array $service): bool => isset($service['new_owner'])) as $service) {
+            $say("would set the owner of {$service['vm']} to {$service['new_owner']}");
+        }
         try {
-            return $this->owners($services)->preview(static fn (string $text) => print(self::printable($text) . "\n"));
+            return $this->config['address_fields'] !== [] && $this->addresses($services)->preview($say);
         } catch (Throwable $e) {
             echo 'Palisade: ', self::printable($e->getMessage()), "\n";
 
@@ -277,8 +285,9 @@ final class PalisadeModule
      */
     public function check(): int
     {
+        $setOwners = $this->config['set_owners'] || in_array('--owners', $_SERVER['argv'] ?? [], true);
         try {
-            [$services, $would] = $this->reporter($this->config)->all(true);
+            [$services, $would] = $this->reporter(['set_owners' => $setOwners] + $this->config)->all(true);
             $wrong = $this->printServices($services, array_column($would['services'], null, 'id'));
         } catch (Throwable $e) {
             echo 'Palisade: ', self::printable($e->getMessage()), "\n";
@@ -294,7 +303,7 @@ final class PalisadeModule
         foreach ($problems as $problem) {
             echo 'refused: ', self::printable($problem), "\n";
         }
-        if ($this->config['set_owners'] || in_array('--owners', $_SERVER['argv'] ?? [], true)) {
+        if ($setOwners) {
             $wrong = $this->printOwners(self::withMatch($services, $would)) || $wrong;
         } else {
             echo "\"set_owners\" is off in config.php. With --owners, this check shows what it would set.\n";

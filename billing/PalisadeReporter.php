@@ -73,10 +73,17 @@ final class PalisadeReporter
     {
         $options += array_intersect_key($this->config, array_flip(['by', 'kind', 'allow_lifting', 'keep_debtors_blocked']));
         $options += array_filter(['assumed_prefix' => $this->config['assumed_prefix'] ?? '']);
+        $options += ['set_owners' => !empty($this->config['set_owners']) && $options['by'] !== 'name' ? true : null]; // null is not sent
         $palisade = new Palisade($this->config + ['timeout' => 15 + count($services) / 500]);
         try {
             return $palisade->reconcile(self::lines($services), $options);
         } catch (PalisadeError $e) {
+            if ($e->status === 422 && $options['set_owners'] && strpos($e->getMessage(), 'set_owners') !== false) {
+                $result = $this->send($services, ['set_owners' => null] + $options);
+                $result['warnings'][] = 'no owner is set until the nodes are upgraded';
+
+                return $result;
+            }
             if ($e->status !== 404) {
                 throw $e;
             }

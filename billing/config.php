@@ -38,9 +38,9 @@ return [
     // What the owners of VMs have before the number of the client, such as 'acct-'. A VM of another owner is refused.
     'account_prefix' => '',
 
-    // true: each cron job gives a VM without an owner the client of its service. Blocks of that account then apply to the VM.
-    // "php check.php --owners" shows what would be set. It needs 'by' => 'id' or 'address'.
-    'set_owners' => false,
+    // true: the client of a service becomes the owner of its VM, unless your platform names owners. Blocks of that account then apply to
+    // the VM. "php check.php --owners" shows what would be set. It needs 'by' => 'id' or 'address'.
+    'set_owners' => true,
     // With set_owners, a VM without addresses gets those in these fields, which are named like 'field'. Customers must not be able to
     // write them. For WHMCS: ['dedicatedip', 'assignedips'].
     'address_fields' => [],

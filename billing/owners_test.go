@@ -42,6 +42,11 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	addLookalikes(f)
+	var firstPage fsm.Batch
+	for i := range 1000 {
+		firstPage.Ops = append(firstPage.Ops, fsm.DeclareVM{ID: fmt.Sprint("a", i)})
+	}
+	f.Apply(firstPage)
 	const operator = "address-secret-0123456789"
 	f.Apply(fsm.CreateToken{Name: "addresses", Scope: fsm.ScopeOperator, Hash: sha256.Sum256([]byte(operator))})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "66"}, Reason: "abuse"})
@@ -82,7 +87,7 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 	f.Apply(fsm.DeclareVM{ID: "new", DoNotBlockUntil: grace})
 	folder := filepath.Join(dir, "includes/palisade")
 	configure(t, folder, "'by' => 'name'", "'by' => 'id'", "'address_fields' => []", "'address_fields' => ['dedicatedip', 'assignedips']",
-		ownersOff, "'unused' => false") // a config.php of an earlier release does not have the key
+		ownersOn, "'unused' => false") // a config.php of an earlier release does not have the key
 	run("cron")
 	out, _ := exec.CommandContext(t.Context(), "php", filepath.Join(folder, "check.php"), "--owners").CombinedOutput()
 	wantText(t, string(out), "would set the owner of new to 42")
@@ -113,25 +118,11 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 	f.RunVM("private", "private", "n1", "10.9.0.5")
 	f.Apply(fsm.ObserveVM{ID: "hinted", Name: "hinted", Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1,
 		NICs: []fsm.NIC{{Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1")}}}})
-	var firstPage fsm.Batch
-	for i := range 1000 {
-		firstPage.Ops = append(firstPage.Ops, fsm.DeclareVM{ID: fmt.Sprint("a", i)})
-	}
-	f.Apply(firstPage)
 	api, err := httpapi.New(httpapi.Options{Backend: f})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var writes atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if id, isVM := strings.CutPrefix(r.URL.Path, "/v1/vms/"); isVM && r.Method == http.MethodPut {
-			writes.Add(1)
-			if id == "vm-2" { // an admin is faster
-				f.Apply(fsm.DeclareVM{ID: id, Owner: "staff"}) //nolint:contextcheck,nolintlint // not part of the request; not every run flags it
-			}
-		}
-		api.Handler().ServeHTTP(w, r)
-	}))
+	server := httptest.NewServer(api.Handler())
 	defer server.Close()
 	dir := t.TempDir()
 	if err := whmcstest.Install(dir, billing.Bundles()["fossbilling"], []string{server.URL}, token, ""); err != nil {
@@ -142,17 +133,46 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 			[1, "active", "", "10.9.0.5"], [1, "active", "", "203.0.113.1"], [1, "active", "198.51.100.3", "shop"]]`)
 	}
 	folder := filepath.Join(dir, "modules/Palisade")
-	configure(t, folder, ownersOff, ownersOn)
-	wantText(t, cron(), "customers can rename their VMs")
+	cron()
+	wantDeclared(t, f, "vm-3", "[]") // customers can rename their VMs
 	configure(t, folder, "'by' => 'name'", "'by' => 'address'")
-	if log := cron(); strings.Contains(log, "refused") {
-		t.Errorf("a lost race is logged as a refusal: %s", log)
-	}
-	wantText(t, cron(), `VM vm-2 belongs to account "staff"`)
+	f.Apply(fsm.DeclareVM{ID: "vm-2", Owner: "staff"})
+	cron()
 	for id, want := range map[string]string{"vm-1": "7[]", "vm-2": "staff[]", "vm-3": "[]", "private": "[]", "hinted": "[]"} {
 		wantDeclared(t, f, id, want)
 	}
-	if n := writes.Load(); n != 2 {
-		t.Errorf("%d writes, want one each for vm-1 and vm-2", n)
+}
+
+func TestAnOrderSetsTheOwner(t *testing.T) {
+	testenv.NeedPrograms(t, "php")
+	f, _ := newFleet(t)
+	api, err := httpapi.New(httpapi.Options{Backend: f})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var older atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if older.Load() { // such a node does not know the parameter
+			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "set_owners", "set_owners_", 1)
+		}
+		api.Handler().ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	dir := t.TempDir()
+	w, err := whmcstest.New(dir, []string{server.URL}, token, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	configure(t, filepath.Join(dir, "includes/palisade"), "'by' => 'name'", "'by' => 'id'")
+	if log, err := w.Run(t.Context(), "create", "vm-1"); err != nil || log != "" {
+		t.Fatal(log, err)
+	}
+	wantDeclared(t, f, "vm-1", "42[]")
+
+	older.Store(true)
+	log, err := w.Run(t.Context(), "suspend", "vm-1")
+	wantText(t, log, "until the nodes are upgraded")
+	if err != nil || f.View().CountActive() != 1 {
+		t.Errorf("an older node has not blocked the VM: %v", err)
 	}
 }

@@ -98,6 +98,7 @@ func TestAnOldOrderDoesNotGetTheNextCustomersVM(t *testing.T) {
 	t.Parallel()
 	f, server := newSeller(t)
 	folder, run := installWHMCS(t, server)
+	configure(t, folder, ownersOn, ownersOff)
 	run("create old ip=vm-1 client=1")
 	run("suspend old")
 	run("cron")
@@ -115,6 +116,8 @@ func TestAnOldOrderDoesNotGetTheNextCustomersVM(t *testing.T) {
 		t.Errorf("the log says %q", log)
 	}
 	wantBlocked(t, f, "")
+	f.Apply(fsm.ReplaceVM{ID: "vm-1"}) // the leader's answer to two clients on one id
+	run("cron")
 	wantDeclared(t, f, "vm-1", "2[]")
 	wantQuotas(t, f, "for a product without a quota", "")
 }
@@ -134,7 +137,7 @@ func TestAServiceWhoseAddressHasMovedDoesNotOwnTheOtherVM(t *testing.T) {
 	f, server := newSeller(t)
 	f.RunVM("vm-1", "web", "n1", "198.51.100.1")
 	folder, run := installWHMCS(t, server)
-	configure(t, folder, "'by' => 'id'", "'by' => 'address'", ownersOff, ownersOn)
+	configure(t, folder, "'by' => 'id'", "'by' => 'address'")
 	run("create web ip=198.51.100.1")
 	f.RunVM("vm-1", "web", "n1", "198.51.100.9")
 	f.RunVM("vm-2", "mail", "n1", "198.51.100.1")

@@ -1,11 +1,14 @@
 package guests
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
@@ -42,4 +45,16 @@ func (o *Observer) DoubtedOwners(time.Time) string {
 		}
 	}
 	return text.FirstFew(texts, 3, "; ")
+}
+
+// PlatformOwners returns the topic and the answerer of syncstate.AskPlatformOwners. A tenant does not count: it replaces no account.
+func (o *Observer) PlatformOwners() (string, fsm.Answerer) {
+	return syncstate.AskPlatformOwners.By(func(_ context.Context, ids []string) *[]string {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		return new(slices.DeleteFunc(ids, func(id string) bool {
+			vm, _ := findVM(o.vms, id)
+			return vm.Owner == "" || platform.Of(vm.Owner) != ""
+		}))
+	})
 }

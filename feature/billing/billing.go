@@ -27,55 +27,58 @@ const checkEvery = 5 * time.Second
 // New returns the feature.
 func New() feature.Feature {
 	subcommands := map[string]any{"account": &commands{}}
-	return feature.Feature{Name: "billing", Commands: &billingCommands{}, Subcommands: subcommands, New: func(n feature.Node) feature.Parts {
-		var reached atomic.Value // the text of the problem, a string
-		var past tenancy.Reader
-		var leads atomic.Bool
-		check := func(context.Context) (time.Duration, error) { //nolint:unparam // the signature of Loop.Reconcile
-			view := n.View()
-			if !hasBillingCallers(view) {
-				reached.Store("")
-				return reconcile.Idle, nil
-			}
-			reached.Store(problem(view, &past, time.Now()))
-			return checkEvery, nil
+	return feature.Feature{Name: "billing", Commands: &billingCommands{}, Subcommands: subcommands, Describe: describe, New: parts}
+}
+
+func parts(n feature.Node) feature.Parts {
+	var reached atomic.Value // the text of the problem, a string
+	var past tenancy.Reader
+	var leads atomic.Bool
+	check := func(context.Context) (time.Duration, error) { //nolint:unparam // the signature of Loop.Reconcile
+		view := n.View()
+		if !hasBillingCallers(view) {
+			reached.Store("")
+			return reconcile.Idle, nil
 		}
-		unbilledLoop, unbilled := unbilledVMs(&n)
-		return feature.Parts{
-			Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
-				leads.Store(true)
-				defer leads.Store(false)
-				defer reached.Store("")
-				return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
-			}}, unbilledLoop},
-			Problems: []feature.Problem{{
-				Code: "billing_limit", Severity: fsm.Warning,
-				Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
-					"If not, its token is stolen: delete it, and lift what it has blocked.",
-				Look: func(time.Time) string { text, _ := reached.Load().(string); return text },
-			}, {
-				Code: "sync_refused", Severity: fsm.Warning,
-				Advice: "A customer who has paid may still be blocked, or the reverse. Correct the refused lines, and run the sync again.",
-				Look: func(time.Time) string {
-					if !leads.Load() { // one node of the fleet is enough
-						return ""
-					}
-					return refusedSyncs(n.View())
-				},
-			}, {
-				Code: "sync_stopped", Severity: fsm.Warning,
-				Advice: "Payments and suspensions may not take effect. Check the billing system's cron job, log and token. " +
-					"If the sync is no longer used, run palisade billing forget.",
-				Look: func(now time.Time) string {
-					if !leads.Load() {
-						return ""
-					}
-					return stoppedSyncs(n.View(), now)
-				},
-			}, unbilled},
-			Routes: slices.Concat(routes(), syncRoutes(), serviceRoutes()),
-		}
-	}}
+		reached.Store(problem(view, &past, time.Now()))
+		return checkEvery, nil
+	}
+	unbilledLoop, unbilled := unbilledVMs(&n)
+	return feature.Parts{
+		Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
+			leads.Store(true)
+			defer leads.Store(false)
+			defer reached.Store("")
+			return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
+		}}, unbilledLoop},
+		Problems: []feature.Problem{{
+			Code: "billing_limit", Severity: fsm.Warning,
+			Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
+				"If not, its token is stolen: delete it, and lift what it has blocked.",
+			Look: func(time.Time) string { text, _ := reached.Load().(string); return text },
+		}, {
+			Code: "sync_refused", Severity: fsm.Warning,
+			Advice: "A customer who has paid may still be blocked, or the reverse. Correct the refused lines, and run the sync again.",
+			Look: func(time.Time) string {
+				if !leads.Load() { // one node of the fleet is enough
+					return ""
+				}
+				return refusedSyncs(n.View())
+			},
+		}, {
+			Code: "sync_stopped", Severity: fsm.Warning,
+			Advice: "Payments and suspensions may not take effect. Check the billing system's cron job, log and token. " +
+				"If the sync is no longer used, run palisade billing forget.",
+			Look: func(now time.Time) string {
+				if !leads.Load() {
+					return ""
+				}
+				return stoppedSyncs(n.View(), now)
+			},
+		}, unbilled},
+		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes()),
+		VMDetail: httpapi.Detail(detail),
+	}
 }
 
 func changesCaller(e *fsm.Event) bool { return e.Token != nil || e.User != nil }

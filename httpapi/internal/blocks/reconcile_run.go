@@ -20,6 +20,10 @@ type reconcileRun struct {
 	syncRun
 	report services.Report
 	plan   *services.Plan
+
+	ownerRounds int // how many plans have changed owners
+	// refusals says why billing can't change a VM's owner, for all plans of the request. "" means that its node has no objection.
+	refusals map[string]string
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
@@ -37,6 +41,9 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		NotFound:         func(name string) string { return names.unknown(name).Detail },
 		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
 	}, &r.report)
+	if err := r.setOwners(v, state); err != nil {
+		return err
+	}
 	r.planBlocks(changes)
 	r.out.Kept = max(0, changes.kept-r.out.Blocked-r.out.Changed) // an earlier attempt may have done some
 	if r.in.DryRun {

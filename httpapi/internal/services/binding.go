@@ -11,13 +11,6 @@ import (
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
-const (
-	// maxInstallTime is how long a panel may take to create or reinstall a VM. A VM that appears later may be somebody else's.
-	maxInstallTime = time.Hour
-	// claimTime is how long a VM must stay unclaimed to count as a reinstallation. Panels store a new order's VM only after creating it.
-	claimTime = 10 * time.Minute
-)
-
 // bind finds the VM of each service. Existing and new bindings come first, so that a service whose VM is gone sees who has its id now.
 func (p *planner) bind() {
 	var orphans []*service
@@ -78,8 +71,7 @@ func siblingPrefixes(view *fsm.View, prefix string) []string {
 
 // namesNewVM reports whether the line is a fresh statement about the service's VM, as opposed to a field that nobody has touched.
 func (s *service) namesNewVM(now time.Time) bool {
-	awaitsVM := s.VM == "" && s.stored.State == syncstate.Active && now.Sub(s.LostAt) < maxInstallTime
-	return s.line.VM != "" && (s.line.VM != s.Name || awaitsVM)
+	return s.line.VM != "" && (s.line.VM != s.Name || s.stored.AwaitsVM(now))
 }
 
 // boundVM returns the VM to which a service was bound, or its confirmed successor. It returns nil if that VM is deleted.
@@ -117,7 +109,7 @@ func (p *planner) attach(s *service, vm *fsm.VM) {
 	if !s.current {
 		return
 	}
-	if s.VM != "" && s.VM != vm.ID {
+	if s.VM != "" && s.VM != vm.ID || s.VM == vm.ID && s.HadPredecessorOf(vm) {
 		s.PreviousVM, s.PreviousLife = s.VM, s.Life
 	}
 	s.Match, s.VM, s.Life, s.Appeared = syncstate.Bound, vm.ID, vm.Life, time.Time{}
@@ -242,7 +234,7 @@ func (p *planner) rebind(s *service) {
 	case p.needsOwner(s, s.Name, named[0]):
 		s.failPrivate(s.Name, named[0])
 	default:
-		s.failUncertain(named[0])
+		p.awaitClaims(s, named[0])
 	}
 }
 
@@ -254,18 +246,48 @@ func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 		return false
 	case ownedBy(vm, s.Client):
 		return true
-	case p.report.ByName && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < maxInstallTime):
+	case p.report.ByName && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < retention.MaxInstallTime):
 		return s.Match != syncstate.Reassigned
-	case !p.report.Complete || s.State != syncstate.Active || s.stored.Match != syncstate.Uncertain:
-		return false
 	}
-	noticed := s.object.ChangedAt // when the match became uncertain, or later
-	missingFor := noticed.Sub(s.LostAt)
-	if earlier := vm.Predecessor; earlier != nil && vm.Life == s.Life {
-		missingFor = earlier.Since.Sub(earlier.GoneAt)
+	since, plausible := p.mayBeReinstall(s, vm)
+	return plausible && p.report.Complete && p.Now.Sub(since) >= retention.ClaimTime
+}
+
+// mayBeReinstall reports whether a VM has appeared in time for a reinstallation while the service was active, and since when it is known.
+func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plausible bool) {
+	since = p.Now
+	if s.stored.Match == syncstate.Uncertain {
+		since = s.object.ChangedAt // when the match became uncertain, or later
 	}
-	neverBound := s.VM == "" // its node may have joined the fleet only now
-	return p.Now.Sub(noticed) >= claimTime && (neverBound || missingFor < maxInstallTime)
+	inTime := since.Sub(cmp.Or(s.LostAt, p.State.ReceivedAt, s.stored.QueriedAt)) < retention.MaxInstallTime
+	if s.HadPredecessorOf(vm) {
+		since, inTime = vm.Predecessor.Since, retention.ReplacedQuickly(vm.Predecessor)
+	}
+	switch {
+	case s.stored.Match == syncstate.Reassigned:
+		return since, false
+	case s.VM == "": // its node may have joined the fleet only now
+		return since, s.State == syncstate.Active
+	case s.State == syncstate.Active || s.stored.State == syncstate.Active:
+		return since, inTime
+	}
+	for b := range p.View.OpenOn(fsm.Target{VM: vm.ID}) { // an earlier report has found it plausible, and suspended it
+		if b.Index > vm.Life && !inherited(b, vm) && p.State.Lines[b.ID] == syncstate.Digest(s.Name) {
+			return since, s.stored.Match == syncstate.Uncertain
+		}
+	}
+	return since, false
+}
+
+// awaitClaims leaves a service without the newer VM that it names. A suspension of a likely reinstallation can't wait, so it blocks the VM
+// without binding it. If the VM is the next customer's after all, their order lifts that block.
+func (p *planner) awaitClaims(s *service, vm *fsm.VM) {
+	if _, plausible := p.mayBeReinstall(s, vm); plausible && s.State == syncstate.Suspended {
+		s.Match, s.provisional = syncstate.Uncertain, true
+		p.keepVM(s, vm)
+		return
+	}
+	s.failUncertain(vm)
 }
 
 func (s *service) failUncertain(vm *fsm.VM) {
@@ -275,7 +297,7 @@ func (s *service) failUncertain(vm *fsm.VM) {
 // rival returns another service that is bound to a VM and has not ended, or nil.
 func (p *planner) rival(s *service, vm *fsm.VM) *service {
 	for _, other := range p.byVM[vm.ID] {
-		if other != s && other.State != syncstate.Ended && !ownedByOther(vm, other.Client) {
+		if other != s && !other.provisional && other.State != syncstate.Ended && !ownedByOther(vm, other.Client) {
 			return other
 		}
 	}

@@ -54,15 +54,18 @@ func (p *planner) decideBlocks() {
 func (p *planner) findDebtors(paid map[string]bool) map[string]int {
 	positions := map[string]int{}
 	for _, s := range p.services {
-		bound := s.Match == syncstate.Bound || s.Match == syncstate.Shared
-		if _, listed := positions[s.VM]; listed || !s.current || !bound || s.State != syncstate.Suspended || paid[s.VM] {
+		bound := s.Match == syncstate.Bound || s.Match == syncstate.Shared || s.provisional
+		if !s.current || !bound || s.vm == nil || s.State != syncstate.Suspended {
 			continue
 		}
-		d := Debtor{Result: s.result, VM: s.VM, Name: s.Name, Note: cmp.Or(s.line.Note, "service "+s.ID)}
+		if _, listed := positions[s.vm.ID]; listed || paid[s.vm.ID] {
+			continue
+		}
+		d := Debtor{Result: s.result, VM: s.vm.ID, Name: s.Name, Note: cmp.Or(s.line.Note, "service "+s.ID)}
 		if previous, known := p.View.VM(s.PreviousVM); known && previous.State == fsm.VMGone && previous.Life == s.PreviousLife {
 			d.PreviousVM = previous.ID
 		}
-		positions[s.VM] = len(p.plan.Debtors)
+		positions[s.vm.ID] = len(p.plan.Debtors)
 		p.plan.Debtors = append(p.plan.Debtors, d)
 	}
 	return positions
@@ -74,6 +77,11 @@ func (p *planner) findReferences() references {
 		vms := []string{s.VM, s.stored.VM}
 		if s.vm != nil {
 			vms = append(vms, s.vm.ID)
+		}
+		if s.Match == syncstate.Uncertain && s.stored.State == syncstate.Suspended && s.State == syncstate.Active {
+			for _, vm := range p.find(s.Name) { // the payment lifts a provisional block, also on a VM with another id
+				vms = append(vms, vm.ID)
+			}
 		}
 		refused := s.line != nil && !s.current && s.problem != ""
 		unbound := s.vm == nil && s.Match != syncstate.Gone && s.Match != syncstate.Reassigned
@@ -117,10 +125,10 @@ func (p *planner) keepsBlock(s *service) bool {
 	return s.State == syncstate.Suspended
 }
 
-// inherited reports whether a block was made for the earlier VM with this id. It may move to the archive, so a debtor needs a new one.
+// inherited reports whether a block was made for an earlier customer. It may be archived or lifted, so a debtor needs a new one.
 func inherited(b *fsm.Block, vm *fsm.VM) bool {
 	number, _ := fsm.ParseBlockID(b.ID)
-	return vm.Predecessor != nil && number <= vm.Predecessor.LastBlock
+	return vm.Predecessor != nil && number <= vm.Predecessor.LastBlock || vm.Sale != nil && number <= vm.Sale.LastBlock
 }
 
 // liftUnclaimed lifts blocks that belong to no known service, such as those of an older module. Many of them suggest a wrong query.

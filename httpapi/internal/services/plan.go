@@ -33,7 +33,8 @@ type Fleet struct {
 
 // Plan has the changes that make the fleet agree with a report.
 type Plan struct {
-	Store    []fsm.Op // changes of the stored services
+	Owners   []OwnerChange // if any of these is made, the rest of the plan is out of date
+	Store    []fsm.Op      // changes of the stored services
 	Debtors  []Debtor
 	Lift     []*fsm.Block
 	Results  []ServiceResult // in the order of the report
@@ -62,6 +63,8 @@ type service struct {
 	current bool
 	vm      *fsm.VM // the VM to which it is bound, nil if that VM's life has ended
 	problem string
+	// provisional is true if vm is blocked for the service, but not bound to it yet.
+	provisional bool
 }
 
 type planner struct {
@@ -83,6 +86,7 @@ func Reconcile(fleet Fleet, report *Report) *Plan {
 	}
 	p.merge()
 	p.bind()
+	p.decideOwners()
 	p.decideBlocks()
 	p.findMissing()
 	p.finish()
@@ -138,7 +142,7 @@ func (p *planner) merge() {
 			s.problem = fmt.Sprintf("the fleet already stores %d services, which is the limit", syncstate.MaxServices)
 		case !p.hasNewerState(s):
 			s.current, s.State, s.Missing, s.problem = true, line.State, false, line.Error
-			s.Client = cmp.Or(line.Client, s.Client)
+			s.Client = p.clientOf(s)
 			if line.State == unmanaged {
 				s.State = syncstate.Ended
 				s.Unbind()
@@ -181,10 +185,22 @@ func (p *planner) finish() {
 		case s.object == nil && (!s.current || p.report.Complete && s.State == syncstate.Ended && s.vm == nil):
 		case s.Service != s.stored:
 			p.plan.Store = append(p.plan.Store, p.State.PutService(s.Service))
-		case p.report.Complete && s.State == syncstate.Ended && s.vm == nil && p.Now.Sub(s.object.ChangedAt) > keepEnded:
+		case p.report.Complete && s.State == syncstate.Ended && s.vm == nil && p.mayForget(s):
 			p.plan.Store = append(p.plan.Store, p.State.DeleteService(s.ID))
 		}
 	}
+}
+
+// mayForget reports whether an ended service is no longer needed. While staff block its deleted VM, it shows whom they have blocked.
+func (p *planner) mayForget(s *service) bool {
+	if vm, known := p.View.VM(s.VM); known && vm.Life == s.Life {
+		for b := range p.View.OpenOn(fsm.Target{VM: vm.ID}) {
+			if b.Actor != p.State.Actor {
+				return false
+			}
+		}
+	}
+	return p.Now.Sub(s.object.ChangedAt) > keepEnded
 }
 
 func (p *planner) describe(s *service) ServiceResult {

@@ -39,6 +39,7 @@ type Report struct {
 	QueriedAt time.Time // by the billing system's clock, from just before it read the services
 	Complete  bool      // the report has all active and suspended services
 	ByName    bool      // the services name their VMs by name, not by id or address
+	SetOwners bool      // the client of a service becomes the owner of its VM
 	// KeepDebtors keeps the block of a service that has ended, for as long as its VM exists.
 	KeepDebtors bool
 	// AllowLifting is how many blocks without a service may be lifted even if they are more than half of all.
@@ -52,6 +53,7 @@ type ServiceResult struct {
 	ID        string          `json:"id" doc:"The service's id in the billing system"`
 	Match     syncstate.Match `json:"match" enum:"bound,shared,none,gone,reassigned,uncertain" doc:"How the service relates to the VM that it names"`
 	VM        string          `json:"vm,omitempty" doc:"Id of the service's VM"`
+	NewOwner  string          `json:"new_owner,omitempty" doc:"In a dry run, the owner that the VM would get"`
 	StaleName bool            `json:"stale_name,omitempty" doc:"The service's id, name or address for its VM does not lead to that VM"`
 	Outdated  bool            `json:"outdated,omitempty" doc:"The line was ignored, because the fleet has a newer state of the service"`
 	Problem   string          `json:"problem,omitempty" doc:"What is wrong with the service"`
@@ -114,6 +116,7 @@ func parseLine(line string, number int) (s ReportedService) {
 	if s.State == unmanaged {
 		s.VM = ""
 	}
+	s.Client = text.Trim(s.Client)
 	s.VM, s.Note, s.Error = text.Trim(s.VM), shorten(s.Note, fsm.MaxNoteBytes), shorten(s.Error, fsm.MaxNameBytes)
 	return s
 }

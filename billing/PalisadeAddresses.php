@@ -3,10 +3,10 @@
 require_once __DIR__ . '/Palisade.php';
 
 /**
- * Gives VMs the owners and addresses that they lack. Where the billing system and the fleet disagree, either can be wrong, so the conflict
- * is reported and no value is replaced.
+ * Gives VMs the addresses that they lack. Where the billing system and the fleet disagree, either can be wrong, so the conflict is
+ * reported and no value is replaced.
  */
-final class PalisadeOwners
+final class PalisadeAddresses
 {
     /** How long one run may write. The billing system's cron job waits for it. */
     private const MAX_SECONDS = 30;
@@ -14,7 +14,7 @@ final class PalisadeOwners
     private const MAX_LOGGED = 20;
 
     private array $config;
-    /** @var array<array{service: int, vm: array, set: array}> */
+    /** @var array<array{service: int, vm: array, addresses: string[]}> */
     private array $changes = [];
     /** @var string[] */
     private array $conflicts = [];
@@ -22,12 +22,12 @@ final class PalisadeOwners
     /**
      * Reads the fleet's VMs and compares. It changes nothing.
      *
-     * @param array<array{id: int, vm: string, owner: string, addresses: string[]}> $services
+     * @param array<array{id: int, vm: string, owner: string, new_owner: ?string, addresses: string[]}> $services
      */
     public function __construct(array $config, array $services)
     {
         if ($config['by'] === 'name') {
-            throw new PalisadeSetupError('no owner or address is set while "by" is "name", because customers can rename their VMs');
+            throw new PalisadeSetupError('no address is set while "by" is "name", because customers can rename their VMs');
         }
         $this->config = $config;
         $needed = array_flip(['id', 'revision', 'owner', 'addresses', 'declared', 'do_not_block_until']); // PHP's memory is limited
@@ -65,10 +65,8 @@ final class PalisadeOwners
     /** Describes the changes and the conflicts, and returns whether there is a conflict. */
     public function preview(callable $say): bool
     {
-        foreach ($this->changes as ['vm' => $vm, 'set' => $set]) {
-            foreach ($set as $field => $value) {
-                $say("would set the $field of {$vm['id']} to " . implode(', ', (array) $value));
-            }
+        foreach ($this->changes as ['vm' => $vm, 'addresses' => $addresses]) {
+            $say("would set the addresses of {$vm['id']} to " . implode(', ', $addresses));
         }
         foreach ($this->conflicts as $conflict) {
             $say("conflict: $conflict");
@@ -86,28 +84,24 @@ final class PalisadeOwners
         if (count($this->conflicts) > self::MAX_LOGGED) {
             $say('check.php lists all ' . count($this->conflicts) . ' conflicts');
         }
-        // Owners are always set with the billing token, so that the limits of its scope apply.
-        $tokens = ['owner' => $this->config['token'], 'addresses' => $this->config['address_token']];
-        $clients = array_map(fn (string $token) => new Palisade(['token' => $token] + $this->config), array_filter($tokens));
         $end = microtime(true) + self::MAX_SECONDS;
         $refused = 0;
         shuffle($this->changes); // or changes that are always refused could use up the time of every run
-        foreach ($this->changes as $done => ['service' => $service, 'vm' => $vm, 'set' => $set]) {
+        foreach ($this->changes as $done => ['service' => $service, 'vm' => $vm, 'addresses' => $addresses]) {
             if (microtime(true) > $end) {
-                $say('the next cron job sets the owners or addresses of ' . (count($this->changes) - $done) . ' more VMs');
+                $say('the next cron job sets the addresses of ' . (count($this->changes) - $done) . ' more VMs');
 
                 return;
             }
             try {
-                foreach ($set as $field => $value) {
-                    $vm = $clients[$field]->updateVM($vm, [$field => $value]);
-                }
+                $palisade ??= new Palisade(['token' => $this->config['address_token']] + $this->config);
+                $palisade->updateVM($vm, ['addresses' => $addresses]);
             } catch (PalisadeError $e) {
                 if ($e->again) {
                     throw $e;
                 }
                 if ($e->status !== 412 && ++$refused <= self::MAX_LOGGED) { // 412: the VM has changed, and the next run compares again
-                    $say("service $service: setting the $field of VM {$vm['id']} was refused: " . $e->getMessage());
+                    $say("service $service: setting the addresses of VM {$vm['id']} was refused: " . $e->getMessage());
                 }
             }
         }
@@ -139,15 +133,14 @@ final class PalisadeOwners
 
             return;
         }
-        $set = $vm['owner'] === '' ? ['owner' => $owner] : [];
+        if ($vm['owner'] === '' && !isset($service['new_owner'])) { // the fleet is not sure that it is the client's VM
+            return;
+        }
         $conflict = $this->addressConflict($service['addresses'], $vm, $claims);
         if ($conflict !== '') {
             $this->conflicts[] = "service $id: $conflict";
         } elseif ($vm['addresses'] === [] && $service['addresses'] !== []) {
-            $set['addresses'] = array_values(array_unique($service['addresses']));
-        }
-        if ($set !== []) {
-            $this->changes[] = ['service' => $id, 'vm' => $vm, 'set' => $set];
+            $this->changes[] = ['service' => $id, 'vm' => $vm, 'addresses' => array_values(array_unique($service['addresses']))];
         }
     }
 

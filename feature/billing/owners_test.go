@@ -1,0 +1,111 @@
+package billing
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// cronWithOwners sends a complete report with set_owners. The active services have the VMs a, b, c and so on, and the given clients.
+func (b *bed) cronWithOwners(clients ...string) {
+	b.t.Helper()
+	var body strings.Builder
+	for i, client := range clients {
+		fmt.Fprintf(&body, `{"id":"%d","client":%q,"vm":"%c","state":"active"}`+"\n", i+1, client, 'a'+i)
+	}
+	b.later(time.Second)
+	query := "?by=id&complete=true&set_owners=true&queried_at=" + b.now.UTC().Format(time.RFC3339Nano)
+	b.want(http.StatusOK, "", http.MethodPost, servicesPath+query, "shop-token", body.String())
+}
+
+func (b *bed) wantOwners(want, problem string) {
+	b.t.Helper()
+	var owners []string
+	for vm := range b.f.View().VMs("") {
+		owners = append(owners, cmp.Or(vm.ConfirmedOwner(), "-"))
+	}
+	got := refusedSyncs(b.f.View())
+	if strings.Join(owners, " ") != want || !strings.Contains(got, problem) || problem == "" && got != "" {
+		b.t.Fatalf("the owners are %q with the problem %q, want %q with %q", owners, got, want, problem)
+	}
+}
+
+func TestATransferWaitsForWhatATokenMayNotDo(t *testing.T) {
+	for _, blocked := range []string{"ann", "bob"} {
+		b := newShop(t)
+		b.cronWithOwners("ann")
+		b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: blocked}, Reason: fsm.ReasonAbuse})
+		b.cronWithOwners("bob", "cy")
+		b.wantOwners("ann cy -", "blocked for another reason")
+		b.f.Apply(fsm.LiftBlock{ID: "b1"})
+		b.cronWithOwners("bob", "cy")
+		b.wantOwners("bob cy -", "")
+	}
+}
+
+func TestOneReportCannotGatherVMsInABlockedAccount(t *testing.T) {
+	b := newShop(t)
+	b.cronWithOwners("ann", "bob", "cy")
+	b.f.Apply(shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
+	b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid})
+	b.later(2 * time.Hour)
+	b.cronWithOwners("ann", "ann", "ann")
+	b.wantOwners("ann ann cy", "palisade account limit")
+}
+
+func TestAChangedAccountPrefixSellsNoVM(t *testing.T) {
+	b := newShop(t)
+	for _, id := range []string{"d", "e", "f"} {
+		b.create(id)
+	}
+	b.cronWithOwners(slices.Repeat([]string{"7"}, 6)...)
+	b.cronWithOwners(slices.Repeat([]string{"acct-7"}, 6)...)
+	b.wantOwners("7 7 7 7 7 7", "check account_prefix")
+}
+
+func TestAnInvalidClientAffectsOnlyItsService(t *testing.T) {
+	b := newShop(t)
+	b.cronWithOwners("a\nb", "bob")
+	b.wantOwners("- bob -", "service 1")
+}
+
+// Staff have given the VM an owner that billing does not know. Its reinstallation must not look like the order of another customer.
+func TestAnOldServiceDoesNotReplaceTheOwnerAfterAReinstall(t *testing.T) {
+	b := newShop(t)
+	b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "ann"})
+	b.cronWithOwners("42")
+	b.wantOwners("ann - -", "")
+	b.later(2 * time.Hour)
+	b.create("a")
+	for range 3 {
+		b.cronWithOwners("42")
+		b.later(time.Hour)
+	}
+	b.wantOwners("- - -", "")
+}
+
+func TestANewSuspendedServiceBindsOnlyItsClientsVM(t *testing.T) {
+	for _, c := range []struct {
+		owner            string
+		reused           bool
+		blocked, problem string
+	}{{"client-1", false, "a", ""}, {"", false, "a", ""}, {"bob", false, "", `belongs to account "bob"`}, {"", true, "", "may be newer"},
+		{"client-1", true, "a", ""}} {
+		b := newShop(t)
+		if c.reused {
+			b.f.Apply(fsm.ReplaceVM{ID: "a"})
+			b.f.RunVM("a", "a", "n1")
+		}
+		b.f.Apply(fsm.DeclareVM{ID: "a", Owner: c.owner})
+		b.cron("1/a/suspended")
+		b.expect(c.blocked, c.problem)
+	}
+}

@@ -1,0 +1,94 @@
+package services
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+// fewTransfers is how many services can always move to other clients at once.
+const fewTransfers = 5
+
+// OwnerChange gives a VM to the client of its service.
+type OwnerChange struct {
+	Result  int // index in Plan.Results
+	VM      *fsm.VM
+	Client  string
+	Refusal string // why the change can't be made, or ""
+}
+
+// IsTransfer reports whether the change takes the VM from the service's former client.
+func (c *OwnerChange) IsTransfer() bool { return c.VM.ConfirmedOwner() != "" }
+
+// Op returns the op that makes the change.
+func (c *OwnerChange) Op() fsm.Op {
+	return fsm.DeclareVM{ID: c.VM.ID, Owner: c.Client, OwnerOnly: true, IfRevision: c.VM.Revision}
+}
+
+// clientOf returns the client to store for a reported service. A service that has moved keeps its former client while that one owns its
+// VM. So it stays bound and can be suspended, and each report tries the transfer again.
+func (p *planner) clientOf(s *service) string {
+	vm, known := p.View.VM(s.VM)
+	sameVM := known && (vm.Life == s.Life || s.WasBoundTo(vm)) && !s.namesNewVM(p.Now)
+	if sameVM && s.Client != "" && vm.Owner == s.Client {
+		return s.Client
+	}
+	return cmp.Or(s.line.Client, s.Client)
+}
+
+// decideOwners finds the bound VMs that lack an owner, or whose service has moved to another client.
+func (p *planner) decideOwners() {
+	var transfers []OwnerChange
+	live := 0
+	for _, s := range p.services {
+		if s.State == syncstate.Ended {
+			continue
+		}
+		live++
+		switch {
+		case !s.current || s.Match != syncstate.Bound || s.vm == nil || s.problem != "" || s.line.Client == "":
+		case ownedBy(s.vm, s.Client) && s.line.Client != s.Client:
+			transfers = append(transfers, OwnerChange{Result: s.result, VM: s.vm, Client: s.line.Client})
+		case p.report.SetOwners && s.vm.ConfirmedOwner() == "" && p.provesOwner(s):
+			p.plan.Owners = append(p.plan.Owners, OwnerChange{Result: s.result, VM: s.vm, Client: s.Client})
+		}
+	}
+	if !p.report.Complete { // a transfer needs an answer of the VM's node, for which no payment should wait
+		return
+	}
+	for _, c := range transfers {
+		switch {
+		case !p.report.SetOwners:
+			c.Refusal = "set_owners is off; change the owner with palisade vm set"
+		case len(transfers) > max(live/2, fewTransfers, p.report.AllowLifting):
+			c.Refusal = "most services have another client now; check account_prefix, or raise allow_lifting"
+		}
+		p.plan.Owners = append(p.plan.Owners, c)
+	}
+}
+
+// provesOwner reports whether a service's binding is enough to give its VM an owner.
+func (p *planner) provesOwner(s *service) bool {
+	if address, err := netip.ParseAddr(s.Name); err == nil { // customers can write hints, and share private addresses
+		held := slices.ContainsFunc(s.vm.HeldAddresses(), func(own netip.Prefix) bool { return own.Contains(address) })
+		if !held || address.IsPrivate() || p.IsPrivateAddress(s.Name) {
+			return false
+		}
+	} else if s.Name != s.vm.ID {
+		return false
+	}
+	earlier := s.vm.Predecessor
+	switch {
+	case earlier == nil || earlier.Owner == s.Client:
+		return true
+	case earlier.Owner == "": // a first owner would be billed for the earlier VM's traffic, so the question must be answered first
+		return false
+	}
+	// Another owner frees the VM from the earlier one's blocks. A service that has named the id all along does not show a new customer.
+	isNew := s.stored.Name != s.Name || s.stored.AwaitsVM(earlier.Since)
+	return isNew && platform.Of(earlier.Owner) == ""
+}
