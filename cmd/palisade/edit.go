@@ -171,9 +171,21 @@ func (g *Globals) isInteractive() bool {
 	return isFile && isTerminal(stdin) && isTerminal(g.Stdout) && isTerminal(g.Stderr) && !g.JSON()
 }
 
+// errNotConfirmed is the result of a command whose question the user has declined.
+var errNotConfirmed = errors.New("not confirmed, so nothing was changed")
+
 // askYesNo returns an error unless the user answers yes.
 func (g *Globals) askYesNo(ctx context.Context, question string) error {
-	g.Note("%s [y/N] ", question)
+	answer, err := g.prompt(ctx, question+" [y/N]")
+	if err == nil && answer != "y" && answer != "yes" {
+		return errNotConfirmed
+	}
+	return err
+}
+
+// prompt returns the user's answer to a question, in lower case.
+func (g *Globals) prompt(ctx context.Context, question string) (string, error) {
+	g.Note("%s ", question)
 	answers := make(chan string, 1)
 	go func() { // a read from the terminal can't be canceled, and Ctrl-C must not wait for it
 		line, _ := bufio.NewReader(g.Stdin).ReadString('\n') // the end of the input means no
@@ -181,11 +193,8 @@ func (g *Globals) askYesNo(ctx context.Context, question string) error {
 	}()
 	select {
 	case <-ctx.Done():
-		return ctx.Err()
+		return "", ctx.Err()
 	case answer := <-answers:
-		if answer != "y" && answer != "yes" {
-			return errors.New("not confirmed, so nothing was changed")
-		}
-		return nil
+		return answer, nil
 	}
 }

@@ -86,7 +86,8 @@ type editFleet struct {
 	beforePut chan func() // called before the next PUT request is served
 }
 
-func newEditFleet(t *testing.T) *editFleet {
+// newEmptyEditFleet returns a fleet without these objects, whose upgrade is not final yet.
+func newEmptyEditFleet(t *testing.T) *editFleet {
 	f := &editFleet{writeWalk: newWriteWalk(t), beforePut: make(chan func(), 1)}
 	f.reply("neutron_check", `{"Sealed":"c2VhbGVk"}`)
 	f.reply(string(shared.AskSourceProgress), `{}`)
@@ -97,6 +98,11 @@ func newEditFleet(t *testing.T) *editFleet {
 		r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
 		f.handler.ServeHTTP(w, r)
 	})
+	return f
+}
+
+func newEditFleet(t *testing.T) *editFleet {
+	f := newEmptyEditFleet(t)
 	t.Chdir(t.TempDir())
 	for name, content := range map[string]string{
 		"secret": "whsec_" + strings.Repeat("canary00", 4), "header": "X-Key: canary",

@@ -123,7 +123,7 @@ func printVM(t feature.Terminal, v *client.VM) error {
 	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(text.Labelled(v.Name, v.Label)), v.State, location)
 	printf(t, "  owner      %s\n", cell(text.Labelled(v.Owner, v.OwnerLabel)))
 	if v.OwnerUnconfirmed {
-		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor ls\n")
+		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor --help\n")
 	}
 	if !v.ArchivedAt.IsZero() {
 		printf(t, "  archived   %s\n", local(v.ArchivedAt))
@@ -157,7 +157,7 @@ func printVM(t feature.Terminal, v *client.VM) error {
 		printf(t, "  seen       %s on %s, %s (not committed yet)\n", cell(s.Phase), cell(s.Node), local(s.At))
 	}
 	if !v.DoNotBlockUntil.IsZero() {
-		printf(t, "  protect    not blocked for unpaid before %s\n", local(v.DoNotBlockUntil))
+		printf(t, "  protect    not blocked for unpaid before %s\n", local(v.DoNotBlockUntil)+lastDay(v.DoNotBlockUntil))
 	}
 	if v.SourceGuard != "inherit" || v.GuardedSource != nil {
 		printf(t, "  anti-spoof %s%s\n", v.SourceGuard, boundTo(v.GuardedSource))
@@ -257,12 +257,18 @@ type VMSetCmd struct {
 	Create      bool     `help:"Declare a VM that no node has seen yet."`
 	SourceGuard *string  `enum:"on,off,report,inherit" placeholder:"MODE" help:"Anti-spoofing: on lets it use only its registered addresses, off any; report only records what on would drop; inherit follows the settings."`
 	Force       bool     `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
+
+	SameCustomer bool `help:"With --owner: the new account is the same customer, so the VM keeps its exemptions and settings."`
+	Yes          bool `help:"Do not ask before the owner changes. The command asks only on a terminal."`
 	Protection
 	Writing
 }
 
 // Run implements the command. It reads the VM and writes it back on the condition that nobody changed it in between.
-func (c *VMSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api *client.Client) error {
+	if c.SameCustomer && (c.Owner == nil || *c.Owner == "") {
+		return usagef("--same-customer needs the customer's account: give --owner")
+	}
 	if c.NoAddresses && len(c.Address) > 0 {
 		return usagef("--no-addresses and --address exclude each other")
 	}
@@ -287,6 +293,12 @@ func (c *VMSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Clie
 	}
 	write := c.write()
 	write.IfMatch, write.Force = v.Revision, c.Force
+	body.SameCustomer = c.SameCustomer
+	if body.Owner != v.Owner && !c.Yes && !c.SameCustomer && write.Preview == nil && g.isInteractive() {
+		if err := confirmOwner(ctx, g, api, v.ID, &body); err != nil {
+			return err
+		}
+	}
 	before := v.Declared
 	v, err = change(write, v, func(w client.Write) (client.VM, error) { return api.PutVM(ctx, v.ID, body, w) })
 	after := &v
@@ -296,7 +308,34 @@ func (c *VMSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Clie
 	if err == nil && after != nil && len(c.Address) > 0 {
 		noteReplaced(t, before, after.Declared)
 	}
+	if err == nil && after != nil && len(after.OwnerEffects) > 0 {
+		warning, _, _ := strings.Cut(after.Warning, ". PUT ") // that advice is for programs
+		t.Note("palisade: warning: %s\n", cell(warning))
+	}
 	return printOutcome(t, write, err, func() error { return printVM(t, &v) })
+}
+
+// confirmOwner says what a change of the owner would end, and asks whether it is meant. It sets body.SameCustomer if the user says so.
+func confirmOwner(ctx context.Context, g *Globals, api *client.Client, id string, body *client.VMRequest) error {
+	try := client.Write{Preview: new(client.Preview), Force: true}
+	if _, err := api.PutVM(ctx, id, *body, try); err != nil {
+		return err
+	}
+	would := try.Preview.Would.VM
+	if would == nil || would.Warning == "" { // the write reports a refusal
+		return nil
+	}
+	g.Note("%s\n", strings.ReplaceAll(cell(would.Warning), "; ", "\n  "))
+	g.Note("Abuse cases and private connections of apps belong to the account, and end in any case.\n")
+	if body.Owner == "" {
+		return g.askYesNo(ctx, "Remove the owner?")
+	}
+	answer, err := g.prompt(ctx, "Is it [a]nother customer, or the [s]ame one, who keeps the VM's exemptions and settings? [a/s/Cancel]")
+	body.SameCustomer = answer == "s" || answer == "same"
+	if err == nil && !body.SameCustomer && answer != "a" && answer != "another" {
+		return errNotConfirmed
+	}
+	return err
 }
 
 // noteReplaced names the declared addresses that --address has removed, because a user who wanted to add an address does not expect that.
