@@ -3,6 +3,7 @@ package browser
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp/kb"
 
@@ -27,11 +28,30 @@ func TestSlowStaffLetCustomersThrough(t *testing.T) {
 	b.visit("/vms/" + id(t, l, "guest1"))
 	b.click("Add an exemption")
 	b.write(note, "pays on Friday")
+	b.js(`document.querySelector("#x-until").value = ""`, new(string))
+	b.write("#x-until", "tomorrow")
+	b.until("that day is included", says("#x-until-is", "last day:"))
 	b.until("the preview has the block", says("dialog [data-preview]", "Applies to: b1"))
 	b.shoot("exemption-add")
 	b.confirm("Save")
 	b.until("the VM is exempt", says("[data-headline]", "Online.")+" && "+says("[data-exemptions]", "pays on Friday"))
 	b.shoot("exemption-vm")
+
+	call(http.MethodPost, "/v1/billing/services?by=id&set_owners=true&queried_at="+time.Now().UTC().Format(time.RFC3339),
+		map[string]string{"id": "17", "client": "42", "vm": id(t, l, "guest1"), "state": "active"}, nil)
+	b.until("the VM shows its service", says("[data-service]", "17 active"))
+	b.shoot("vm-service")
+	b.click("Edit")
+	b.until("the dialog is open", `document.querySelector("#vm-owner")`)
+	b.js(`document.querySelector("#vm-owner").value = ""`, new(string))
+	b.write("#vm-owner", "bakery")
+	b.confirm("Save")
+	b.until("the page says what a sale ends", says("[data-effect=exemption]", "unpaid"))
+	b.shoot("vm-owner")
+	b.clickOn("#vm-same")
+	b.until("the same customer keeps it", `!document.querySelector('[data-effect=exemption]')`)
+	b.confirm("Save")
+	b.until("the owner has changed", closed+" && "+says(".facts", "bakery"))
 	b.visit("/exemptions")
 	b.click("Change the exemption: guest1")
 	b.write(note, " by card")

@@ -29,6 +29,7 @@ export const later = {
   bulkLift: () => import('../components/BulkLift.svelte'),
   allowances: () => import('../components/Allowances.svelte'),
   successor: () => import('../components/Successor.svelte'),
+  services: () => import('../features/owners/Services.svelte'),
   spoofing: () => import('../features/antispoof/Sources.svelte'),
   expected: () => import('../components/Expected.svelte'),
   ignored: () => import('../components/IgnoredDestinations.svelte'),

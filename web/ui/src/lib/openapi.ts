@@ -43,8 +43,17 @@ export interface components {
             vms: number;
         };
         AccountRequest: {
+            readonly actor?: unknown;
+            readonly blocks?: unknown;
             do_not_block_until?: string;
+            readonly id?: unknown;
+            readonly label?: unknown;
             note?: string;
+            readonly other_reasons?: unknown;
+            readonly restriction?: unknown;
+            readonly revision?: unknown;
+            readonly services?: unknown;
+            readonly vms?: unknown;
         };
         AccountService: {
             account?: string;
@@ -815,6 +824,7 @@ export interface components {
             allvms?: components["schemas"]["BlocksOnAll"];
             answer?: components["schemas"]["VMAnswers"];
             antispoof?: components["schemas"]["AntiSpoofing"];
+            billing?: components["schemas"]["VmBilling"];
             move?: components["schemas"]["VMLinks"];
             owners?: components["schemas"]["PastOwners"];
             quota?: components["schemas"]["VmQuotas"];
@@ -2093,6 +2103,10 @@ export interface components {
             nodes: components["schemas"]["NodeOverview"][];
             vms?: components["schemas"]["VMOverview"][];
         };
+        OwnerEffect: {
+            id?: string;
+            kind: string;
+        };
         Owners: {
             items: components["schemas"]["Tenancy"][];
             since?: string;
@@ -2234,10 +2248,12 @@ export interface components {
              * @enum {string}
              */
             mode: "tell" | "propose" | "act";
+            readonly name?: unknown;
             on?: string[];
             steps?: components["schemas"]["StepRequest"][];
             trial?: boolean;
             vm?: string;
+            readonly vm_name?: unknown;
             warning?: string;
         };
         Port: {
@@ -2510,6 +2526,7 @@ export interface components {
             id: string;
             /** @enum {string} */
             match: "bound" | "shared" | "none" | "gone" | "reassigned" | "uncertain";
+            new_owner?: string;
             outdated?: boolean;
             problem?: string;
             stale_name?: boolean;
@@ -2562,6 +2579,7 @@ export interface components {
             operator_grace?: string;
             redirect: components["schemas"]["RedirectPage"];
             replace_voter_after?: string;
+            readonly revision?: unknown;
             session_idle?: string;
             session_lifetime?: string;
             /** @enum {string} */
@@ -3081,6 +3099,7 @@ export interface components {
             other_reasons?: boolean;
             overruled?: string[];
             owner: string;
+            owner_effects?: components["schemas"]["OwnerEffect"][];
             owner_label?: string;
             owner_unconfirmed?: boolean;
             restriction: components["schemas"]["Restriction"];
@@ -3091,6 +3110,7 @@ export interface components {
             /** @enum {string} */
             state: "declared" | "running" | "migrating" | "stopped" | "lost" | "gone";
             syn_proxy?: components["schemas"]["SynProxy"];
+            warning?: string;
         };
         VMAnswers: {
             syn_proxy: components["schemas"]["SynProxy"];
@@ -3125,6 +3145,7 @@ export interface components {
             other_reasons?: boolean;
             overruled?: string[];
             owner: string;
+            owner_effects?: components["schemas"]["OwnerEffect"][];
             owner_label?: string;
             owner_unconfirmed?: boolean;
             pending: components["schemas"]["Block"][];
@@ -3136,6 +3157,7 @@ export interface components {
             /** @enum {string} */
             state: "declared" | "running" | "migrating" | "stopped" | "lost" | "gone";
             syn_proxy?: components["schemas"]["SynProxy"];
+            warning?: string;
         };
         VMKeptHome: {
             bridge: string;
@@ -3182,11 +3204,21 @@ export interface components {
             state: string;
             unconfirmed?: boolean;
         };
+        VMPatchRequest: {
+            addresses?: string[] | null;
+            do_not_block_until?: string | null;
+            name?: string;
+            owner?: string | null;
+            same_customer?: boolean;
+            /** @enum {string} */
+            source_guard?: "on" | "off" | "inherit" | "report";
+        };
         VMRequest: {
             addresses?: string[];
             do_not_block_until?: string;
             name?: string;
             owner?: string;
+            same_customer?: boolean;
             /** @enum {string} */
             source_guard?: "on" | "off" | "inherit" | "report";
         };
@@ -3199,8 +3231,20 @@ export interface components {
             macs: string[];
             why: string;
         };
+        VmBilling: {
+            services: components["schemas"]["VmService"][];
+        };
         VmQuotas: {
             quotas: components["schemas"]["TrafficQuota"][];
+        };
+        VmService: {
+            actor: string;
+            bound: boolean;
+            client?: string;
+            id: string;
+            reported_at: string;
+            /** @enum {string} */
+            state: "active" | "suspended" | "ended";
         };
         Volume: {
             archive?: components["schemas"]["Image"];
@@ -3430,7 +3474,9 @@ export const vMDetailSource_guardValues: ReadonlyArray<FlattenedDeepRequired<com
 export const vMDetailStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMDetail"]["state"]> = ["declared", "running", "migrating", "stopped", "lost", "gone"];
 export const vMMoveTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMMove"]["type"]> = ["vm.declared", "vm.observed", "vm.migrating", "vm.migration", "vm.moved", "vm.lost"];
 export const vMOverviewLevelValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMOverview"]["level"]> = ["partial", "full"];
+export const vMPatchRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMPatchRequest"]["source_guard"]> = ["on", "off", "inherit", "report"];
 export const vMRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMRequest"]["source_guard"]> = ["on", "off", "inherit", "report"];
+export const vmServiceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VmService"]["state"]> = ["active", "suspended", "ended"];
 export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
 export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
@@ -3673,6 +3719,7 @@ export type OtherBlock = components["schemas"]["OtherBlock"];
 export type Outcome = components["schemas"]["Outcome"];
 export type OutsideSecret = components["schemas"]["OutsideSecret"];
 export type Overview = components["schemas"]["Overview"];
+export type OwnerEffect = components["schemas"]["OwnerEffect"];
 export type Owners = components["schemas"]["Owners"];
 export type PageAccount = components["schemas"]["PageAccount"];
 export type PageAuditRecord = components["schemas"]["PageAuditRecord"];
@@ -3813,10 +3860,13 @@ export type VMLink = components["schemas"]["VMLink"];
 export type VMLinks = components["schemas"]["VMLinks"];
 export type VMMove = components["schemas"]["VMMove"];
 export type VMOverview = components["schemas"]["VMOverview"];
+export type VMPatchRequest = components["schemas"]["VMPatchRequest"];
 export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
 export type VMUnlinked = components["schemas"]["VMUnlinked"];
+export type VmBilling = components["schemas"]["VmBilling"];
 export type VmQuotas = components["schemas"]["VmQuotas"];
+export type VmService = components["schemas"]["VmService"];
 export type Volume = components["schemas"]["Volume"];
 export type VolumeResult = components["schemas"]["VolumeResult"];
 export type VolumeSpec = components["schemas"]["VolumeSpec"];

@@ -46,6 +46,12 @@ export function dayOf(text: string, lang: string): string {
   return format(lang, { weekday: 'long', day: 'numeric', month: 'long' }).format(new Date(text));
 }
 
+/** The last day before an end at midnight; empty for other times. */
+export function lastDay(end: string, lang: string): string {
+  const last = new Date(Date.parse(end) - 1);
+  return last.getDate() === new Date(end).getDate() ? '' : dayOf(last.toISOString(), lang);
+}
+
 /** Date and time of an RFC 3339 text in UTC, to the millisecond. */
 export function utc(text: string): string {
   const d = new Date(text);

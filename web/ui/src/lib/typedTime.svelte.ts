@@ -4,8 +4,9 @@ import { timeZone, toField } from './time';
 import type { ParsedTime } from './types';
 
 /** Asks the server what a text means. The page has no parser of its own, so it reads times exactly as the command line does. */
-export function parseTime(text: string, past = false, signal?: AbortSignal): Promise<ParsedTime> {
-  return get<ParsedTime>('/v1/time', { text, zone: timeZone(), past: past || undefined }, signal ? { signal } : {});
+export function parseTime(text: string, { past = false, through = false } = {}, signal?: AbortSignal): Promise<ParsedTime> {
+  const query = { text, zone: timeZone(), past: past || undefined, through: through || undefined };
+  return get<ParsedTime>('/v1/time', query, signal ? { signal } : {});
 }
 
 /** Why a time was not understood, in the page's language; empty if it was. */
@@ -16,10 +17,19 @@ export function timeProblem({ problem }: ParsedTime): string {
 
 const debounceMs = 120;
 
+interface Options {
+  text?: string;
+  at?: string | undefined;
+  past?: boolean;
+  through?: boolean;
+}
+
 /** The state of a TimeField. A text is parsed once, so the time that the field shows is the one that is sent, also after midnight. */
 export class TypedTime {
   /** "friday" and "2h" lie before now. */
   readonly past: boolean;
+  /** It is the end of an exemption, so "friday" includes Friday. */
+  readonly through: boolean;
   /** The meaning of the present text; null while it is empty or the answer is missing. */
   parsed = $state.raw<ParsedTime | null>(null);
   /** The server did not answer. */
@@ -27,7 +37,8 @@ export class TypedTime {
   private typed = $state('');
   private request: AbortController | null = null;
 
-  constructor({ text = '', at, past = false }: { text?: string; at?: string | undefined; past?: boolean } = {}) {
+  constructor({ text = '', at, past = false, through = false }: Options = {}) {
+    this.through = through;
     this.past = past;
     if (at) this.set(at);
     else this.text = text;
@@ -85,7 +96,7 @@ export class TypedTime {
     this.request?.abort();
     const { signal } = (this.request = new AbortController());
     await pause(delayMs, signal);
-    const parsed = await parseTime(this.typed, this.past, signal).catch(() => null);
+    const parsed = await parseTime(this.typed, this, signal).catch(() => null);
     if (signal.aborted) return;
     this.parsed = parsed;
     this.failed = !parsed;

@@ -27,7 +27,7 @@ export class UnblockForm {
   partial = $state(false);
   part = $state('');
   readonly at = new TypedTime();
-  readonly until = new TypedTime({ text: '3d' });
+  readonly until = new TypedTime({ text: '3d', through: true });
 
   /** Why the form can't be sent yet; empty if it can. */
   get problem(): string {

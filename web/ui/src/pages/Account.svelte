@@ -39,7 +39,7 @@
   const billing = $derived(fleet.who?.scope === 'billing');
   let edit = $state(false);
   let note = $state('');
-  const until = new TypedTime();
+  const until = new TypedTime({ through: true });
   let seen: Account | null = null; // the account as it was when the form was opened; the page may have read it again since
   function open() {
     seen = a;

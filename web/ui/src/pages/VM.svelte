@@ -92,6 +92,7 @@
               <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
               <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
               <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={labelled(vm.owner, vm.owner_label)} max={80} /></a>{:else}–{/if}</dd>
+              {#if vm.details?.billing}<Later load={later.services} {vm} />{/if}
               {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
               {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
               <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>

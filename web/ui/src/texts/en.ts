@@ -34,6 +34,7 @@ export const en = {
     oidc: 'Log in with the identity provider', first: 'No user yet? On a node, as root:', cookie: 'The browser kept no cookie. Open the page over https and allow cookies.',
   },
   typedTime: {
+    lastDay: (day: string) => `(last day: ${day})`,
     examples: '2 days, 18:00, friday 9am', pastExamples: 'yesterday 22:00, 2h, 13:26 UTC', passed: 'This time has passed.',
     failed: 'The node has not read this time. Trying again …',
     problems: {
@@ -184,7 +185,7 @@ export const en = {
       uses: { nic: 'on its NIC', translated: 'through NAT', allowed: 'only passes anti-spoofing' } as Record<string, string>,
       sources: { hypervisor: 'hypervisor', neutron: 'Neutron' } as Record<string, string>,
     },
-    forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM, its owner and its declared addresses. Blocks on it stay, and apply again if it comes back.', forgetBlocks: 'It is blocked', forgotten: (name: string) => `${name} is forgotten.`,
+    forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM and its settings. Blocks on it stay, and apply again if it comes back. If its id can go to another customer, a blocked VM stays in the archive with its owner.', forgetBlocks: 'It is blocked', forgotten: (name: string) => `${name} is forgotten.`,
     editTitle: 'Edit VM', declared: 'Routed addresses and prefixes', declaredHint: 'One on each line. Addresses that nodes observe need not be here.',
   },
   block: {
@@ -460,7 +461,7 @@ export const en = {
   },
   successors: {
     reused: (what: string) => `has the id of an earlier VM. Accept if it is the same customer. It then keeps: ${what}.`,
-    unconfirmed: 'This VM has the id of an earlier one, whose blocks and settings still apply. Set its account, or decide on the overview.',
+    unconfirmed: 'This VM has the id of an earlier one, whose blocks and settings still apply. Set its account. The overview asks you if the fleet can’t decide.',
     asks: (gone: string, same: string) => `may be a reinstallation of ${gone}: both have the same ${same}.`,
     gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (n: number) => `${n} ${plural(n, 'block', 'blocks')}`, settings: 'the settings',
     same: { mac: 'MAC address', name: 'name', address: 'IP address' }, accept: 'Accept', decline: 'Different VM',

@@ -14,7 +14,7 @@
   import { endOf, write } from './write';
   let { exemption, onclose }: { exemption: Exemption; onclose: () => void } = $props();
   const original = untrack(() => exemption);
-  const end = new TypedTime({ at: original.ends_at });
+  const end = new TypedTime({ at: original.ends_at, through: true });
   let note = $state(original.note ?? '');
   // An unchanged end is not sent: an admin may have granted more than this user's limit.
   const change = $derived({ ...(end.at === original.ends_at ? {} : endOf(end)), ...(note && note !== original.note ? { note } : {}) });

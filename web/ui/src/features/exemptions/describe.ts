@@ -3,7 +3,7 @@ import { language, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import { reasonOf } from '../../lib/restriction';
 import { nameOf, num, portText, short, visible } from '../../lib/text';
-import { withWeekday } from '../../lib/time';
+import { lastDay, withWeekday } from '../../lib/time';
 import type { Exemption, ExemptionCause } from '../../lib/types';
 import { who } from '../../lib/who';
 import { exemptionTexts } from './texts';
@@ -11,7 +11,8 @@ import { exemptionTexts } from './texts';
 export const subjectName = (e: Exemption): string => visible(e.vm_name || nameOf({ target: e.subject }), 60);
 
 export function endText(e: Exemption): string {
-  if (e.ends_at) return withWeekday(e.ends_at, language.lang);
+  const day = e.ends_at && lastDay(e.ends_at, language.lang);
+  if (e.ends_at) return withWeekday(e.ends_at, language.lang) + (day ? ` ${t().typedTime.lastDay(day)}` : '');
   return e.while_blocked ? exemptionTexts().whileBlocked : exemptionTexts().noEnd;
 }
 

@@ -17,7 +17,7 @@ export class ExemptionForm {
   values = $state({ reason: 'unpaid', ports: 'tcp/25', list: '', incident: 'mail' });
   direction = $state<Direction>('out');
   note = $state('');
-  readonly end = new TypedTime();
+  readonly end = new TypedTime({ through: true });
 
   get hasSubject(): boolean {
     return !!this.subject && !this.subject.list;

@@ -34,7 +34,7 @@
     const s = l?.source;
     url = s?.url ?? 'https://';
     interval = s?.interval ?? '1h';
-    feed = { header: s?.header ?? '', column: s?.column ?? '', allow_shrink: !!s?.allow_shrink, outside_only: !!s?.outside_only };
+    feed = { header: s?.header ?? '', column: s?.column ?? '', allow_shrink: !!s?.allow_shrink, outside_only: !s || !!s.outside_only };
     act = 'source';
   }
   function saveSource(key: string) {

@@ -1,0 +1,52 @@
+// The texts about a VM's owner and its billing service. They are loaded on demand, so that the first page stays small.
+import { language, type Lang } from '../../lib/i18n.svelte';
+
+const en = {
+  service: 'Billing service',
+  states: { active: 'active', suspended: 'suspended', ended: 'ended' },
+  client: 'client',
+  reported: 'Last report:',
+  unbound: 'not bound to this VM',
+  question: 'Whose is the new account?',
+  another: 'Another customer',
+  same: 'Same customer: keep the VM’s exemptions and settings',
+  removed: 'The VM will have no account.',
+  effects: {
+    exemption: 'Loses its exemption from',
+    setting: 'Loses its',
+    usage: 'Used and bought traffic stays with the former account',
+    block: 'No longer blocked by',
+    new_block: 'Will be blocked by',
+  } as Record<string, string>,
+  settings: { ceilings: 'thresholds', allowed_macs: 'allowed MAC addresses', source_guard: 'anti-spoofing setting' } as Record<
+    string,
+    string
+  >,
+  always: 'Abuse cases and private connections of apps belong to the account, and end in any case.',
+};
+
+const ru: typeof en = {
+  service: 'Услуга в биллинге',
+  states: { active: 'активна', suspended: 'приостановлена', ended: 'закрыта' },
+  client: 'клиент',
+  reported: 'Последний отчёт:',
+  unbound: 'не привязана к этой машине',
+  question: 'Чей это аккаунт?',
+  another: 'Другого клиента',
+  same: 'Того же клиента: сохранить исключения и настройки машины',
+  removed: 'Машина останется без клиента.',
+  effects: {
+    exemption: 'Закончится исключение:',
+    setting: 'Будет сброшено:',
+    usage: 'Использованный и купленный трафик останется у прежнего аккаунта',
+    block: 'Перестанет действовать блокировка',
+    new_block: 'Начнёт действовать блокировка',
+  },
+  settings: { ceilings: 'пороги', allowed_macs: 'разрешённые MAC-адреса', source_guard: 'антиспуфинг', policy: 'политика', quota: 'квота' },
+  always: 'Жалобы и частные подключения приложений относятся к аккаунту и закрываются в любом случае.',
+};
+
+const all: Record<Lang, typeof en> = { en, ru };
+
+/** The texts in the present language. */
+export const ownerTexts = () => all[language.lang];
