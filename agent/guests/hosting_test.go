@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/inventory"
@@ -30,6 +31,7 @@ type hosting struct {
 	observer *Observer
 	listed   map[string]inventory.VM
 	checks   []feature.Problem
+	routes   []httpapi.Route
 	compiler *enforce.Compiler
 	compiled uint64          // log index
 	dropped  map[string]bool // the taps in the compiler's elements
@@ -45,7 +47,7 @@ func withHosting(t *testing.T, test func(*hosting)) {
 		defer cancel()
 		for _, f := range []feature.Feature{lifecycle.New(), successor.New()} {
 			parts := f.New(featuretest.Node(h, feature.Node{SettingKinds: func() []string { return nil }}))
-			h.checks = append(h.checks, parts.Problems...)
+			h.checks, h.routes = append(h.checks, parts.Problems...), append(h.routes, parts.Routes...)
 			for _, l := range slices.Concat(parts.Loops, parts.Leading) {
 				loops.Go(func() { _ = l.Run(ctx) })
 			}

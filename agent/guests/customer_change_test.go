@@ -1,0 +1,180 @@
+package guests
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/retention"
+)
+
+// want checks the owner of the VM with the reused id, whether it is cut off, and that nobody is asked.
+func (s *shop) want(owner string, cutOff bool) {
+	s.t.Helper()
+	if vm := s.vm(reusedID); vm.ConfirmedOwner() != owner || s.cutOff(reusedID) != cutOff || s.problems() != "" {
+		s.t.Fatalf("owner %q, cut off %t, problems %q; want %q, %t", vm.ConfirmedOwner(), s.cutOff(reusedID), s.problems(), owner, cutOff)
+	}
+}
+
+// ownerFor returns the owner that a client's VM should have.
+func (s *shop) ownerFor(client string) string {
+	if s.setOwners {
+		return client
+	}
+	return ""
+}
+
+// withAnnsOrder runs a test with and without set_owners, on a platform that names no owners.
+func withAnnsOrder(t *testing.T, test func(*shop, *order)) {
+	for _, setOwners := range []bool{true, false} {
+		t.Run(fmt.Sprint("set_owners=", setOwners), func(t *testing.T) {
+			withShop(t, func(s *shop) {
+				s.setOwners = setOwners
+				s.start(machine(reusedID, "", 1))
+				anns := s.order("ann", reusedID)
+				s.want(s.ownerFor("ann"), false)
+				s.cron()
+				test(s, anns)
+			})
+		})
+	}
+}
+
+var abuseBlock = fsm.AddBlock{Target: fsm.Target{VM: reusedID}, Reason: fsm.ReasonAbuse}
+
+func TestAnotherClientsOrderFreesAReusedID(t *testing.T) {
+	next := machine(reusedID, "", 2)
+	for name, arrive := range map[string]func(*shop){
+		"VM first":     func(s *shop) { s.start(next); s.order("bob", reusedID) },
+		"order first":  func(s *shop) { s.order("bob", reusedID); s.start(next) },
+		"after vm rm":  func(s *shop) { s.forget(reusedID); s.start(next); s.order("bob", reusedID) },
+		"months later": func(s *shop) { s.wait(40 * 24 * time.Hour); s.cron(); s.start(next); s.order("bob", reusedID) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAnnsOrder(t, func(s *shop, anns *order) {
+				s.Apply(abuseBlock)
+				s.destroy(reusedID)
+				s.set(anns, "ended")
+				arrive(s)
+				if s.cutOff(reusedID) {
+					s.t.Error("the new customer is cut off until the next cron run")
+				}
+				s.cron()
+				s.want(s.ownerFor("bob"), false)
+			})
+		})
+	}
+}
+
+func TestAnAbuserStaysBlockedAfterAReinstallAndANewOrder(t *testing.T) {
+	withAnnsOrder(t, func(s *shop, anns *order) {
+		s.Apply(abuseBlock)
+		s.start(machine(reusedID, "", 2))
+		s.wait(retention.ClaimTime)
+		s.cron()
+		s.want(s.ownerFor("ann"), true)
+		s.destroy(reusedID)
+		s.set(anns, "ended")
+		s.start(machine(reusedID, "", 3))
+		s.order("ann", reusedID)
+		s.want(s.ownerFor("ann"), true)
+	})
+}
+
+func TestAReinstalledVMIsSuspendedAtOnce(t *testing.T) {
+	for name, then := range map[string]func(*shop, *order){
+		"it stays suspended": func(s *shop, _ *order) { s.wait(2 * time.Hour); s.cron(); s.want(s.ownerFor("ann"), true) },
+		"it is paid":         func(s *shop, anns *order) { s.set(anns, "active"); s.want("", false) },
+		"it was another client's": func(s *shop, anns *order) {
+			bobs := s.order("bob", reusedID)
+			s.want(s.ownerFor("bob"), false)
+			s.set(anns, "active")
+			s.set(bobs, "suspended")
+			s.want(s.ownerFor("bob"), true)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAnnsOrder(t, func(s *shop, anns *order) {
+				s.destroy(reusedID)
+				s.start(machine(reusedID, "", 2))
+				s.set(anns, "suspended")
+				s.want("", true)
+				s.cron()
+				s.want("", true)
+				then(s, anns)
+			})
+		})
+	}
+}
+
+func TestASuspendedServiceMovesToAnotherClient(t *testing.T) {
+	withAnnsOrder(t, func(s *shop, o *order) {
+		o.Client = "bob"
+		s.set(o, "suspended")
+		s.want(s.ownerFor("ann"), true)
+		s.cron()
+		s.wait(time.Minute)
+		s.want(s.ownerFor("bob"), true)
+		s.set(o, "active")
+		s.want(s.ownerFor("bob"), false)
+	})
+}
+
+func TestATransferLeavesThePlatformsOwner(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.start(machine(reusedID, "ann", 1))
+		o := s.order("ann", reusedID)
+		o.Client, o.State = "bob", "suspended"
+		if answer := s.cron(); !strings.Contains(answer, "the platform names its owner") || s.vm(reusedID).Sale != nil {
+			s.t.Errorf("sale %+v, answer %s", s.vm(reusedID).Sale, answer)
+		}
+		s.want("ann", true)
+		s.start(machine(reusedID, "bob", 1))
+		if answer := s.cron(); strings.Contains(answer, "warnings") || !s.cutOff(reusedID) {
+			s.t.Errorf("after the change of the pool: %s", answer)
+		}
+	})
+}
+
+func TestTheOwnerDecidesAboutTheBlocksOfARemovedVM(t *testing.T) {
+	for _, owner := range []string{"ann", "bob"} {
+		withShop(t, func(s *shop) {
+			s.blockedVMOfAnn(machine(reusedID, "ann", 1))
+			s.destroy(reusedID)
+			s.forget(reusedID)
+			s.start(machine(reusedID, owner, 2))
+			s.want(owner, owner == "ann")
+			vm := s.vm(reusedID)
+			if retention.Blocked(s.View(), vm) != (owner == "ann") || len(vm.Declared) > 0 || s.setting(fsm.ObjectQuota, reusedID) != "" {
+				s.t.Errorf("%s has a scheduled block or a setting of the removed VM: %+v", owner, vm)
+			}
+		})
+	}
+}
+
+func TestWithoutABlockTimeDecidesAboutAReusedID(t *testing.T) {
+	for _, c := range []struct {
+		owner       string
+		gap         time.Duration
+		kept, asked bool
+	}{{"", time.Minute, true, false}, {"", time.Hour, false, false}, {"ann", time.Hour, false, false}, {"ann", time.Minute, true, true}} {
+		withHosting(t, func(h *hosting) {
+			h.start(machine(reusedID, c.owner, 1))
+			h.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":1}`})
+			h.Apply(fsm.AddBlock{Target: abuseBlock.Target, Reason: causes.QuotaReason, Note: causes.QuotaNote, Duration: 24 * time.Hour})
+			h.destroy(reusedID)
+			h.wait(c.gap)
+			h.start(machine(reusedID, "", 2))
+			if h.problems() != "" {
+				h.t.Errorf("%+v: staff are asked at once: %s", c, h.problems())
+			}
+			h.wait(time.Hour)
+			if vm := h.vm(reusedID); h.cutOff(reusedID) != c.kept || (vm.Predecessor != nil) != c.asked || (h.problems() != "") != c.asked {
+				h.t.Errorf("%+v: cut off %t, problems %q, VM %+v", c, h.cutOff(reusedID), h.problems(), vm)
+			}
+		})
+	}
+}
