@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// TestBackupsOfEveryRelease reads the backup of each release (see test/fixtures/make.sh), and compares its state with that of the release.
-func TestBackupsOfEveryRelease(t *testing.T) {
+// TestSlowBackupsOfEveryRelease reads the backup of each release (see test/fixtures/make.sh), and compares its state with that of the
+// release.
+func TestSlowBackupsOfEveryRelease(t *testing.T) {
 	const passphrase = "palisade test fixture"
 	files, err := filepath.Glob("../test/fixtures/*/fleet.age")
 	if err != nil || len(files) == 0 {

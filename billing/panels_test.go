@@ -22,8 +22,8 @@ import (
 //go:embed testdata/panels.sql
 var panelTables string
 
-// TestPanels runs its subtests on one MariaDB server, because creating one takes seconds.
-func TestPanels(t *testing.T) {
+// TestSlowPanels runs its subtests on one MariaDB server, because creating one takes seconds.
+func TestSlowPanels(t *testing.T) {
 	testenv.NeedPrograms(t, "php", "mariadbd", "mariadb")
 	t.Parallel()
 	dir := t.TempDir()

@@ -115,9 +115,9 @@ func damageable(t *testing.T) (*fleet, uint64) {
 	return f, f.leader().propose(declare("last", strings.Repeat(damageMe, 20))).Index
 }
 
-// TestDamagedStoreIsSetAside: whatever is damaged in a node's store, the node rejoins by itself and keeps the old store. It does not vote
-// before it has all entries that it may have acknowledged.
-func TestDamagedStoreIsSetAside(t *testing.T) {
+// TestSlowDamagedStoreIsSetAside: whatever is damaged in a node's store, the node rejoins by itself and keeps the old store. It does not
+// vote before it has all entries that it may have acknowledged.
+func TestSlowDamagedStoreIsSetAside(t *testing.T) {
 	t.Parallel()
 	f, index := damageable(t)
 	var kept []fsm.SetAside
@@ -167,9 +167,9 @@ func TestDamagedStoreIsSetAside(t *testing.T) {
 	f.t = t
 }
 
-// TestMajorityOfDamagedStores: two of three nodes lose their stores at once. No new fleet is formed, and no node leads without the
+// TestSlowMajorityOfDamagedStores: two of three nodes lose their stores at once. No new fleet is formed, and no node leads without the
 // acknowledged writes.
-func TestMajorityOfDamagedStores(t *testing.T) {
+func TestSlowMajorityOfDamagedStores(t *testing.T) {
 	t.Parallel()
 	f, index := damageable(t)
 	f.agree(index)

@@ -9,9 +9,9 @@ import (
 	"github.com/palisade/palisade/pki"
 )
 
-// TestAllCertificatesEndWhileTheFleetIsOff: no node could renew its certificate in time. After the start, the nodes accept each other's
+// TestSlowAllCertificatesEndWhileTheFleetIsOff: no node could renew its certificate in time. After the start, the nodes accept each other's
 // expired certificates, and renew their own.
-func TestAllCertificatesEndWhileTheFleetIsOff(t *testing.T) {
+func TestSlowAllCertificatesEndWhileTheFleetIsOff(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3, func(_ string, o *Options) { o.seams.leaderless = 500 * time.Millisecond })
 	f.start().ready()

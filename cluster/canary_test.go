@@ -39,9 +39,9 @@ func leaks(text []byte, secrets map[string][]byte) (found []string) {
 	return found
 }
 
-// TestKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/reference/security.md names, and in
-// no other file or log of the nodes.
-func TestKeysAreInTheirFilesOnly(t *testing.T) {
+// TestSlowKeysAreInTheirFilesOnly: whatever happens to a fleet, its keys are only in the files that docs/reference/security.md names, and
+// in no other file or log of the nodes.
+func TestSlowKeysAreInTheirFilesOnly(t *testing.T) {
 	t.Parallel()
 	var log lockedLog
 	f, base := formed(t)

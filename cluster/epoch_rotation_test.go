@@ -55,8 +55,8 @@ func TestRecoveryAfterAMissedRotation(t *testing.T) {
 	}
 }
 
-// TestAnUnverifiedEpochIsDiagnosed: both sides name the epoch as the reason why they do not talk.
-func TestAnUnverifiedEpochIsDiagnosed(t *testing.T) {
+// TestSlowAnUnverifiedEpochIsDiagnosed: both sides name the epoch as the reason why they do not talk.
+func TestSlowAnUnverifiedEpochIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	behind, ahead := f.leader(), f.follower()

@@ -71,9 +71,9 @@ func (n *node) rejoin(epoch uint64) {
 	n.start()
 }
 
-// TestOldMajorityComesBack: the fleet was recovered on one node. The others were only believed to be lost. They come back with a leader and
-// writes of their own, and give both up.
-func TestOldMajorityComesBack(t *testing.T) {
+// TestSlowOldMajorityComesBack: the fleet was recovered on one node. The others were only believed to be lost. They come back with a
+// leader and writes of their own, and give both up.
+func TestSlowOldMajorityComesBack(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	survivor := f.follower()
@@ -137,9 +137,9 @@ func TestOldMajorityComesBack(t *testing.T) {
 	}
 }
 
-// TestCertificatesOfTheLostTimeAreRenewed: the recovered state does not know certificates that were issued after its last entry. The nodes
-// that have them can still renew them.
-func TestCertificatesOfTheLostTimeAreRenewed(t *testing.T) {
+// TestSlowCertificatesOfTheLostTimeAreRenewed: the recovered state does not know certificates that were issued after its last entry. The
+// nodes that have them can still renew them.
+func TestSlowCertificatesOfTheLostTimeAreRenewed(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	survivor := f.follower()
@@ -193,8 +193,8 @@ func TestRecoveryWithoutTheSealKeyNamesTheBackup(t *testing.T) {
 	}
 }
 
-// TestMembersFindAFleetThatGoesOnElsewhere: a backup was restored on a machine that none of the members knows.
-func TestMembersFindAFleetThatGoesOnElsewhere(t *testing.T) {
+// TestSlowMembersFindAFleetThatGoesOnElsewhere: a backup was restored on a machine that none of the members knows.
+func TestSlowMembersFindAFleetThatGoesOnElsewhere(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	before := f.leader().propose(declare("vm", "one")).Index
@@ -229,8 +229,8 @@ func TestMembersFindAFleetThatGoesOnElsewhere(t *testing.T) {
 	f.agree(restored.propose(declare("vm", "three")).Index)
 }
 
-// TestNobodyClaimsAnEpoch: nodes ignore a higher epoch that the authority has not signed.
-func TestNobodyClaimsAnEpoch(t *testing.T) {
+// TestSlowNobodyClaimsAnEpoch: nodes ignore a higher epoch that the authority has not signed.
+func TestSlowNobodyClaimsAnEpoch(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	liar := f.follower()
@@ -338,8 +338,8 @@ func (n *node) refusedAs(t *testing.T, what string) {
 	}
 }
 
-// TestCopiedNodeIsRefused: if a node exists twice, only the original takes part, also while the original is stopped.
-func TestCopiedNodeIsRefused(t *testing.T) {
+// TestSlowCopiedNodeIsRefused: if a node exists twice, only the original takes part, also while the original is stopped.
+func TestSlowCopiedNodeIsRefused(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	n := f.follower()
@@ -468,9 +468,9 @@ func (n *node) introduce(h http.Header) {
 	h.Set("Palisade-Self", fmt.Sprintf("%d %d %016x", me.Epoch, me.Generation, me.Instance))
 }
 
-// TestABusyNodeIsNotTakenForDead: something accepts connections at the original's address but does not answer in time. Then no copy is
+// TestSlowABusyNodeIsNotTakenForDead: something accepts connections at the original's address but does not answer in time. Then no copy is
 // accepted. Otherwise some nodes would accept the copy, others would not, and both would take part.
-func TestABusyNodeIsNotTakenForDead(t *testing.T) {
+func TestSlowABusyNodeIsNotTakenForDead(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	n := f.follower()

@@ -66,9 +66,9 @@ func (l *slowLogs) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
-// TestHistoriesAreLinearizable runs clients on all nodes of a fleet whose leaders are killed and whose nodes are cut off. A write with an
-// unknown outcome may take effect at any later time. One that certainly was not written must never be read.
-func TestHistoriesAreLinearizable(t *testing.T) {
+// TestSlowHistoriesAreLinearizable runs clients on all nodes of a fleet whose leaders are killed and whose nodes are cut off. A write with
+// an unknown outcome may take effect at any later time. One that certainly was not written must never be read.
+func TestSlowHistoriesAreLinearizable(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { linearizable(t, seed) })

@@ -334,8 +334,8 @@ func door(t *testing.T, n *node) *tls.Conn {
 	return conn
 }
 
-// TestDoorIsBounded: a client without a certificate gets only a short answer to a short request.
-func TestDoorIsBounded(t *testing.T) {
+// TestSlowDoorIsBounded: a client without a certificate gets only a short answer to a short request.
+func TestSlowDoorIsBounded(t *testing.T) {
 	t.Parallel()
 	f, base := formed(t)
 	n := f.nodes[0]

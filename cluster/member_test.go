@@ -317,9 +317,9 @@ func TestVotersAreEntrusted(t *testing.T) {
 	}
 }
 
-// TestSealKeyGoesWithTheVote: once a majority of the voters has the seal key, a node that no longer votes deletes it, from its disk as
+// TestSlowSealKeyGoesWithTheVote: once a majority of the voters has the seal key, a node that no longer votes deletes it, from its disk as
 // well. When it votes again, it gets the key again.
-func TestSealKeyGoesWithTheVote(t *testing.T) {
+func TestSlowSealKeyGoesWithTheVote(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 4).start().ready()
 	voters := f.leader().c.voters()

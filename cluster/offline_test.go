@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/pki"
 )
 
-// TestFoundOnASurvivor: two of three nodes are gone for good. The state of the third becomes that of a fleet with one node.
-func TestFoundOnASurvivor(t *testing.T) {
+// TestSlowFoundOnASurvivor: two of three nodes are gone for good. The state of the third becomes that of a fleet with one node.
+func TestSlowFoundOnASurvivor(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3, func(_ string, o *Options) {
 		o.seams.raft = func(c *raft.Config) { c.TrailingLogs = 5 }

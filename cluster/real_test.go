@@ -163,7 +163,7 @@ func TestCrashedNodeCatchesUpByLogAndBySnapshot(t *testing.T) {
 	f.follower().propose(declare("vm", "four"))
 }
 
-func TestWipedNodeDoesNotVoteUntilItIsFilled(t *testing.T) {
+func TestSlowWipedNodeDoesNotVoteUntilItIsFilled(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	a, b, wiped := f.leader(), f.follower(), (*node)(nil)

@@ -44,9 +44,9 @@ func TestWhoIsAdmittedAgainIsNoCopy(t *testing.T) {
 	f.ready().agree(n.propose(declare("vm", "two")).Index)
 }
 
-// TestAMemberComesBackWithItsKey: a node was away until its certificate ended. Its peers refuse it. With a token for this node alone, it
-// gets a new certificate for its old key, and its agent continues. Nobody else gets a certificate by that token.
-func TestAMemberComesBackWithItsKey(t *testing.T) {
+// TestSlowAMemberComesBackWithItsKey: a node was away until its certificate ended. Its peers refuse it. With a token for this node alone,
+// it gets a new certificate for its old key, and its agent continues. Nobody else gets a certificate by that token.
+func TestSlowAMemberComesBackWithItsKey(t *testing.T) {
 	t.Parallel()
 	f, base := formed(t)
 	f.grow(base, "n2", f.nodes[0])

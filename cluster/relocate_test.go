@@ -63,8 +63,8 @@ func TestAMajorityMovesToOtherAddresses(t *testing.T) {
 	}
 }
 
-// TestAllMoveToOtherAddresses: an admin must tell two of the three nodes the new address of the third.
-func TestAllMoveToOtherAddresses(t *testing.T) {
+// TestSlowAllMoveToOtherAddresses: an admin must tell two of the three nodes the new address of the third.
+func TestSlowAllMoveToOtherAddresses(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3).start().ready()
 	f.stop()

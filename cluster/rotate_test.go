@@ -69,7 +69,7 @@ func renew(n *node) error {
 	return n.c.Renew(ctx)
 }
 
-func TestAuthorityIsRotatedUnderWrites(t *testing.T) {
+func TestSlowAuthorityIsRotatedUnderWrites(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3, steady).start().ready()
 	old := f.state().CAs[0].ID
@@ -122,8 +122,8 @@ func TestAuthorityIsRotatedUnderWrites(t *testing.T) {
 	f.follower().propose(declare("vm", "after"))
 }
 
-// TestRenewedCertificateDropsNothing: nodes use the new certificate and refuse the old one, and connections stay open.
-func TestRenewedCertificateDropsNothing(t *testing.T) {
+// TestSlowRenewedCertificateDropsNothing: nodes use the new certificate and refuse the old one, and connections stay open.
+func TestSlowRenewedCertificateDropsNothing(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3, steady).start().ready()
 	stop := f.busy()
@@ -196,7 +196,7 @@ func TestServingCertificateHasNobodyElsesName(t *testing.T) {
 	}
 }
 
-func TestGossipKeyIsRotated(t *testing.T) {
+func TestSlowGossipKeyIsRotated(t *testing.T) {
 	t.Parallel()
 	f, hold := holdingKeys(t)
 	allAlive := func() bool {

@@ -43,7 +43,7 @@ func (f *fleet) awaitSealKey(generation int) {
 	})
 }
 
-func TestSealKeyRotationSurvivesItsLeader(t *testing.T) {
+func TestSlowSealKeyRotationSurvivesItsLeader(t *testing.T) {
 	t.Parallel()
 	f := rotatableFleet(t)
 	stolen, late := f.leader().c.sealKeys(), f.follower()

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-func TestANodeThatWasSetBackJoinsAgain(t *testing.T) {
+func TestSlowANodeThatWasSetBackJoinsAgain(t *testing.T) {
 	t.Parallel()
 	f, base := formed(t)
 	n := f.grow(base, "n2", f.nodes[0])

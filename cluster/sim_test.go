@@ -70,12 +70,12 @@ type figures struct {
 	Killed int     `json:"killed"`
 }
 
-// TestManyPeers: one block reaches all state machines in milliseconds, and a leader does no more for a thousand peers than for ten. Nodes
-// that followed a dead node find another upstream, and miss or repeat nothing.
+// TestSlowManyPeers: one block reaches all state machines in milliseconds, and a leader does no more for a thousand peers than for ten.
+// Nodes that followed a dead node find another upstream, and miss or repeat nothing.
 //
 // The environment variable PALISADE_SIMULATE has the numbers of peers to simulate instead, separated by commas. PALISADE_FIGURES has the
 // name of a file for the results, as JSON. The benchmark simulates a thousand peers, whose states take 11 GB in one process.
-func TestManyPeers(t *testing.T) {
+func TestSlowManyPeers(t *testing.T) {
 	sizes := []int{30}
 	if s := os.Getenv("PALISADE_SIMULATE"); s != "" {
 		sizes = nil
@@ -90,7 +90,7 @@ func TestManyPeers(t *testing.T) {
 	manyPeers(t, sizes)
 }
 
-// TestSlowHundredPeers is TestManyPeers with one more level of the tree.
+// TestSlowHundredPeers is TestSlowManyPeers with one more level of the tree.
 func TestSlowHundredPeers(t *testing.T) { manyPeers(t, []int{100}) }
 
 func manyPeers(t *testing.T, sizes []int) {

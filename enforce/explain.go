@@ -20,7 +20,7 @@ const (
 )
 
 // Explain returns what this node does with a packet, and because of which blocks. It knows only the view and the node's Local, and does not
-// ask the kernel. TestExplainIsWhatThePacketsMeet in package nft compares it with real packets.
+// ask the kernel. TestSlowExplainIsWhatThePacketsMeet in package nft compares it with real packets.
 //
 // Only the given fields of the packet can match. A packet with the address of a VM is taken to be from or to that VM: it is matched by the
 // VM's interfaces if the VM is on this node, and otherwise by its addresses. The cost is that of looking up the two addresses, however many

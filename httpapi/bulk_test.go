@@ -161,7 +161,7 @@ func prefixes(n int) string {
 	return b.String()
 }
 
-func TestBulkAtomic(t *testing.T) {
+func TestSlowBulkAtomic(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
 	// If the fleet refuses one element, none takes effect.
@@ -192,7 +192,7 @@ func TestBulkAtomic(t *testing.T) {
 	}
 }
 
-func TestBulkChunksAndKeys(t *testing.T) {
+func TestSlowBulkChunksAndKeys(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
 	const count = 2*blocks.ChunkOps + 17
@@ -225,7 +225,7 @@ func TestBulkChunksAndKeys(t *testing.T) {
 }
 
 // If the elements have long notes, a chunk has fewer of them, so that it fits into one log entry.
-func TestBulkChunksBySize(t *testing.T) {
+func TestSlowBulkChunksBySize(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
 	line := `{"target":{"prefix":"203.0.113.1"},"note":"` + strings.Repeat("a", 4000) + "\"}\n"
@@ -237,7 +237,7 @@ func TestBulkChunksBySize(t *testing.T) {
 }
 
 // If a commit fails, the answer says that the elements before it are done. When the request is sent again, it continues after them.
-func TestBulkGoesOnAfterAFailure(t *testing.T) {
+func TestSlowBulkGoesOnAfterAFailure(t *testing.T) {
 	for name, fail := range map[string]error{"no_quorum": fsm.ErrUnavailable, "outcome_unknown": fsm.ErrUnknown} {
 		f := newFleet(t)
 		s := newServer(t, f)
@@ -273,9 +273,9 @@ func TestBulkGoesOnAfterAFailure(t *testing.T) {
 	}
 }
 
-// TestBulkWithoutAKeyNamesOne: a request without a key that failed in part can be sent again with the key in its answer, and nothing is
+// TestSlowBulkWithoutAKeyNamesOne: a request without a key that failed in part can be sent again with the key in its answer, and nothing is
 // done twice.
-func TestBulkWithoutAKeyNamesOne(t *testing.T) {
+func TestSlowBulkWithoutAKeyNamesOne(t *testing.T) {
 	lift := `{"lift":{"target":{"prefix":"198.51.100.7"},"reason":"abuse","actor":"node:n1"}}` + "\n"
 	for name, tt := range map[string]struct {
 		body string

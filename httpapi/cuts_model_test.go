@@ -36,10 +36,10 @@ type cuts struct {
 	made    int // VMs so far
 }
 
-// TestWhatCutsAVMAgainstKernels takes random steps: it blocks, lifts, stops agents, and reinstalls, sells or moves VMs. After each step,
-// the API must say correctly for each VM whether the kernel of its node drops its packets. It may only say that this is not known while the
-// agent of that node is dead.
-func TestWhatCutsAVMAgainstKernels(t *testing.T) {
+// TestSlowWhatCutsAVMAgainstKernels takes random steps: it blocks, lifts, stops agents, and reinstalls, sells or moves VMs. After each
+// step, the API must say correctly for each VM whether the kernel of its node drops its packets. It may only say that this is not known
+// while the agent of that node is dead.
+func TestSlowWhatCutsAVMAgainstKernels(t *testing.T) {
 	cut, open, unknown := 0, 0, 0
 	for seed := range uint64(12) {
 		synctest.Test(t, func(t *testing.T) {

@@ -67,7 +67,7 @@ func TestRefusalIsNotRememberedForEver(t *testing.T) {
 }
 
 // A bulk request is committed in chunks with a key each. All these keys expire at once.
-func TestKeyOfABulkRequestEnds(t *testing.T) {
+func TestSlowKeyOfABulkRequestEnds(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
 	body := prefixes(blocks.ChunkOps + 1)

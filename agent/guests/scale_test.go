@@ -59,9 +59,9 @@ func (k *timedKernel) held(tap string) (time.Time, bool) {
 	return at, ok
 }
 
-// TestANodeWithAThousandGuests checks that every new tap gets into the kernel of a node with a thousand guests, with 100,000 VMs and 10,000
-// blocks in the state. test/bench/node.go runs it and reports the logged times that begin with "figure:".
-func TestANodeWithAThousandGuests(t *testing.T) {
+// TestSlowANodeWithAThousandGuests checks that every new tap gets into the kernel of a node with a thousand guests, with 100,000 VMs and
+// 10,000 blocks in the state. test/bench/node.go runs it and reports the logged times that begin with "figure:".
+func TestSlowANodeWithAThousandGuests(t *testing.T) {
 	b := newBench(t)
 	ns := nstest.New(t)
 	fd, err := unix.Open("/run/netns/"+ns.Name, unix.O_RDONLY|unix.O_CLOEXEC, 0)

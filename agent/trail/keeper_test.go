@@ -206,9 +206,9 @@ func TestAnOlderStateBreaksNoChain(t *testing.T) {
 	}
 }
 
-// TestNoRecordIsLostByCompaction: a node is away until the state has forgotten the records that the node has missed. It comes back with a
-// snapshot.
-func TestNoRecordIsLostByCompaction(t *testing.T) {
+// TestSlowNoRecordIsLostByCompaction: a node is away until the state has forgotten the records that the node has missed. It comes back
+// with a snapshot.
+func TestSlowNoRecordIsLostByCompaction(t *testing.T) {
 	f := newFleet(t, "n1", "n2", "n3")
 	f.record(10, "n1", "n2", "n3")
 	stop := f.run("n3")
@@ -235,7 +235,7 @@ func TestNoRecordIsLostByCompaction(t *testing.T) {
 	f.check("n4", 1)
 }
 
-func TestANodeThatMayHaveRecordsIsWaitedFor(t *testing.T) {
+func TestSlowANodeThatMayHaveRecordsIsWaitedFor(t *testing.T) {
 	f := newFleet(t, "n1", "n2")
 	f.run("n1")
 	f.record(fsm.RetainedAudit+10, "n1")
@@ -253,7 +253,7 @@ func TestANodeThatMayHaveRecordsIsWaitedFor(t *testing.T) {
 	f.eventually("nothing is wrong", func() bool { return f.nodes["n2"].Warning() == "" })
 }
 
-func TestWhatNoNodeHasLeavesAGap(t *testing.T) {
+func TestSlowWhatNoNodeHasLeavesAGap(t *testing.T) {
 	f := newFleet(t, "n1", "n2")
 	stop := f.run("n2")
 	f.record(10, "n1", "n2")
@@ -271,7 +271,7 @@ func TestWhatNoNodeHasLeavesAGap(t *testing.T) {
 	}
 }
 
-func TestADiskThatFailsIsTriedAgain(t *testing.T) {
+func TestSlowADiskThatFailsIsTriedAgain(t *testing.T) {
 	f := newFleet(t)
 	dir := t.TempDir()
 	inTheWay := filepath.Join(dir, "audit")

@@ -13,9 +13,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/crashtest"
 )
 
-// TestACrashAfterEveryWrite: after a kill or a power cut at any point, the store opens with everything that it has acknowledged. The
+// TestSlowACrashAfterEveryWrite: after a kill or a power cut at any point, the store opens with everything that it has acknowledged. The
 // interrupted step has happened completely or not at all, and the log accepts further entries.
-func TestACrashAfterEveryWrite(t *testing.T) {
+func TestSlowACrashAfterEveryWrite(t *testing.T) {
 	if name := os.Getenv("CRASH_WORKLOAD"); name != "" {
 		runWorkload(t, name, os.Getenv("CRASH_DIR"))
 	}
@@ -28,8 +28,8 @@ func TestACrashAfterEveryWrite(t *testing.T) {
 	}
 }
 
-// TestACrashDuringTheRepair: the process is killed at each point of a rotation, and the next one crashes at each point of its start.
-func TestACrashDuringTheRepair(t *testing.T) {
+// TestSlowACrashDuringTheRepair: the process is killed at each point of a rotation, and the next one crashes at each point of its start.
+func TestSlowACrashDuringTheRepair(t *testing.T) {
 	for kill, finished := 1, false; !finished && !t.Failed(); kill++ {
 		dir := t.TempDir()
 		s := openSmall(t, dir)
@@ -41,7 +41,7 @@ func TestACrashDuringTheRepair(t *testing.T) {
 			}
 			return calls < kill
 		})
-		r.crashes = nil // TestACrashAfterEveryWrite covers these
+		r.crashes = nil // TestSlowACrashAfterEveryWrite covers these
 		r.run("restart", func() bool { return true })
 		r.verify()
 	}
@@ -96,7 +96,7 @@ func (r *recording) states() []string {
 
 // run records a workload until it ends, or until proceed returns false.
 func (r *recording) run(workload string, proceed func() bool) (finished bool) {
-	cmd := exec.Command(os.Args[0], "-test.run=^TestACrashAfterEveryWrite$")
+	cmd := exec.Command(os.Args[0], "-test.run=^TestSlowACrashAfterEveryWrite$")
 	cmd.Env = append(os.Environ(), "CRASH_WORKLOAD="+workload, "CRASH_DIR="+r.dir)
 	cmd.Stdout, cmd.Stderr = r.output, os.Stderr
 	return r.disk.Run(cmd, func() bool {

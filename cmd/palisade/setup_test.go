@@ -79,7 +79,7 @@ func (m blankMachine) start() (stop func()) {
 	return stop
 }
 
-func TestSetUpIsRepeated(t *testing.T) {
+func TestSlowSetUpIsRepeated(t *testing.T) {
 	t.Parallel()
 	first := newBlankMachine(t, testnet.NewNamespace(t))
 	form := []string{"init", "--id", "kvm1", "--address", "127.0.0.1", "--skip-check"}

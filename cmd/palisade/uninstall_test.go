@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
-// TestUninstall runs real agents, in namespaces whose /etc, /var/lib and /run are not those of the machine.
-func TestUninstall(t *testing.T) {
+// TestSlowUninstall runs real agents, in namespaces whose /etc, /var/lib and /run are not those of the machine.
+func TestSlowUninstall(t *testing.T) {
 	testenv.NeedRoot(t)
 	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
 		"bash", "testdata/uninstall.sh", t.TempDir())

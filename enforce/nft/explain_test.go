@@ -22,9 +22,9 @@ const (
 	explainPackets           = 20
 )
 
-// TestExplainIsWhatThePacketsMeet creates random blocks, and compares the explanation of each path with what happens to real datagrams,
+// TestSlowExplainIsWhatThePacketsMeet creates random blocks, and compares the explanation of each path with what happens to real datagrams,
 // connections and HTTP requests.
-func TestExplainIsWhatThePacketsMeet(t *testing.T) {
+func TestSlowExplainIsWhatThePacketsMeet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	h := newHolds(t)
 	h.lists = openLists(t, h.Host.NS)

@@ -81,7 +81,7 @@ func TestManyAddressesAreNotCopiedForTheFirstLook(t *testing.T) {
 	expectDropped(t, b, "beside many addresses", b.Blocked)
 }
 
-func TestAnInterruptedGrowthIsFinishedByTheNextCheck(t *testing.T) {
+func TestSlowAnInterruptedGrowthIsFinishedByTheNextCheck(t *testing.T) {
 	const nearlyFull = nftset.FirstSize/4*3 + 1
 	grow := func(steps int64) (k *Kernel, left int64, err error) {
 		k = adopted(t, newNetNS(t), func(o *Options) { o.ExactSize = 0 })

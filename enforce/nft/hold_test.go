@@ -288,9 +288,9 @@ func TestRejectHolds(t *testing.T) {
 	})
 }
 
-// TestLimitHolds sends far more than the allowed rate, in both directions and for IPv4 and IPv6 at the same time. The received rate must be
-// the allowed one: if a packet was counted twice, it would be half of that.
-func TestLimitHolds(t *testing.T) {
+// TestSlowLimitHolds sends far more than the allowed rate, in both directions and for IPv4 and IPv6 at the same time. The received rate
+// must be the allowed one: if a packet was counted twice, it would be half of that.
+func TestSlowLimitHolds(t *testing.T) {
 	const rate, burst = 100, 100
 	eachHold(t, fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}, anyDirection,
 		func(h *holds, what string, e *endpoint, held []*fsm.Block) {

@@ -497,8 +497,8 @@ func TestRepairOfOneTableKeepsTheOther(t *testing.T) {
 	}
 }
 
-// TestUrgentBlockDuringALoad checks that blocks get into the kernel while a list is loaded, and not only after it.
-func TestUrgentBlockDuringALoad(t *testing.T) {
+// TestSlowUrgentBlockDuringALoad checks that blocks get into the kernel while a list is loaded, and not only after it.
+func TestSlowUrgentBlockDuringALoad(t *testing.T) {
 	n := newNetNS(t)
 	s := newListState(t)
 	var list []netip.Prefix
@@ -532,9 +532,9 @@ func TestUrgentBlockDuringALoad(t *testing.T) {
 	}
 }
 
-// TestLargeSetsAreCreatedOneByOne: the kernel clears the memory of a new set while nobody else can change rules. So a transaction creates
-// at most one large set.
-func TestLargeSetsAreCreatedOneByOne(t *testing.T) {
+// TestSlowLargeSetsAreCreatedOneByOne: the kernel clears the memory of a new set while nobody else can change rules. So a transaction
+// creates at most one large set.
+func TestSlowLargeSetsAreCreatedOneByOne(t *testing.T) {
 	n := newNetNS(t)
 	s := newListState(t)
 	var list []netip.Prefix

@@ -35,9 +35,9 @@ func summed(packet []byte) []byte {
 	return packet
 }
 
-// TestAPacketCostsTheSameBesideAThousandGuests alternately sends frames of an unblocked guest beside 1, 100 and 1,000 blocked ones. The
+// TestSlowAPacketCostsTheSameBesideAThousandGuests alternately sends frames of an unblocked guest beside 1, 100 and 1,000 blocked ones. The
 // best of many parts counts, because other programs can only make a part slower.
-func TestAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
+func TestSlowAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
 	host, from, _ := benchBridge(t)
 	k := adopted(t, host)
 	var socket int
@@ -119,7 +119,7 @@ func TestATapThatComesBackIsHeld(t *testing.T) {
 }
 
 // The state of a list and its enforcement together need at most 64 bytes of this process per entry, for IPv4 and IPv6.
-func TestListsAreSmall(t *testing.T) {
+func TestSlowListsAreSmall(t *testing.T) {
 	for _, family := range []int{4, 6} {
 		const entries = 200_000
 		n := newNetNS(t)

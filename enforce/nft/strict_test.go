@@ -16,9 +16,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// TestStrictest puts blocks of several kinds on one guest and on the prefix around it. The strictest one must apply, and after it is lifted
-// the next one.
-func TestStrictest(t *testing.T) {
+// TestSlowStrictest puts blocks of several kinds on one guest and on the prefix around it. The strictest one must apply, and after it is
+// lifted the next one.
+func TestSlowStrictest(t *testing.T) {
 	h := newHolds(t)
 	around := targets(h.Blocked)["prefix"]
 	vm := fsm.Target{VM: h.Blocked.Name}
@@ -121,8 +121,8 @@ func TestLimitCountsOnce(t *testing.T) {
 	}
 }
 
-// TestLimitInBits: the rate in bits counts the bytes of the network layer.
-func TestLimitInBits(t *testing.T) {
+// TestSlowLimitInBits: the rate in bits counts the bytes of the network layer.
+func TestSlowLimitInBits(t *testing.T) {
 	h := newHolds(t)
 	const rate = 50_000 // bytes a second
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
@@ -241,8 +241,8 @@ func countEnding(socket int, frame []byte, limit int, expected bool) int {
 	})
 }
 
-// TestRedirectCutsConnections: a redirect ends existing connections of visitors to the guest, also those that the kernel tracks.
-func TestRedirectCutsConnections(t *testing.T) {
+// TestSlowRedirectCutsConnections: a redirect ends existing connections of visitors to the guest, also those that the kernel tracks.
+func TestSlowRedirectCutsConnections(t *testing.T) {
 	h := newHolds(t)
 	h.Host.NS.RunInput("table inet other { chain c { type filter hook forward priority 0; ct state established accept; }; }", "nft", "-f", "-")
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
@@ -261,8 +261,8 @@ func TestRedirectCutsConnections(t *testing.T) {
 	}
 }
 
-// TestNeighboursOfTheRejected: a rejected or redirected guest still answers ARP and neighbour discovery. A dropped one does not.
-func TestNeighboursOfTheRejected(t *testing.T) {
+// TestSlowNeighboursOfTheRejected: a rejected or redirected guest still answers ARP and neighbour discovery. A dropped one does not.
+func TestSlowNeighboursOfTheRejected(t *testing.T) {
 	h := newHolds(t)
 	found := func() bool {
 		for _, a := range []string{h.Blocked.V4.String(), h.Blocked.V6.String()} {

@@ -14,7 +14,7 @@ import (
 )
 
 // The API reads a list in every form and with every media type that programs send.
-func TestAListOfEveryMediaType(t *testing.T) {
+func TestSlowAListOfEveryMediaType(t *testing.T) {
 	s := newAPI(t, apitest.New(t))
 	const drop = `{"cidr":"192.0.2.0/24","sblid":"SBL1"}` + "\n" + `{"cidr":"198.51.100.0/25","sblid":"SBL2"}` + "\n" +
 		`{"type":"metadata","records":2}`

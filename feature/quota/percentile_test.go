@@ -49,7 +49,7 @@ func askRRDTool(t *testing.T, start time.Time, updates []string) []string {
 	return results
 }
 
-func TestPercentilesEqualThoseOfRRDTool(t *testing.T) {
+func TestSlowPercentilesEqualThoseOfRRDTool(t *testing.T) {
 	testenv.NeedPrograms(t, "rrdtool")
 	random, start := rand.New(rand.NewPCG(9, 5)), time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC)
 	at := func(slot int) time.Time { return start.Add(time.Duration(slot) * ledger.SlotTime) }

@@ -21,7 +21,7 @@ import (
 )
 
 // A customer disputes a statement a year later, and feeds the exported samples to rrdtool.
-func TestSamplesReproduceAStatement(t *testing.T) {
+func TestSlowSamplesReproduceAStatement(t *testing.T) {
 	testenv.NeedPrograms(t, "rrdtool")
 	var statement statements.TrafficStatement
 	var file []byte

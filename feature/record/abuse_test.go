@@ -30,9 +30,9 @@ func example(t testing.TB, sentence string) string {
 	return query
 }
 
-// TestTheRecordSaysWhereAttacksCameFrom asks about a VM that was attacked twice, and attacked others once. The first attack was recorded
-// by an older build.
-func TestTheRecordSaysWhereAttacksCameFrom(t *testing.T) {
+// TestSlowTheRecordSaysWhereAttacksCameFrom asks about a VM that was attacked twice, and attacked others once. The first attack was
+// recorded by an older build.
+func TestSlowTheRecordSaysWhereAttacksCameFrom(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	f := apitest.New(t)
@@ -77,9 +77,9 @@ func TestTheRecordSaysWhereAttacksCameFrom(t *testing.T) {
 	}
 }
 
-// TestTopSendersAreReadFromSums: the query for the top senders must read the sums by hour, and not the many rows by minute. The test counts
-// the rows that the server reads.
-func TestTopSendersAreReadFromSums(t *testing.T) {
+// TestSlowTopSendersAreReadFromSums: the query for the top senders must read the sums by hour, and not the many rows by minute. The test
+// counts the rows that the server reads.
+func TestSlowTopSendersAreReadFromSums(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := errors.Join(migrate(t.Context(), s.root), claim(t.Context(), s.root, "fleet")); err != nil {

@@ -59,9 +59,9 @@ func TestOnlyConnectionsToOtherMachinesAreEncryptedByDefault(t *testing.T) {
 	}
 }
 
-// TestTheServerIsVerified connects by TCP to a server whose certificate is for localhost: with the right authority and with another one, by
-// that name and by an address.
-func TestTheServerIsVerified(t *testing.T) {
+// TestSlowTheServerIsVerified connects by TCP to a server whose certificate is for localhost: with the right authority and with another
+// one, by that name and by an address.
+func TestSlowTheServerIsVerified(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	certificate, other := certify(t, dir, "server"), certify(t, dir, "other")
@@ -104,8 +104,9 @@ func encrypted(t *testing.T, cfg *Config) error {
 	return nil
 }
 
-// TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/guides/database.md, with names and folders of this machine.
-func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
+// TestSlowADatabaseOnAnotherMachineIsSetUpAsTheDocsSay runs the commands of docs/guides/database.md, with names and folders of this
+// machine.
+func TestSlowADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	t.Parallel()
 	testenv.NeedPrograms(t, "openssl")
 	docs, err := os.ReadFile("../../docs/guides/database.md")
@@ -140,8 +141,8 @@ func TestADatabaseOnAnotherMachineIsSetUpAsTheDocsSay(t *testing.T) {
 	}
 }
 
-// TestWhoReadsReportsMayNotWrite makes the user for reports as the docs say.
-func TestWhoReadsReportsMayNotWrite(t *testing.T) {
+// TestSlowWhoReadsReportsMayNotWrite makes the user for reports as the docs say.
+func TestSlowWhoReadsReportsMayNotWrite(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := migrate(t.Context(), s.root); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// TestBlocksThatTheStateHasForgottenAreCounted lets more blocks end than the state keeps while the database is away.
-func TestBlocksThatTheStateHasForgottenAreCounted(t *testing.T) {
+// TestSlowBlocksThatTheStateHasForgottenAreCounted lets more blocks end than the state keeps while the database is away.
+func TestSlowBlocksThatTheStateHasForgottenAreCounted(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := errors.Join(migrate(t.Context(), s.root), claim(t.Context(), s.root, "fleet")); err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// TestTheDiskOfTheDatabaseIsFull lets a server run out of space on a file system of its own.
-func TestTheDiskOfTheDatabaseIsFull(t *testing.T) {
+// TestSlowTheDiskOfTheDatabaseIsFull lets a server run out of space on a file system of its own.
+func TestSlowTheDiskOfTheDatabaseIsFull(t *testing.T) {
 	t.Parallel()
 	testenv.NeedRoot(t)
 	dir := t.TempDir()

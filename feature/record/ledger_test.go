@@ -28,7 +28,7 @@ func setLedger(f *apitest.Fleet, node string, rows ...usage.Row) {
 	f.Set(func() { f.Peers[node].Answers = map[string]fsm.Answerer{topic: answer} })
 }
 
-func TestBillsCountEachLedgerOnce(t *testing.T) {
+func TestSlowBillsCountEachLedgerOnce(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	for n := range 3 { // the schema before the table was added
@@ -60,7 +60,7 @@ func TestBillsCountEachLedgerOnce(t *testing.T) {
 	s.has("seller|1|6\n"+nasty+"|0|4", bill)
 }
 
-func TestOnlyChangedSumsAreWritten(t *testing.T) {
+func TestSlowOnlyChangedSumsAreWritten(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := migrate(t.Context(), s.root); err != nil {
@@ -91,7 +91,7 @@ func TestOnlyChangedSumsAreWritten(t *testing.T) {
 }
 
 // After a downgrade, an agent finds a migration that it does not know.
-func TestANewerSchemaIsAccepted(t *testing.T) {
+func TestSlowANewerSchemaIsAccepted(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := migrate(t.Context(), s.root); err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// TestASoldVMIsBilledToWhoeverHadIt upgrades a database of the first version, sells a VM, and gives its id to another VM.
-func TestASoldVMIsBilledToWhoeverHadIt(t *testing.T) {
+// TestSlowASoldVMIsBilledToWhoeverHadIt upgrades a database of the first version, sells a VM, and gives its id to another VM.
+func TestSlowASoldVMIsBilledToWhoeverHadIt(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	first, err := schema.ReadFile("schema/1.sql")

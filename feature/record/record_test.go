@@ -99,7 +99,7 @@ var minute = time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
 // nasty has quotes, SQL and HTML, which must be recorded as they are.
 const nasty = `Bob's "café" 🦀\'; DROP TABLE vms; -- <b>&amp;`
 
-func TestBlocksAndIncidentsAreRecorded(t *testing.T) {
+func TestSlowBlocksAndIncidentsAreRecorded(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	f := apitest.New(t)
@@ -146,7 +146,7 @@ func TestBlocksAndIncidentsAreRecorded(t *testing.T) {
 	s.has("lifted|1|3|1", now, block.ID)
 }
 
-func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
+func TestSlowNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	f := apitest.New(t, "n2")
@@ -195,8 +195,9 @@ func TestNothingIsLostOrDoubledWhileTheDatabaseIsAway(t *testing.T) {
 	})
 }
 
-// TestLongNotesAreRecorded records more text than the server takes in one statement. JSON may write each of its characters with six bytes.
-func TestLongNotesAreRecorded(t *testing.T) {
+// TestSlowLongNotesAreRecorded records more text than the server takes in one statement. JSON may write each of its characters with six
+// bytes.
+func TestSlowLongNotesAreRecorded(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir(), "--max-allowed-packet=4M")
 	f := apitest.New(t)
@@ -230,7 +231,7 @@ func TestSamplesBeyondTheSpoolAreCounted(t *testing.T) {
 	})
 }
 
-func TestNodesThatStartTogetherMakeOneSchema(t *testing.T) {
+func TestSlowNodesThatStartTogetherMakeOneSchema(t *testing.T) {
 	t.Parallel()
 	queries := filepath.Join(t.TempDir(), "queries")
 	s := newServer(t, t.TempDir(), "--general-log", "--general-log-file="+queries)
@@ -270,7 +271,7 @@ func TestNodesThatStartTogetherMakeOneSchema(t *testing.T) {
 	}
 }
 
-func TestTheExamplesOfTheDocsRun(t *testing.T) {
+func TestSlowTheExamplesOfTheDocsRun(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	f := apitest.New(t)
@@ -304,9 +305,9 @@ func TestTheExamplesOfTheDocsRun(t *testing.T) {
 	}
 }
 
-// TestTheUserForReportsReadsNoNotes creates the user for reports as docs/reference/database.md says, and reads every table that this user
-// may read.
-func TestTheUserForReportsReadsNoNotes(t *testing.T) {
+// TestSlowTheUserForReportsReadsNoNotes creates the user for reports as docs/reference/database.md says, and reads every table that this
+// user may read.
+func TestSlowTheUserForReportsReadsNoNotes(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	f := apitest.New(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/palisade/palisade/feature"
 )
 
-// TestOldTrafficIsJoined writes two days of traffic of two nodes, and lets time pass. No byte may get lost or be counted twice.
-func TestOldTrafficIsJoined(t *testing.T) {
+// TestSlowOldTrafficIsJoined writes two days of traffic of two nodes, and lets time pass. No byte may get lost or be counted twice.
+func TestSlowOldTrafficIsJoined(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, t.TempDir())
 	if err := migrate(t.Context(), s.root); err != nil {

@@ -192,9 +192,9 @@ func defaults() (all []detect.Rule, ceilings []float64) {
 	return all, ceilings
 }
 
-// TestOrdinaryTrafficIsNoIncident simulates ten minutes of each shape, from a VM of which nothing is known and from one that was quiet
+// TestSlowOrdinaryTrafficIsNoIncident simulates ten minutes of each shape, from a VM of which nothing is known and from one that was quiet
 // until then.
-func TestOrdinaryTrafficIsNoIncident(t *testing.T) {
+func TestSlowOrdinaryTrafficIsNoIncident(t *testing.T) {
 	all, ceilings := defaults()
 	for name, shape := range ordinary() {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {

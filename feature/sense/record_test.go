@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// TestAFloodOfIncidentsDoesNotFillTheLog attacks all VMs of a node at once.
-func TestAFloodOfIncidentsDoesNotFillTheLog(t *testing.T) {
+// TestSlowAFloodOfIncidentsDoesNotFillTheLog attacks all VMs of a node at once.
+func TestSlowAFloodOfIncidentsDoesNotFillTheLog(t *testing.T) {
 	fleet := apitest.New(t)
 	const vms = 200
 	attacked, quietly := map[string]detect.Moment{}, map[string]detect.Moment{}

@@ -40,11 +40,11 @@ type figures struct {
 	invoiceCPU              time.Duration
 }
 
-// TestManyNodesWithFeatures checks that a node's calls do not grow with the fleet, and the leader's only by the nodes' reports.
+// TestSlowManyNodesWithFeatures checks that a node's calls do not grow with the fleet, and the leader's only by the nodes' reports.
 //
 // The environment variable PALISADE_SIMULATE has the numbers of nodes to simulate instead, separated by commas, the smallest first. The
 // invoice then has traffic on all days of its month. A thousand nodes take over 10 minutes of CPU and about 14 GB.
-func TestManyNodesWithFeatures(t *testing.T) {
+func TestSlowManyNodesWithFeatures(t *testing.T) {
 	sizes, billedDays := "10,30", 2
 	if s := os.Getenv("PALISADE_SIMULATE"); s != "" {
 		sizes, billedDays = s, 31

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-func TestAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
+func TestSlowAServerKeepsTheTemporaryTablesOfOthers(t *testing.T) {
 	testenv.NeedPrograms(t, "mariadbd")
 	shared, dir := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", shared)

@@ -14,7 +14,7 @@ import (
 func (b *bench) followers(ctx context.Context) error {
 	b.say("simulating 10, 100 and 1,000 peers")
 	file := filepath.Join(b.dir, "followers.json")
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-timeout=20m", "-run=^TestManyPeers$", "./cluster")
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-timeout=20m", "-run=^TestSlowManyPeers$", "./cluster")
 	cmd.Env = append(os.Environ(), "PALISADE_SIMULATE=10,100,1000", "PALISADE_FIGURES="+file)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", cmd, err, out)

@@ -28,9 +28,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// TestCustomersAreExemptForAsLongAsTheyWereTold drives the API, the sync, policies and the leader's loops in virtual time. After each step,
-// a VM must be blocked for exactly those causes that it has and for which nobody has promised otherwise.
-func TestCustomersAreExemptForAsLongAsTheyWereTold(t *testing.T) {
+// TestSlowCustomersAreExemptForAsLongAsTheyWereTold drives the API, the sync, policies and the leader's loops in virtual time. After each
+// step, a VM must be blocked for exactly those causes that it has and for which nobody has promised otherwise.
+func TestSlowCustomersAreExemptForAsLongAsTheyWereTold(t *testing.T) {
 	kept, expired := map[string]int{}, map[string]int{}
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Removes first the leader of two nodes, then the last node. See TestUninstall.
+# Removes first the leader of two nodes, then the last node. See TestSlowUninstall.
 set -eux
 [ $$ = 1 ] # only in namespaces of its own
 mount -t tmpfs none "$1"

@@ -230,7 +230,7 @@ func assignment(id string, image hostapi.Image) hostapi.Back {
 	}
 }
 
-func TestTheFleetHearsWhyAnAppDoesNotRun(t *testing.T) {
+func TestSlowTheFleetHearsWhyAnAppDoesNotRun(t *testing.T) {
 	ns := nstest.New(t)
 	ns.IP("link set lo up")
 	m := newMachine(t, hostapi.RoleBack, ns, "127.0.0.1:7710")
@@ -320,7 +320,7 @@ func run(t *testing.T, front *machine, backs ...*machine) time.Time {
 
 const site = "http://198.51.100.10:8080/"
 
-func TestAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
+func TestSlowAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	frontNS, backNS := nstest.New(t), nstest.New(t)
 	frontNS.IP("link add pub type veth peer name wire netns " + backNS.Name)
 	frontNS.IP("addr add 198.51.100.10/24 dev pub")

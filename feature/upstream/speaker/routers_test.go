@@ -107,9 +107,9 @@ bgp route-map delay-timer 1
 	return func() string { return show("ipv4", "ipv4 10.7.0.2/32", "ipv6", "ipv4 flowspec detail") }
 }
 
-// TestRoutersDiscardTheFlood: the host of the test network plays the provider's router, and its routed guest plays the node that speaks BGP
-// with it. Packets are counted where they arrive.
-func TestRoutersDiscardTheFlood(t *testing.T) {
+// TestSlowRoutersDiscardTheFlood: the host of the test network plays the provider's router, and its routed guest plays the node that
+// speaks BGP with it. Packets are counted where they arrive.
+func TestSlowRoutersDiscardTheFlood(t *testing.T) {
 	for name, start := range map[string]func(*testing.T, testnet.Namespace) func() string{"BIRD": bird, "FRR": frr} {
 		t.Run(name, func(t *testing.T) {
 			b := testnet.New(t)

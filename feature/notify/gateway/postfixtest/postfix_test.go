@@ -70,7 +70,7 @@ func (p *postfix) arrives(t *testing.T) {
 	}
 }
 
-func TestPostfixTakesAMailAndRefusesAnUnknownRecipient(t *testing.T) {
+func TestSlowPostfixTakesAMailAndRefusesAnUnknownRecipient(t *testing.T) {
 	p := start(t, "")
 	if answer, err := p.send(t, "ann@example.com"); err != nil || !strings.Contains(answer, "queued as") {
 		t.Fatalf("%q, %v", answer, err)
