@@ -178,3 +178,16 @@ func TestWithoutABlockTimeDecidesAboutAReusedID(t *testing.T) {
 		})
 	}
 }
+
+func TestAServiceOfTheNewVMAloneDoesNotDecide(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.start(machine(reusedID, "", 1))
+		s.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":1}`})
+		s.start(machine(reusedID, "", 2))
+		s.order("ann", reusedID)
+		s.wait(time.Hour)
+		if quota := s.setting(fsm.ObjectQuota, reusedID); quota == "" || !strings.Contains(s.problems(), reusedID) {
+			s.t.Errorf("the quota is %q, and the problems are %q", quota, s.problems())
+		}
+	})
+}

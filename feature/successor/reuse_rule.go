@@ -60,11 +60,13 @@ func answerReuse(view *fsm.View, vm *fsm.VM, now time.Time) string {
 	case blocked:
 		return ""
 	}
-	reinstalled := retention.ReplacedQuickly(p) && (c.continues || !c.billed && len(c.current) == 0)
+	reinstalled := retention.ReplacedQuickly(p) && (c.continues || !c.billed)
+	// A service of the new VM alone proves nothing: older nodes don't record that it has followed a reinstallation.
+	unclaimed := !c.billed && len(c.current) == 0
 	switch waited := now.Sub(p.Since) >= retention.ClaimTime; {
 	case !reinstalled && (waited || p.Owner == "" && !c.billed):
 		return stateDeclined
-	case waited && p.Owner == "" && (!c.billed || c.followed): // a guess must not show a VM to an account, or put it on its invoice
+	case waited && p.Owner == "" && (unclaimed || c.followed): // a guess must not show a VM to an account, or put it on its invoice
 		return stateFollows
 	}
 	return ""
