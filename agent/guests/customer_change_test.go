@@ -2,6 +2,7 @@ package guests
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -190,4 +191,22 @@ func TestAServiceOfTheNewVMAloneDoesNotDecide(t *testing.T) {
 			s.t.Errorf("the quota is %q, and the problems are %q", quota, s.problems())
 		}
 	})
+}
+
+func TestAPublicAddressFreesAReusedIDButANameDoesNot(t *testing.T) {
+	for by, name := range map[string]string{"address": "203.0.113.7", "name": "host2"} {
+		withAnnsOrder(t, func(s *shop, anns *order) {
+			s.Apply(abuseBlock)
+			s.destroy(reusedID)
+			s.set(anns, "ended")
+			next := machine(reusedID, "", 2)
+			next.NICs[0].Addresses = []netip.Addr{netip.MustParseAddr("203.0.113.7")}
+			s.start(next)
+			s.by = by
+			s.order("bob", name)
+			if cutOff := s.cutOff(reusedID); cutOff != (by == "name") {
+				s.t.Errorf("by %s: cut off %t", by, cutOff)
+			}
+		})
+	}
 }

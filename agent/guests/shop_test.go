@@ -26,6 +26,7 @@ type shop struct {
 	*hosting
 	api       http.Handler
 	setOwners bool // at first as in the module's sample config
+	by        string
 	orders    []*order
 	lastOrder int
 }
@@ -51,7 +52,7 @@ func withShop(t *testing.T, test func(*shop)) {
 		h.Set(func() { h.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
 		h.Apply(fsm.CreateToken{Name: "shop", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(shopToken))})
 		setOwners := bytes.Contains(files["palisade/config.sample.php"], []byte("'set_owners' => true"))
-		test(&shop{hosting: h, api: server.Handler(), setOwners: setOwners})
+		test(&shop{hosting: h, api: server.Handler(), setOwners: setOwners, by: "id"})
 		h.wait(time.Minute) // for the API's calls to nodes
 	})
 }
@@ -85,8 +86,9 @@ func (s *shop) send(complete bool, orders ...*order) string {
 		line, _ := json.Marshal(o)
 		body = append(append(body, line...), '\n')
 	}
-	const path = "/v1/billing/services?by=id&keep_debtors_blocked=true&allow_lifting=5&set_owners=%t&complete=%t&queried_at=%s"
-	return s.call(shopToken, http.MethodPost, fmt.Sprintf(path, s.setOwners, complete, time.Now().UTC().Format(time.RFC3339Nano)), body)
+	const path = "/v1/billing/services?by=%s&keep_debtors_blocked=true&allow_lifting=5&set_owners=%t&complete=%t&queried_at=%s"
+	now := time.Now().UTC().Format(time.RFC3339Nano)
+	return s.call(shopToken, http.MethodPost, fmt.Sprintf(path, s.by, s.setOwners, complete, now), body)
 }
 
 func (s *shop) order(client, vm string) *order {

@@ -19,7 +19,7 @@ type claims struct {
 	billed           bool     // the earlier VM had a service
 	continues        bool     // such a service has not ended, so its next reports may follow the new VM
 	followed         bool     // such a service has followed it
-	byID             bool     // a new service names the VM by its id, which no customer can choose
+	identified       bool     // a new service names the VM by its id or public address, which no customer can choose
 }
 
 func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
@@ -38,7 +38,8 @@ func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
 		bound := s.VM == vm.ID && s.WasBoundTo(vm) && s.State != syncstate.Ended
 		ordered := s.Name == vm.ID && s.AwaitsVM(vm.Predecessor.Since) // the order was reported before the hypervisor listed its VM
 		if bound || ordered {
-			c.current, c.followed, c.byID = note(c.current, s.Client), c.followed || hadEarlier, c.byID || s.Name == vm.ID
+			c.current, c.followed = note(c.current, s.Client), c.followed || hadEarlier
+			c.identified = c.identified || syncstate.Identifies(view, s.Name, vm)
 		}
 	}
 	return c
@@ -55,7 +56,7 @@ func answerReuse(view *fsm.View, vm *fsm.VM, now time.Time) string {
 		return stateFollows
 	case claimed && c.current[0] == p.Owner:
 		return stateFollows
-	case claimed && len(c.earlier) > 0 && !slices.Contains(c.earlier, c.current[0]) && (c.byID || !blocked):
+	case claimed && len(c.earlier) > 0 && !slices.Contains(c.earlier, c.current[0]) && (c.identified || !blocked):
 		return stateDeclined
 	case blocked:
 		return ""

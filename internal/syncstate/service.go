@@ -2,6 +2,8 @@ package syncstate
 
 import (
 	"iter"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,6 +79,17 @@ func (s *Service) HadPredecessorOf(vm *fsm.VM) bool {
 // AwaitsVM reports whether the service is a recent order whose VM the fleet has not seen yet.
 func (s *Service) AwaitsVM(at time.Time) bool {
 	return s.VM == "" && s.State == Active && at.Sub(s.LostAt) < retention.MaxInstallTime
+}
+
+// Identifies reports whether a name is a VM's id, or a public address that it holds. Customers can choose names, write hints, and share
+// private addresses.
+func Identifies(view *fsm.View, name string, vm *fsm.VM) bool {
+	address, err := netip.ParseAddr(name)
+	if err != nil {
+		return name == vm.ID
+	}
+	held := slices.ContainsFunc(vm.HeldAddresses(), func(own netip.Prefix) bool { return own.Contains(address) })
+	return held && !address.IsPrivate() && !view.Private(netip.PrefixFrom(address, address.BitLen()))
 }
 
 // ServicesOf iterates over the services of all billing systems that have, had or name a VM's id, in any of its lives.

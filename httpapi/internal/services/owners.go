@@ -2,8 +2,6 @@ package services
 
 import (
 	"cmp"
-	"net/netip"
-	"slices"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
@@ -73,12 +71,7 @@ func (p *planner) decideOwners() {
 
 // provesOwner reports whether a service's binding is enough to give its VM an owner.
 func (p *planner) provesOwner(s *service) bool {
-	if address, err := netip.ParseAddr(s.Name); err == nil { // customers can write hints, and share private addresses
-		held := slices.ContainsFunc(s.vm.HeldAddresses(), func(own netip.Prefix) bool { return own.Contains(address) })
-		if !held || address.IsPrivate() || p.IsPrivateAddress(s.Name) {
-			return false
-		}
-	} else if s.Name != s.vm.ID {
+	if !syncstate.Identifies(p.View, s.Name, s.vm) {
 		return false
 	}
 	earlier := s.vm.Predecessor
