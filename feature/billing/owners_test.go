@@ -109,3 +109,11 @@ func TestANewSuspendedServiceBindsOnlyItsClientsVM(t *testing.T) {
 		b.expect(c.blocked, c.problem)
 	}
 }
+
+func TestATransferWaitsForAnOlderNode(t *testing.T) {
+	b := newShop(t)
+	b.f.Set(func() { b.f.Peers["n1"].Answers = nil })
+	b.cronWithOwners("ann")
+	b.cronWithOwners("bob")
+	b.wantOwners("ann - -", "its node has not said")
+}

@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // newShop returns a fleet with the VMs a, b and c, which have no owners.
@@ -26,6 +28,8 @@ func newShop(t testing.TB) *bed {
 		t.Fatal(err)
 	}
 	b.api = s.Handler()
+	topic, answer := syncstate.AskPlatformOwners.By(func(context.Context, []string) *[]string { return &[]string{} })
+	b.f.Set(func() { b.f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
 	b.f.Apply(fsm.CreateToken{Name: "shop", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte("shop-token"))})
 	for _, id := range []string{"a", "b", "c"} {
 		b.create(id)

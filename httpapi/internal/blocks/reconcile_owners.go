@@ -90,8 +90,12 @@ func (r *reconcileRun) askPlatforms() {
 		if report == nil {
 			continue
 		}
+		owned := syncstate.AskPlatformOwners.Answer(report)
+		if owned == nil { // an older node does not know the question
+			continue
+		}
 		r.refusals[id] = ""
-		if owned := syncstate.AskPlatformOwners.Answer(report); owned != nil && slices.Contains(*owned, id) {
+		if slices.Contains(*owned, id) {
 			r.refusals[id] = "the platform names its owner; change the VM's pool, tag or project"
 		}
 	}
