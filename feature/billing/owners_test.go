@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
@@ -116,4 +117,16 @@ func TestATransferWaitsForAnOlderNode(t *testing.T) {
 	b.cronWithOwners("ann")
 	b.cronWithOwners("bob")
 	b.wantOwners("ann - -", "its node has not said")
+}
+
+func TestNeitherTheFirstReportNorARebindIsANewOrder(t *testing.T) {
+	b := newShop(t)
+	b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "ann"})
+	b.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: fsm.ReasonAbuse})
+	b.create("a")
+	b.cronWithOwners("42")
+	b.expect("a", "")
+	b.want(http.StatusNoContent, "", http.MethodPost, servicesPath+"/1/rebind", apitest.Tokens()["staff"], "")
+	b.cronWithOwners("42")
+	b.expect("a", "")
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
@@ -82,6 +83,16 @@ func (p *planner) provesOwner(s *service) bool {
 		return false
 	}
 	// Another owner frees the VM from the earlier one's blocks. A service that has named the id all along does not show a new customer.
-	isNew := s.stored.Name != s.Name || s.stored.AwaitsVM(earlier.Since)
-	return isNew && platform.Of(earlier.Owner) == ""
+	return p.isNewOrder(s, earlier.Since) && platform.Of(earlier.Owner) == ""
+}
+
+// isNewOrder reports whether a service is known to have got its VM field for the VM that has appeared at a time.
+func (p *planner) isNewOrder(s *service, appeared time.Time) bool {
+	switch {
+	case s.object == nil: // the first complete report has services of any age
+		return !p.report.Complete || !p.State.QueriedAt.IsZero()
+	case s.stored.Name == "": // its field was empty, or staff have unbound it
+		return s.stored.PreviousVM == "" && s.stored.AwaitsVM(appeared)
+	}
+	return s.stored.Name != s.Name || s.stored.AwaitsVM(appeared)
 }
