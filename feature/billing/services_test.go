@@ -348,3 +348,21 @@ func BenchmarkReconcile(bench *testing.B) {
 		})
 	}
 }
+
+// An order waits for VM a, and staff have declined b. VM c is a reinstallation, whose id was reused long before.
+func TestASuspensionSparesTheNextCustomer(t *testing.T) {
+	b := newShop(t)
+	b.f.Apply(fsm.ReplaceVM{ID: "c"})
+	b.f.RunVM("c", "c", "n1")
+	b.f.Apply(fsm.DeclareVM{ID: "b", Owner: "client-2"})
+	b.later(2 * time.Hour)
+	b.cron("1/a/active", "2/b/active", "3/c/active")
+	b.remove("a")
+	b.report(b.now, false, "4/a/active")
+	for _, id := range []string{"a", "b", "c"} {
+		b.create(id)
+	}
+	b.f.Apply(fsm.ReplaceVM{ID: "b"})
+	b.report(b.now, false, "1/a/suspended", "2/b/suspended", "3/c/suspended")
+	b.expect("c", "")
+}

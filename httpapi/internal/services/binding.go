@@ -264,7 +264,7 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 		since, inTime = vm.Predecessor.Since, retention.ReplacedQuickly(vm.Predecessor)
 	}
 	switch {
-	case s.stored.Match == syncstate.Reassigned:
+	case s.stored.Match == syncstate.Reassigned, s.State == syncstate.Suspended && p.hasNextCustomer(s, vm, since):
 		return since, false
 	case s.VM == "": // its node may have joined the fleet only now
 		return since, s.State == syncstate.Active
@@ -277,6 +277,17 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 		}
 	}
 	return since, false
+}
+
+// hasNextCustomer reports whether a newer VM, which is known since a time, was found to be another customer's, or an order waits for it.
+func (p *planner) hasNextCustomer(s *service, vm *fsm.VM, since time.Time) bool {
+	for _, other := range syncstate.ServicesOf(p.View, s.Name) {
+		if other != s.stored && other.Name == s.Name && other.AwaitsVM(since) {
+			return true
+		}
+	}
+	// An older IDReusedAt is from before the service's own VM: it survives a reinstallation.
+	return vm.ID == s.VM && vm.Life != s.Life && since.Sub(vm.IDReusedAt) < retention.MaxInstallTime
 }
 
 // awaitClaims leaves a service without the newer VM that it names. A suspension of a likely reinstallation can't wait, so it blocks the VM
