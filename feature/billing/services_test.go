@@ -366,3 +366,23 @@ func TestASuspensionSparesTheNextCustomer(t *testing.T) {
 	b.report(b.now, false, "1/a/suspended", "2/b/suspended", "3/c/suspended")
 	b.expect("c", "")
 }
+
+func TestAFailedSuspensionOfAReinstalledVMIsRepeated(t *testing.T) {
+	b := newShop(t)
+	b.cron("1/a/active")
+	b.create("a")
+	failBlocks := func(c fsm.Command) error {
+		batch, _ := c.Op.(fsm.Batch)
+		if slices.ContainsFunc(batch.Ops, func(op fsm.Op) bool { _, adds := op.(fsm.AddBlock); return adds }) {
+			return context.DeadlineExceeded
+		}
+		return nil
+	}
+	b.f.Set(func() { b.f.FailWith = failBlocks })
+	b.call(http.MethodPost, servicesPath+"?by=id&queried_at="+b.now.UTC().Format(time.RFC3339Nano), "shop-token",
+		`{"id":"1","vm":"a","state":"suspended"}`)
+	b.expect("", "")
+	b.f.Set(func() { b.f.FailWith = nil })
+	b.cron("1/a/suspended")
+	b.expect("a", "")
+}

@@ -41,10 +41,8 @@ func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 		return nil
 	}
 	r.ownerRounds++
-	for some := range slices.Chunk(ops, servicesPerEntry) {
-		if _, err := r.write(state, some); err != nil {
-			return err
-		}
+	if err := r.writeChunks(state, ops); err != nil {
+		return err
 	}
 	return errOvertaken
 }

@@ -56,7 +56,16 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		return err
 	}
 	if lines := state.Remember(changes.lines); len(lines) > 0 {
-		if _, err := r.write(state, lines); !errors.Is(err, errOvertaken) { // the request that came between stores them
+		if _, err := r.write(state, lines); err != nil && !errors.Is(err, errOvertaken) { // the request that came between stores them
+			return err
+		}
+	}
+	return r.writeChunks(state, r.plan.Deferred)
+}
+
+func (r *reconcileRun) writeChunks(state *syncstate.State, ops []fsm.Op) error {
+	for some := range slices.Chunk(ops, servicesPerEntry) {
+		if _, err := r.write(state, some); err != nil {
 			return err
 		}
 	}
@@ -95,10 +104,8 @@ func (r *reconcileRun) planBlocks(changes *syncPlan) {
 
 // storeServices writes the services that have changed. A complete report also stores its time and its problems.
 func (r *reconcileRun) storeServices(state *syncstate.State) error {
-	for ops := range slices.Chunk(r.plan.Store, servicesPerEntry) {
-		if _, err := r.write(state, ops); err != nil {
-			return err
-		}
+	if err := r.writeChunks(state, r.plan.Store); err != nil {
+		return err
 	}
 	if !r.report.Complete || r.plan.Outdated && len(r.plan.Warnings) == 0 {
 		return nil

@@ -35,6 +35,7 @@ type Fleet struct {
 type Plan struct {
 	Owners   []OwnerChange // if any of these is made, the rest of the plan is out of date
 	Store    []fsm.Op      // changes of the stored services
+	Deferred []fsm.Op      // the same, but to be made after the blocks
 	Debtors  []Debtor
 	Lift     []*fsm.Block
 	Results  []ServiceResult // in the order of the report
@@ -183,6 +184,8 @@ func (p *planner) finish() {
 		}
 		switch {
 		case s.object == nil && (!s.current || p.report.Complete && s.State == syncstate.Ended && s.vm == nil):
+		case s.provisional && s.stored.State == syncstate.Active: // once it is suspended, only its block shows the reinstallation
+			p.plan.Deferred = append(p.plan.Deferred, p.State.PutService(s.Service))
 		case s.Service != s.stored:
 			p.plan.Store = append(p.plan.Store, p.State.PutService(s.Service))
 		case p.report.Complete && s.State == syncstate.Ended && s.vm == nil && p.mayForget(s):
