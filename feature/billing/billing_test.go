@@ -23,6 +23,8 @@ type bed struct {
 	f   *apitest.Fleet
 	api http.Handler
 	now time.Time // by the node's clock
+
+	setOwners bool // for report
 }
 
 func newBed(t *testing.T, accounts int, past httpapi.Past) *bed {

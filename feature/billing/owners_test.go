@@ -130,3 +130,35 @@ func TestNeitherTheFirstReportNorARebindIsANewOrder(t *testing.T) {
 	b.cronWithOwners("42")
 	b.expect("a", "")
 }
+
+func TestAVMPassesToTheNextServiceOnceItsOwnerHasLeft(t *testing.T) {
+	for name, c := range map[string]struct {
+		services        []string
+		abusive         bool
+		owners, problem string
+	}{
+		"ended":      {[]string{"1/a/ended"}, false, "client-2 - -", ""},
+		"typo":       {[]string{"1/b/active"}, false, "client-2 client-1 -", ""},
+		"live":       {[]string{"1/a/suspended"}, false, "client-1 - -", ""},
+		"unmanaged":  {[]string{"1/a/unmanaged"}, false, "client-1 - -", ""},
+		"abuser":     {[]string{"1/a/ended"}, true, "client-1 - -", "blocked for another reason"},
+		"two claims": {[]string{"1/a/ended", "3/a/active"}, false, "client-1 - -", "several services"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newShop(t)
+			b.setOwners = true
+			b.cron("1/a/active")
+			if c.abusive {
+				b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "client-1"}, Reason: fsm.ReasonAbuse})
+			}
+			for _, gap := range []time.Duration{0, time.Minute, 10 * time.Minute} {
+				if vm, _ := b.f.View().VM("a"); vm.Sale != nil {
+					t.Fatal("the VM is sold to a fresh order")
+				}
+				b.later(gap)
+				b.cron(append(c.services, "2/a/active")...)
+			}
+			b.wantOwners(c.owners, c.problem)
+		})
+	}
+}

@@ -66,6 +66,7 @@ func (b *bed) report(at time.Time, complete bool, services ...string) {
 		body.WriteString(s + "\r\n")
 	}
 	query := fmt.Sprintf("?by=id&keep_debtors_blocked=true&complete=%t&queried_at=%s", complete, at.UTC().Format(time.RFC3339Nano))
+	query += fmt.Sprint("&set_owners=", b.setOwners)
 	b.want(http.StatusOK, "", http.MethodPost, servicesPath+query, "shop-token", "\ufeff"+body.String())
 }
 

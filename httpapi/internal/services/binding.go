@@ -173,6 +173,7 @@ func (p *planner) bindNew(s *service, earlier *fsm.VM) {
 		s.fail(syncstate.Unmatched, "VM %s is gone", named[0].ID)
 	case ownedByOther(named[0], client):
 		s.fail(syncstate.Unmatched, otherOwner, named[0].ID, named[0].Owner, client)
+		s.wanted = named[0]
 	case p.needsOwner(s, name, named[0]):
 		s.failPrivate(name, named[0])
 	case p.mayPredate(s, named[0]):
@@ -231,6 +232,7 @@ func (p *planner) rebind(s *service) {
 		s.Match = syncstate.Reassigned
 	case ownedByOther(named[0], s.Client):
 		s.fail(syncstate.Unmatched, otherOwner, named[0].ID, named[0].Owner, s.Client)
+		s.wanted = named[0]
 	case p.needsOwner(s, s.Name, named[0]):
 		s.failPrivate(s.Name, named[0])
 	default:

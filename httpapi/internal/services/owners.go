@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
@@ -20,7 +21,7 @@ type OwnerChange struct {
 	Refusal string // why the change can't be made, or ""
 }
 
-// IsTransfer reports whether the change takes the VM from the service's former client.
+// IsTransfer reports whether the change takes the VM from another client.
 func (c *OwnerChange) IsTransfer() bool { return c.VM.ConfirmedOwner() != "" }
 
 // Op returns the op that makes the change.
@@ -39,7 +40,7 @@ func (p *planner) clientOf(s *service) string {
 	return cmp.Or(s.line.Client, s.Client)
 }
 
-// decideOwners finds the bound VMs that lack an owner, or whose service has moved to another client.
+// decideOwners finds the bound VMs that lack an owner, and the VMs that have passed to another client.
 func (p *planner) decideOwners() {
 	var transfers []OwnerChange
 	live := 0
@@ -59,6 +60,7 @@ func (p *planner) decideOwners() {
 	if !p.report.Complete { // a transfer needs an answer of the VM's node, for which no payment should wait
 		return
 	}
+	transfers = append(transfers, p.takeovers()...)
 	for _, c := range transfers {
 		switch {
 		case !p.report.SetOwners:
@@ -68,6 +70,48 @@ func (p *planner) decideOwners() {
 		}
 		p.plan.Owners = append(p.plan.Owners, c)
 	}
+}
+
+// takeovers returns the transfers of VMs that their owner's service has left, and that another client's service names.
+func (p *planner) takeovers() (changes []OwnerChange) {
+	claims := map[string]int{}
+	for _, s := range p.services {
+		if s.wanted == nil || s.wanted.State == fsm.VMGone || s.State == syncstate.Ended {
+			continue
+		}
+		claims[s.wanted.ID]++
+		// A fresh order may mean the next VM with this id, which the hypervisor has not listed yet.
+		if p.Now.Sub(s.LostAt) < retention.ClaimTime || p.rival(s, s.wanted) != nil || !p.ownerHasLeft(s.wanted) {
+			continue
+		}
+		c := OwnerChange{Result: s.result, VM: s.wanted, Client: s.Client}
+		if !syncstate.Identifies(p.View, s.line.VM, s.wanted) {
+			c.Refusal = "the service has neither its id nor its public address; change the owner with palisade vm set"
+		}
+		changes = append(changes, c)
+	}
+	for i := range changes {
+		if claims[changes[i].VM.ID] > 1 {
+			changes[i].Refusal = "several services name it; end or correct the wrong ones"
+		}
+	}
+	return changes
+}
+
+// ownerHasLeft reports whether a VM's owner had services for it, and all have ended or are bound to other VMs now.
+func (p *planner) ownerHasLeft(vm *fsm.VM) (left bool) {
+	for _, s := range syncstate.ServicesOf(p.View, vm.ID) {
+		switch {
+		case s.Client != vm.Owner:
+		case s.VM != "" && s.VM != vm.ID:
+			left = left || s.PreviousVM == vm.ID && s.PreviousLife == vm.Life
+		case s.State != syncstate.Ended:
+			return false
+		case s.VM == vm.ID && s.WasBoundTo(vm):
+			left = true
+		}
+	}
+	return left
 }
 
 // provesOwner reports whether a service's binding is enough to give its VM an owner.

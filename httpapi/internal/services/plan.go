@@ -63,6 +63,7 @@ type service struct {
 	// current is true if the line is valid and has the newest state. Only such services are bound and blocked.
 	current bool
 	vm      *fsm.VM // the VM to which it is bound, nil if that VM's life has ended
+	wanted  *fsm.VM // the VM to which it would be bound, if another account did not own it
 	problem string
 	// provisional is true if vm is blocked for the service, but not bound to it yet.
 	provisional bool
