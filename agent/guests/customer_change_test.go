@@ -202,7 +202,7 @@ func TestAPublicAddressFreesAReusedIDButANameDoesNot(t *testing.T) {
 			next := machine(reusedID, "", 2)
 			next.NICs[0].Addresses = []netip.Addr{netip.MustParseAddr("203.0.113.7")}
 			s.start(next)
-			s.by = by
+			s.by, s.setOwners = by, s.setOwners && by != "name"
 			s.order("bob", name)
 			if cutOff := s.cutOff(reusedID); cutOff != (by == "name") {
 				s.t.Errorf("by %s: cut off %t", by, cutOff)
