@@ -98,7 +98,7 @@ func TestFleetGrowsByJoining(t *testing.T) {
 	f.await("everybody alive by gossip", func() bool {
 		for _, n := range f.nodes {
 			for _, m := range n.c.Members() {
-				if !m.Alive {
+				if !m.Self && !n.c.gossip.Alive(m.ID) {
 					return false
 				}
 			}

@@ -42,6 +42,10 @@ type peerState struct {
 	gone     time.Time // when gossip last lost the member, or its port last refused a call
 	refused  time.Time // when the last failed call was refused; zero if it failed otherwise
 	checking bool      // a call of recheck is under way
+	// unchecked is true from when gossip loses the member until a call to it ends. Gossip also loses members that are only busy.
+	unchecked bool
+	// oneWay is true if the member calls this node, but calls to it time out. If it counted as alive, every request would wait for it.
+	oneWay bool
 
 	sample    time.Duration // the latest round-trip time
 	roundTrip time.Duration // the lower of the last two samples, because a busy node answers late now and then
@@ -76,7 +80,7 @@ func (l *liveness) tidy() {
 }
 
 func (l *liveness) noteGone(id string) {
-	l.update(id, func(s *peerState) { s.gone = time.Now() })
+	l.update(id, func(s *peerState) { s.gone, s.unchecked = time.Now(), true })
 	loop.Wake(l.wake)
 }
 
@@ -94,7 +98,7 @@ func (l *liveness) alive(id string) bool {
 		return true
 	}
 	s, heard := l.state(id), l.c.heard.Last(id)
-	return time.Since(heard) < contactLifetime && heard.After(s.gone)
+	return time.Since(heard) < contactLifetime && heard.After(s.gone) && !s.oneWay
 }
 
 // describe fills in what is known about the contact with a member.
@@ -106,7 +110,9 @@ func (l *liveness) describe(m *fsm.Member) {
 	s := l.state(m.ID)
 	m.LastHeard, m.Alive, m.RoundTrip = l.c.heard.Last(m.ID), l.alive(m.ID), s.roundTrip
 	m.Refused = s.refused.After(m.LastHeard)
-	m.Awaited = !m.Alive && m.LastHeard.IsZero() && time.Since(l.c.heard.Since(m.ID)) < contactLifetime
+	isNew := m.LastHeard.IsZero() && time.Since(l.c.heard.Since(m.ID)) < contactLifetime
+	justLost := s.unchecked && !m.Refused && time.Since(s.gone) < wan.Timeout(recheckEvery, s.roundTrip)
+	m.Awaited = !m.Alive && (isNew || justLost)
 }
 
 // farthest implements wan.Distance.
@@ -148,14 +154,19 @@ func (l *liveness) recheck(ctx context.Context) {
 				continue
 			}
 			l.update(id, func(s *peerState) { s.checking = true })
-			calls.Go(func() {
-				defer l.update(id, func(s *peerState) { s.checking = false })
-				ctx, cancel := context.WithTimeout(ctx, wan.CallTimeout)
-				defer cancel()
-				_, _ = peer.Hello.Call(ctx, l.c.rpc, id, &peerpb.HelloRequest{Node: l.c.id}) // observedCaller records the outcome
-			})
+			calls.Go(func() { l.check(ctx, id) })
 		}
 	}
+}
+
+func (l *liveness) check(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(ctx, wan.CallTimeout)
+	defer cancel()
+	wasAlive, began := l.alive(id), time.Now()
+	_, err := peer.Hello.Call(ctx, l.c.rpc, id, &peerpb.HelloRequest{Node: l.c.id}) // observedCaller records an answer or a refusal
+	// A partition that begins or heals during the call must not count, so the member has to be heard both before it and well into it.
+	oneWay := err != nil && wasAlive && l.c.heard.Last(id).Sub(began) > recheckEvery/2
+	l.update(id, func(s *peerState) { s.checking, s.unchecked, s.oneWay = false, false, s.oneWay || oneWay })
 }
 
 // observedCaller reports the outcome of each call to liveness.
@@ -169,6 +180,7 @@ func (o observedCaller) Call(ctx context.Context, id, verb string, req, resp pro
 	switch {
 	case err == nil:
 		o.live.c.heard.Note(id)
+		o.live.update(id, func(s *peerState) { s.oneWay = false })
 	case errors.Is(err, syscall.ECONNREFUSED):
 		o.live.update(id, func(s *peerState) { s.gone, s.refused = time.Now(), time.Now() })
 	case !errors.Is(err, context.Canceled): // the whole machine may be off by now

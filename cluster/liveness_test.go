@@ -32,6 +32,7 @@ func TestDirectContactKeepsAMemberAlive(t *testing.T) {
 		expect := func(after time.Duration, alive bool, when string) {
 			t.Helper()
 			time.Sleep(after) // virtual
+			synctest.Wait()
 			m, named := observer.Members()[2], observer.Health().WithoutGossip
 			if m.Alive != alive || m.Awaited || strings.Contains(named, memPeer(3).Gossip) != alive {
 				t.Errorf("%s: %+v; without gossip: %q", when, m, named)
@@ -47,6 +48,38 @@ func TestDirectContactKeepsAMemberAlive(t *testing.T) {
 		expect(2*recheckEvery, true, "after the partition")
 		f.nodes[2].stop()
 		expect(0, false, "after an orderly leave")
+		f.stopVirtual()
+	})
+}
+
+func TestAMemberThatCannotBeCalledHoldsUpNoRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, net := memFleet(t, 3)
+		f.start().ready()
+		observer := f.nodes[1].c
+		dropCallsTo := func(id string) {
+			net.mu.Lock()
+			defer net.mu.Unlock()
+			net.silent = id
+		}
+		dropCallsTo("n3")
+		net.noGossip.Store(true)
+		observer.live.noteGone("n3")
+		if m := observer.Members()[2]; m.Alive || !m.Awaited {
+			t.Errorf("before gossip's verdict is checked: %+v", m)
+		}
+		for range 2 * contactLifetime / recheckEvery {
+			time.Sleep(recheckEvery) // virtual
+			observer.heard.Note("n3")
+		}
+		if m := observer.Members()[2]; m.Alive || m.Awaited {
+			t.Errorf("while it only calls out: %+v", m)
+		}
+		dropCallsTo("")
+		time.Sleep(contactLifetime) // virtual
+		if m := observer.Members()[2]; !m.Alive {
+			t.Errorf("once it answers: %+v", m)
+		}
 		f.stopVirtual()
 	})
 }

@@ -48,7 +48,7 @@ func TestFormAndProposeAnywhere(t *testing.T) {
 	f.await("all peers alive by gossip", func() bool {
 		for _, n := range f.nodes {
 			for _, m := range n.c.Members() {
-				if !m.Alive || m.LastHeard.IsZero() {
+				if !m.Self && !n.c.gossip.Alive(m.ID) || m.LastHeard.IsZero() {
 					return false
 				}
 			}

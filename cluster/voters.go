@@ -39,7 +39,7 @@ type voterManager struct {
 	r           *running
 	entrusted   map[string]bool      // voters that have the seal key
 	skipUntil   map[string]time.Time // until when a node is not considered
-	failedCalls map[string]int       // failed calls in a row to nodes that are alive by gossip
+	failedCalls map[string]int       // failed calls in a row to nodes that count as alive
 	staged      map[string]time.Time // since when a node is staged
 	leaving     time.Time            // since when this leader is to hand over
 }

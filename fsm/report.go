@@ -88,7 +88,7 @@ type Member struct {
 	Voter     bool
 	Leader    bool
 	Alive     bool      // by gossip, or by recent direct contact
-	Awaited   bool      // never heard, but this node has just started or the member has just joined: too early to call it dead
+	Awaited   bool      // not alive, but too early to call it dead: it is new to this node, or gossip has only just lost it
 	LastHeard time.Time // this node's clock; zero if never
 	Self      bool
 

@@ -14,7 +14,7 @@ const peerLagLimit = 35 * time.Second
 // peerLags has, by node, how long the leader has waited for a report with its own log index.
 type peerLags map[string]lag
 
-// peersBehind names the nodes that are alive by gossip but make no progress. The leader reports them, because whatever keeps the log from
+// peersBehind names the nodes that are alive but make no progress. The leader reports them, because whatever keeps the log from
 // a node often keeps the node's own problems from being seen.
 func (v *Vitals) peersBehind(now time.Time, known *peerLags) string {
 	previous, members := *known, v.Members()

@@ -317,7 +317,7 @@ type GuardRequest struct {
 // Counts are sizes of the state.
 type Counts struct {
 	Nodes         int `json:"nodes"`
-	Alive         int `json:"alive" doc:"Members alive by gossip"`
+	Alive         int `json:"alive" doc:"Members alive by gossip or by recent direct contact"`
 	VMs           int `json:"vms"`
 	LostVMs       int `json:"lost_vms" doc:"VMs that were last seen on a node that was retired since"`
 	Blocks        int `json:"blocks" doc:"Blocks in any state, including those that are over and still stored"`
