@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/wan"
 )
 
 const (
@@ -142,11 +143,19 @@ func (h *health) check(ctx context.Context, wg *sync.WaitGroup, pause time.Durat
 // connections to the port of its agent. A kernel that does neither is dead or can't be reached.
 func (m *mover) answers(ctx context.Context, home *fsm.Node) bool {
 	began := time.Now()
-	ok := lives(ctx, home.Address, m.node.Distance.Dial(homeTimeout))
+	ok := lives(ctx, home.Address, m.distanceTo(home.ID).Dial(homeTimeout))
 	if ok {
 		m.setDelay(home.ID, time.Since(began))
 	}
 	return ok
+}
+
+// distanceTo returns the distance to a home node if it is known, so that a distant site does not delay a takeover between neighbours.
+func (m *mover) distanceTo(node string) wan.Distance {
+	if delay := m.delay(node); delay > 0 {
+		return func() time.Duration { return delay }
+	}
+	return m.node.Distance
 }
 
 // inSegment returns false if the home node of a link says that it has lost the segment.
