@@ -70,7 +70,7 @@ func sample(rt route) request {
 		q.body = `{"note":"x"}`
 	case "put-settings":
 		q.body = `{"max_vms":10,"max_addresses":256,"redirect":{"title":"","text":"","link":""}}`
-	case "put-vm":
+	case "put-vm", "patch-vm":
 		q.body = `{"owner":"alice"}`
 	case "rotate-token":
 		q.body = `{}`

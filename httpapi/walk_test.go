@@ -33,7 +33,7 @@ func mayUse() map[string]string {
 		"unblock-block": write + billed, "undo-block": write + billed, "resume-block": write,
 		"get-restriction": read + billed,
 		"list-vms":        read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
-		"put-vm": write + billed, "forget-vm": write, "put-account": write + billed,
+		"put-vm": write + billed, "patch-vm": write + billed, "forget-vm": write, "put-account": write + billed,
 		"search": read + billed, "search-text": read + billed, "drops": read, "block-drops": read + billed, "vm-drops": read + billed,
 		"parse-time": read + billed,
 		"overview":   read, "schedule": read, "list-nodes": read, "get-node": read, "explain": read, "events": read + billed,
