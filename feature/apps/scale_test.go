@@ -22,7 +22,8 @@ import (
 func withApps(t testing.TB, n int) *bed {
 	const appsPerBack = 25
 	b := newBed(t)
-	b.skipToNextMonth()              // the ledgers must stay those of the current month
+	b.skipToNextMonth() // the ledgers must stay those of the current month
+	b.Later(b.ahead)
 	b.Set(func() { b.Screen = nil }) // it would choose other tenures
 	defer b.Set(func() { b.Screen = b.screen })
 	put := func(op fsm.Op) {
