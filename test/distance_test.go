@@ -36,7 +36,11 @@ func TestSlowAFleetWithADistantVoter(t *testing.T) {
 		t.Errorf("node ls lacks the zone or the round-trip time: %v\n%s", err, out)
 	}
 	t.Run("a near node leads", func(t *testing.T) { l.blocksAtADistance(t, "node-3") })
-	l.assignRole(t, "node-3", roleLeader)
+	l.Eventually(t, "the far node leads", func() error {
+		l.assignRole(t, "node-3", roleLeader)
+		_, leader := l.follower(t)
+		return errorUnless(leader == "node-3", leader+" leads")
+	})
 	t.Run("the far node leads", func(t *testing.T) { l.blocksAtADistance(t, "node-1") })
 
 	f := l.Flows(t)
@@ -52,7 +56,6 @@ func TestSlowAFleetWithADistantVoter(t *testing.T) {
 // TestReleaseADistantFleetAfterIdling has the longest supported distance, and a non-voter. After idle connections have closed, the first
 // status of each node must be right.
 func TestReleaseADistantFleetAfterIdling(t *testing.T) {
-	t.Parallel()
 	const idleTime = 130 * time.Second // longer than connections stay open, and than a reading of the clocks is trusted
 	l := distantLab(t, 4, wan.MaxRoundTrip)
 	for _, leader := range []string{"node-1", "node-3"} {
