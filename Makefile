@@ -17,7 +17,7 @@ go:
 
 build: go ## build bin/palisade (a static binary; needs only Go)
 	@mkdir -p $(BIN)
-	@GOGC=400 deploy/compile.sh "$(BIN)/palisade (about 1,000 packages)" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
+	@GOGC=400 deploy/compile.sh "$(BIN)/palisade (about 800 packages)" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
 
 build-race:
 	@CGO_ENABLED=1 deploy/compile.sh $(BIN)/palisade-race $(GO) build -v -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
