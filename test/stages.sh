@@ -29,7 +29,7 @@ smoke_tests+='|RoomsImportOnlyWhatTheyMay|ThirdPartyTypesStayWithTheirAdapter|Th
 
 # Otherwise, the beginning of a test's name says its tier.
 # The timeout is only for tests that hang. It is long, because it includes the wait for slots.
-isolated() { gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=60m "$@"; }
+isolated() { gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=2h "$@"; }
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
 slower() { isolated -run=^TestSlow "$@"; }
 for_release() { isolated -run=^TestRelease "$@"; }
