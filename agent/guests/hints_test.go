@@ -184,8 +184,8 @@ func (b *hintBed) dropsAddress(held *fsm.Block) bool {
 	return slices.ContainsFunc(c.ElementsOf(held.ID), func(e enforce.Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
 }
 
-// TestABlockDropsNoHintBeforeTheUpgrade: a block of a VM does not drop the address of its hint. That may be the victim's, even if the registry does not
-// know it.
+// TestABlockDropsNoHintBeforeTheUpgrade: a block of a VM does not drop the address of its hint. That may be the victim's, even if the
+// registry does not know it.
 func TestABlockDropsNoHintBeforeTheUpgrade(t *testing.T) {
 	b := newHintBed(t, suspect("mallory", 1, contested), suspect("victim", 2, ""))
 	b.state.Format = lastFormatWithoutAssignments

@@ -59,7 +59,7 @@ func TestOneReportCannotGatherVMsInABlockedAccount(t *testing.T) {
 	b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid})
 	b.later(2 * time.Hour)
 	b.cronWithOwners("ann", "ann", "ann")
-	b.wantOwners("ann ann cy", "palisade account limit")
+	b.wantOwners("ann ann cy", "palisade account limit") //nolint:dupword // one owner for each VM
 }
 
 func TestAChangedAccountPrefixSellsNoVM(t *testing.T) {

@@ -155,7 +155,6 @@ func (s *station) open(at netip.AddrPort) (udpSocket, error) {
 // receive empties the buffers of all sockets.
 func (s *station) receive() {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, conn := range s.sockets {
 		var err error
 		if s.heard, err = conn.appendReceived(s.heard); err != nil {
@@ -163,6 +162,7 @@ func (s *station) receive() {
 			os.Exit(1)
 		}
 	}
+	s.mu.Unlock()
 }
 
 func (s *station) tally() probe.Tally {
