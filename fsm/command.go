@@ -132,7 +132,12 @@ type ForgetVM struct {
 	// Archive leaves the VM's identity and owner in the archive, so that Reuse can tell whose the blocks are. It deletes Settings, which
 	// would otherwise stay with the archived VM.
 	Archive  bool        `pb:"3,since=14"`
-	Settings []ObjectRef `pb:"4,since=14"`
+	Settings *ObjectRefs `pb:"4,since=14"` // a pointer, because programs may compare a ForgetVM with ==
+}
+
+// ObjectRefs is a list of objects.
+type ObjectRefs struct {
+	Refs []ObjectRef `pb:"1"`
 }
 
 // PutAccount replaces the settings of an account. DoNotBlockUntil also moves the start of its pending blocks of ReasonUnpaid. An account

@@ -27,9 +27,11 @@ func (op ArchiveVM) apply(a *applier) Result {
 }
 
 // archiveIdentity stores what identifies a VM that was just removed, and deletes its settings.
-func (a *applier) archiveIdentity(old *VM, settings []ObjectRef) {
-	for _, ref := range settings {
-		DeleteObject{Kind: ref.Kind, ID: ref.ID}.apply(a)
+func (a *applier) archiveIdentity(old *VM, settings *ObjectRefs) {
+	if settings != nil {
+		for _, ref := range settings.Refs {
+			DeleteObject{Kind: ref.Kind, ID: ref.ID}.apply(a)
+		}
 	}
 	vm := &VM{
 		ID: old.ID, Name: old.Name, Kind: old.Kind, Fingerprint: old.Fingerprint, LastMACs: old.MACs(), Node: old.Node, Epoch: old.Epoch,

@@ -268,7 +268,7 @@ func (s *Resource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.Delete
 			first.Replayed = true
 			return &api.DeletedOutput{WriteHeaders: api.Wrote(first, 0)}, nil
 		}
-		op.Archive, op.Settings = true, objects.OfLife(v, id)
+		op.Archive, op.Settings = true, &fsm.ObjectRefs{Refs: objects.OfLife(v, id)}
 	}
 	return s.Remove(ctx, in.WriteInput, in.MatchInput, api.Fields{"id": api.At("path.id", in.ID)},
 		func(rev uint64) fsm.Op { op.IfRevision = rev; return op })
