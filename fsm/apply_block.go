@@ -228,15 +228,4 @@ func (a *applier) changeBlock(old, block *Block, event EventType) *Block {
 	return block
 }
 
-// forgetOver removes the blocks that ended longest ago, until at most limits.over are left.
-func (a *applier) forgetOver() {
-	for a.over.n > a.limits.over {
-		b, _ := a.over.first()
-		a.unindexBlock(b)
-		a.blocks.remove(numberKey(blockNumber(b)))
-		a.sum.subtract(a.digest(b))
-		a.emit(Event{Type: EventBlockForgotten, Block: b})
-	}
-}
-
 func equalBlocks(a, b *Block) bool { return reflect.DeepEqual(a, b) }

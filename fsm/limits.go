@@ -18,7 +18,7 @@ const (
 	// An IPv4 /8 is the widest registry allocation; an IPv6 /16 is wider than any.
 	MinPrefixBits4 = 8
 	MinPrefixBits6 = 16
-	// RetainedResults limits the replicated idempotency results (oldest forgotten first).
+	// RetainedResults limits the replicated idempotency results (bans and the oldest are forgotten first).
 	RetainedResults = 65_536
 	// RetainedItems limits the elements in all these results together, because the result of a bulk request has thousands. The newest result
 	// always stays.

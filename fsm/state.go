@@ -36,6 +36,7 @@ type state struct {
 	active    table[*Block]        // by target and number
 	pending   table[*Block]        // by target and number
 	over      table[*Block]        // by the log index at which the block ended, and by number
+	endedBans table[*Block]        // the bans in over, by the same key
 	due       table[*Block]        // by due time and number
 	guards    table[*Guard]        // by prefix, or VM
 	accounts  table[*Account]      // by id
@@ -90,13 +91,13 @@ func (s *state) freeze() {
 	}
 }
 
-func (s *state) tables() [33]anyTable {
+func (s *state) tables() [34]anyTable {
 	a := &s.access
 	return [...]anyTable{
 		&s.nodes, &s.vms, &s.names, &s.places, &s.owners, &s.hardware, &s.addresses,
 		&s.blocks, &s.active, &s.pending, &s.over, &s.due, &s.guards, &s.accounts, &s.lists, &s.contents, &s.uploads,
 		&s.joinTokens, &a.tokens, &a.tokenHashes, &a.users, &a.sessions, &a.secrets, &a.userSessions, &a.sessionEnds,
-		&s.objects, &s.results, &s.overridden, &s.objectChanges, &s.archived,
+		&s.objects, &s.results, &s.overridden, &s.objectChanges, &s.archived, &s.endedBans,
 		&s.exemptions.byID, &s.exemptions.bySubject, &s.exemptions.byList,
 	}
 }
@@ -212,6 +213,9 @@ func (a *applier) setBlock(old, block *Block) {
 	if lengths != nil && block.Target.Prefix.IsValid() {
 		lengths.add(block.Target.Prefix)
 	}
+	if block.State.Over() && block.IsBan() {
+		a.endedBans.put(key, block)
+	}
 	if block.Override != nil {
 		a.overridden.put(activeKey(block.Target, blockNumber(block)), block)
 	}
@@ -226,6 +230,9 @@ func (s *state) unindexBlock(b *Block) {
 	in.remove(key)
 	if lengths != nil && b.Target.Prefix.IsValid() {
 		lengths.remove(b.Target.Prefix)
+	}
+	if b.State.Over() && b.IsBan() {
+		s.endedBans.remove(key)
 	}
 	if b.Override != nil {
 		s.overridden.remove(activeKey(b.Target, blockNumber(b)))

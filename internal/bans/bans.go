@@ -4,21 +4,18 @@ package bans
 import (
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-const notePrefix = "ban: "
+const notePrefix = "ban: " // as fsm.Block.IsBan expects it
 
 // Note returns the note of the block for a ban with this name.
 func Note(name string) string { return notePrefix + name }
 
-// Is reports whether a block was made as a ban. An operator who rewrites its note turns it into an ordinary block.
-func Is(b *fsm.Block) bool {
-	return b.Target.Prefix.IsValid() && b.Reason == fsm.ReasonAttack && strings.HasPrefix(b.Note, notePrefix)
-}
+// Is reports whether a block was made as a ban.
+func Is(b *fsm.Block) bool { return b.IsBan() }
 
 // Inside returns why a prefix is not wholly outside the fleet, or "" if it is. The text names no VM, node or note, because callers with
 // the scope blocker read it.
