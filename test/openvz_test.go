@@ -23,22 +23,19 @@ import (
 	"github.com/palisade/palisade/internal/testutil/probe"
 )
 
-// container is a simulated OpenVZ container. It is a namespace behind a veth of its own, or behind the interface venet0, which all such
-// containers of a node share.
+// container is a simulated container of OpenVZ 9: a namespace behind a veth of its own, which is bridged or routed.
 type container struct {
-	ctid  int
-	venet bool
-	addr  string
+	ctid   int
+	routed bool
+	addr   string
 }
 
 func (c container) netns() string { return fmt.Sprintf("ct%d", c.ctid) }
 func (c container) end() probe.End {
 	return probe.End{Netns: c.netns(), Addr: netip.MustParseAddr(c.addr)}
 }
-func (c container) hostIf() string  { return fmt.Sprintf("veth%d.0", c.ctid) }
-func (c container) mac() string     { return fmt.Sprintf("00:18:51:00:00:%02x", c.ctid) }
-func hub(node string) string        { return "hub" + strings.TrimPrefix(node, "node-") }
-func hubAddr(node string) string    { return "10.91.9.20" + strings.TrimPrefix(node, "node-") }
+func (c container) hostIf() string  { return fmt.Sprintf("veth720000%02x", c.ctid) }
+func (c container) mac() string     { return fmt.Sprintf("c4:37:72:00:00:%02x", c.ctid) }
 func bridgeAddr(node string) string { return "10.90.0." + strings.TrimPrefix(node, "node-") }
 
 // openvz has two nodes whose agents read the output of a simulated vzlist or prlctl. node-1 runs the tool, and node-2 reads it from a
@@ -94,7 +91,7 @@ func (o *openvz) arguments() []string {
 	if o.tool == "prlctl" {
 		return []string{"list", "-a", "-i", "-j"}
 	}
-	return []string{"-a", "-j", "-o", "ctid,name,ip,status"}
+	return []string{"-a", "-j", "-o", "ctid,name,configured_ip,status"}
 }
 
 // id returns the id of a container in the fleet.
@@ -108,18 +105,18 @@ func (o *openvz) id(ctid int) string {
 // entry returns a container in the form of the tool's output.
 func (o *openvz) entry(c container, status string) map[string]any {
 	ips := []string{}
-	if c.venet {
-		ips = append(ips, c.addr)
+	if c.routed {
+		ips = append(ips, c.addr, c.addr)
 	}
 	if o.tool == "vzlist" {
-		return map[string]any{"ctid": c.ctid, "name": nil, "ip": ips, "status": status}
+		return map[string]any{"ctid": strconv.Itoa(c.ctid), "name": "-", "configured_ip": ips, "status": status}
 	}
-	device := map[string]any{"venet0": map[string]any{"enabled": true, "type": "routed", "ips": c.addr + " "}}
-	if !c.venet {
-		mac := strings.ToUpper(strings.ReplaceAll(c.mac(), ":", ""))
+	mac := strings.ToUpper(strings.ReplaceAll(c.mac(), ":", ""))
+	device := map[string]any{"venet0": map[string]any{"dev": c.hostIf(), "enabled": true, "type": "routed", "mac": mac, "ips": c.addr + " "}}
+	if !c.routed {
 		device = map[string]any{"net0": map[string]any{"enabled": true, "dev": c.hostIf(), "network": "Bridged", "mac": mac}}
 	}
-	return map[string]any{"ID": "{" + o.id(c.ctid) + "}", "Name": strconv.Itoa(c.ctid), "Type": "CT", "State": status, "Hardware": device}
+	return map[string]any{"ID": o.id(c.ctid), "Name": strconv.Itoa(c.ctid), "Type": "CT", "State": status, "Hardware": device}
 }
 
 // say changes the status of a container in the tool's output on a node ("": there is no such container any more), and touches the file that
@@ -156,10 +153,10 @@ func (o *openvz) put(path, text string) {
 	}
 }
 
-// prepare makes the simulated tool of a node and the other end of its venet0, and starts the agent with them.
+// prepare makes the simulated tool of a node, and starts the agent with it.
 func (o *openvz) prepare(node string) {
 	o.t.Helper()
-	dir, ns := o.dir(node), o.nodeNetns(node)
+	dir := o.dir(node)
 	if err := os.Mkdir(filepath.Join(dir, "conf"), 0o700); err != nil {
 		o.t.Fatal(err)
 	}
@@ -178,12 +175,6 @@ func (o *openvz) prepare(node string) {
 		o.serve(socket, filepath.Join(dir, "list.json"))
 		source = fmt.Sprintf("socket = %q", socket)
 	}
-	o.netns(hub(node))
-	o.ip(ns, "link add venet0 type veth peer name trunk netns "+hub(node), "link set venet0 up", "route add "+hubAddr(node)+"/32 dev venet0")
-	o.ip(hub(node), "link set trunk up", "addr add "+hubAddr(node)+"/32 dev trunk", "route add default via "+
-		bridgeAddr(node)+" dev trunk onlink")
-	o.run("ip", "netns", "exec", hub(node), "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
-
 	o.reconfigure(o.t, node, "driver = \"static\"\n",
 		fmt.Sprintf("driver = [\"static\", \"openvz\"]\ntrigger = %q\n[inventory.openvz]\n%s\nconf_dir = %q\ninterval = \"1h\"\n",
 			filepath.Join(dir, "look"), source, filepath.Join(dir, "conf")))
@@ -218,11 +209,10 @@ func (o *openvz) create(node string, c container) {
 	o.t.Helper()
 	o.cts[c.ctid] = c
 	o.netns(c.netns())
-	if c.venet {
-		o.ip(hub(node), fmt.Sprintf("link add %s type veth peer name eth0 netns %s", c.hostIf(), c.netns()))
+	o.ip(o.nodeNetns(node), fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", c.hostIf(), c.mac(), c.netns()))
+	if c.routed {
 		o.ip(c.netns(), "link set eth0 up", "addr add "+c.addr+"/32 dev eth0", "route add default dev eth0")
 	} else {
-		o.ip(o.nodeNetns(node), fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", c.hostIf(), c.mac(), c.netns()))
 		o.ip(c.netns(), "link set eth0 up", "addr add "+c.addr+"/16 dev eth0")
 	}
 	o.configure(node, c)
@@ -233,23 +223,23 @@ func (o *openvz) create(node string, c container) {
 // configure writes a container's config file on a node.
 func (o *openvz) configure(node string, c container) {
 	o.t.Helper()
-	text := "HOSTNAME=\"ct\"\n"
-	if !c.venet {
-		text += fmt.Sprintf("NETIF=\"ifname=eth0,bridge=br0,mac=%s,host_ifname=%s\"\n", strings.ToUpper(c.mac()), c.hostIf())
+	veth := fmt.Sprintf("mac=%s,host_ifname=%s", strings.ToUpper(c.mac()), c.hostIf())
+	text := fmt.Sprintf("IP_ADDRESS=\"0.0.0.0\"\nNETIF=\"ifname=eth0,%s\"\n", veth)
+	if c.routed {
+		text = fmt.Sprintf("IP_ADDRESS=\"%s \"\nNETIF=\"ifname=venet0,%s,type=routed\"\n", c.addr, veth)
 	}
 	o.put(filepath.Join(o.dir(node), "conf", fmt.Sprintf("%d.conf", c.ctid)), text)
 }
 
-// attach connects a container's interface on its node. For a container behind venet0, it also sets the routes to it on all nodes.
+// attach connects a container's interface on its node. For a routed container, it also sets the routes to it on all nodes.
 func (o *openvz) attach(node string, c container) {
 	o.t.Helper()
-	if !c.venet {
+	if !c.routed {
 		o.ip(o.nodeNetns(node), fmt.Sprintf("link set %s addrgenmode none", c.hostIf()), fmt.Sprintf("link set %s master br0 up", c.hostIf()))
 		return
 	}
-	o.ip(hub(node), fmt.Sprintf("link set %s up", c.hostIf()), fmt.Sprintf("route replace %s/32 dev %s", c.addr, c.hostIf()))
-	o.run("ip", "netns", "exec", hub(node), "sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/"+c.hostIf()+"/proxy_arp")
-	o.ip(o.nodeNetns(node), fmt.Sprintf("route replace %s/32 via %s dev venet0 onlink", c.addr, hubAddr(node)))
+	o.ip(o.nodeNetns(node), fmt.Sprintf("link set %s up", c.hostIf()), fmt.Sprintf("route replace %s/32 dev %s", c.addr, c.hostIf()))
+	o.run("ip", "netns", "exec", o.nodeNetns(node), "sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/"+c.hostIf()+"/proxy_arp")
 	for _, other := range []string{o.Prefix + "-n0", o.Prefix + "-n1", o.Prefix + "-n2"} {
 		if other != o.nodeNetns(node) {
 			o.ip(other, fmt.Sprintf("route replace %s/32 via %s", c.addr, bridgeAddr(node)))
@@ -263,20 +253,14 @@ func (o *openvz) migrate(c container, from, to string) time.Duration {
 	o.t.Helper()
 	o.configure(to, c)
 	o.say(to, c.ctid, "mounted")
-	if !c.venet {
-		o.Eventually(o.t, "the destination knows the container before it arrives", func() error {
-			if !strings.Contains(o.Ruleset(o.t, to), c.hostIf()) {
-				return errors.New("its interface is not in the rules")
-			}
-			return nil
-		})
-	}
+	o.Eventually(o.t, "the destination knows the container before it arrives", func() error {
+		if !strings.Contains(o.Ruleset(o.t, to), c.hostIf()) {
+			return errors.New("its interface is not in the rules")
+		}
+		return nil
+	})
 	o.say(from, c.ctid, "suspended")
-	if c.venet {
-		o.ip(hub(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), hub(to)))
-	} else {
-		o.ip(o.nodeNetns(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), o.nodeNetns(to)))
-	}
+	o.ip(o.nodeNetns(from), fmt.Sprintf("link set %s netns %s", c.hostIf(), o.nodeNetns(to)))
 	o.attach(to, c)
 	start := time.Now()
 	o.say(to, c.ctid, "running")
@@ -309,8 +293,8 @@ func (o *openvz) restartSlowly(node string) {
 	}
 }
 
-// TestSlowContainersOfOpenVZ blocks a container with its own veth, which then changes its addresses, and one of two containers behind
-// venet0. It migrates both. The other container behind venet0 loses no packet.
+// TestSlowContainersOfOpenVZ blocks a bridged and a routed container, which then change their addresses. It migrates both. Another routed
+// container loses no packet.
 func TestSlowContainersOfOpenVZ(t *testing.T) {
 	t.Parallel()
 	for _, tool := range []string{"vzlist", "prlctl"} {
@@ -334,9 +318,11 @@ func testContainers(t *testing.T, tool string) {
 	for _, c := range []container{bridged, routed, other} {
 		o.AwaitOn(t, o.id(c.ctid), "node-1")
 	}
-	vm, err := o.Clients["node-2"].VM(t.Context(), o.id(101))
-	if err != nil || vm.Kind != "openvz" || len(vm.NICs) != 1 || vm.NICs[0].Tap != "veth101.0" {
-		t.Errorf("%+v, %v", vm, err)
+	for _, c := range []container{bridged, routed} {
+		vm, err := o.Clients["node-2"].VM(t.Context(), o.id(c.ctid))
+		if err != nil || vm.Kind != "openvz" || vm.Name == "-" || len(vm.NICs) != 1 || vm.NICs[0].Tap != c.hostIf() {
+			t.Errorf("%+v, %v", vm, err)
+		}
 	}
 
 	outside, _ := o.Ends(t, fleet.Outside)
@@ -346,8 +332,8 @@ func testContainers(t *testing.T, tool string) {
 		victims = append(victims, f.One(c.netns(), "outside", c.end(), outside), f.One("outside", c.netns(), outside, c.end()))
 	}
 	unblocked = append(unblocked, f.One("ct103", "outside", other.end(), outside), f.One("outside", "ct103", outside, other.end()))
-	neighbours := []*probe.Flow{f.One("ct102", "ct103", routed.end(), other.end())} // this traffic never leaves the venet of its node
-	f.Passing(slices.Concat(victims, unblocked, neighbours))
+	victims = append(victims, f.One("ct102", "ct103", routed.end(), other.end()))
+	f.Passing(slices.Concat(victims, unblocked))
 
 	for _, c := range []container{bridged, routed, other} {
 		o.Eventually(t, "the container is counted", func() error { return o.counted(t.Context(), c) })
@@ -356,20 +342,19 @@ func testContainers(t *testing.T, tool string) {
 	b1, _ := o.Block(t, "node-2", client.Target{VM: o.id(101)})
 	b2, since := o.Block(t, "node-2", client.Target{VM: o.id(102)})
 	o.ip(bridged.netns(), "link set eth0 address 02:00:00:00:00:99", "addr add 10.90.200.199/16 dev eth0")
-	spoofed := f.One("ct101 as another", "outside", probe.End{Netns: bridged.netns(), Addr: netip.MustParseAddr("10.90.200.199")}, outside)
-	f.Try([]*probe.Flow{spoofed})
+	o.ip(routed.netns(), "addr add 10.90.200.198/32 dev eth0")
+	for c, addr := range map[container]string{bridged: "10.90.200.199", routed: "10.90.200.198"} {
+		c.addr = addr
+		victims = append(victims, f.One(c.netns()+" as another", "outside", c.end(), outside))
+	}
+	f.Try(victims)
 	o.restartSlowly("node-1")
 	for _, c := range []container{bridged, routed} {
 		t.Logf("container %d has migrated; the registry had its new node after %v", c.ctid, o.migrate(c, "node-1", "node-2"))
 	}
-	for name, rules := range o.Rulesets(t) {
-		if strings.Contains(rules, "venet0") {
-			t.Errorf("the rules of %s name the interface that containers share", name)
-		}
-	}
-	f.Silent(append(victims, spoofed), since)
+	f.Silent(victims, since)
 	o.Lift(t, "node-1", b1.ID)
 	o.Lift(t, "node-1", b2.ID)
-	f.Passing(append(victims, spoofed))
+	f.Passing(victims)
 	f.Lossless(unblocked)
 }

@@ -27,6 +27,7 @@ func (o *Observer) label(vms []inventory.VM, now time.Time) {
 	if networks == nil {
 		return
 	}
+	_, hasVenet := networks["venet0"]
 	absent := make(map[port]time.Time)
 	for i := range vms {
 		if !vms[i].Here() {
@@ -39,7 +40,8 @@ func (o *Observer) label(vms []inventory.VM, now time.Time) {
 				n.Network = kind
 				continue
 			}
-			shared := n.Tap == "" && n.MAC == fsm.MAC{} // such as venet0 of OpenVZ
+			// OpenVZ 9 has no shared venet0. Its containers can send from any address through a veth that the inventory has failed to name.
+			shared := n.Tap == "" && n.MAC == fsm.MAC{} && (hasVenet || vms[i].Kind != "openvz")
 			if n.Network != "" || shared || vms[i].Phase != fsm.PhaseRunning {
 				continue
 			}

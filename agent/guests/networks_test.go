@@ -47,9 +47,11 @@ func TestAnInterfaceThatIsNotHere(t *testing.T) {
 			plug("macvlan", fsm.PhaseRunning, fsm.NIC{MAC: fsm.MAC{2, 2}}),
 			plug("passed", fsm.PhaseRunning, fsm.NIC{MAC: fsm.MAC{2, 3}, Network: fsm.NetworkHostdev}),
 			plug("venet", fsm.PhaseRunning, fsm.NIC{}),
+			{ID: "no-veth", Name: "no-veth", Kind: "openvz", Phase: fsm.PhaseRunning, NICs: []fsm.NIC{{}}},
 		}
 		settled := map[string]string{
 			"old": fsm.NetworkBridge, "gone": fsm.NetworkUnknown, "macvlan": fsm.NetworkUnknown, "passed": fsm.NetworkHostdev, "venet": "",
+			"no-veth": fsm.NetworkUnknown,
 		}
 		b.report(old...)
 		want("when the agent starts", settled)

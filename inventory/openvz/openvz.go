@@ -94,7 +94,7 @@ func parse(data []byte, prefix string, conf func(ctid string) ([]byte, error)) (
 	if len(bytes.TrimSpace(data)) == 0 {
 		return poll.Listing{}, errors.New("nothing was printed")
 	}
-	if err := json.Unmarshal(data, &elements); err != nil {
+	if err := json.Unmarshal(withoutControlCharacters(data), &elements); err != nil {
 		return poll.Listing{}, fmt.Errorf("not the JSON of vzlist -j or prlctl -j: %w", err)
 	}
 	if len(elements) > inventory.MaxVMs {
@@ -129,8 +129,18 @@ func parse(data []byte, prefix string, conf func(ctid string) ([]byte, error)) (
 	return l, nil
 }
 
+// withoutControlCharacters replaces them by spaces. prlctl escapes only five of them, so another one in a description would make the whole
+// list invalid JSON.
+func withoutControlCharacters(data []byte) []byte {
+	clean := make([]byte, len(data))
+	for i, c := range data {
+		clean[i] = max(c, ' ')
+	}
+	return clean
+}
+
 // releaseShared removes from stopped VMs the interface names that other VMs have as well. Otherwise a block of the stopped VM would cut off
-// the others. This is rare: the tools derive the names from container ids, but an operator may give one name to several containers. A name
+// the others. This is rare: the tools derive the names from MAC addresses, but an operator may give one name to several containers. A name
 // that nobody shares stays, so that a block is in force as soon as the container starts or arrives.
 func releaseShared(vms []inventory.Seen) {
 	users := make(map[string]int)

@@ -77,6 +77,13 @@ func TestLists(t *testing.T) {
 			"3d1a5a4b-2c57-4f51-8a3e-6f0c54e3a001 (shop) openvz running", "  - \"\" [198.51.100.7 2001:db8:7::7]",
 			"ct-207 (legacy) openvz stopped",
 		},
+		"vzlist9.json": {
+			"ct-901 (web) openvz running", `  c4:37:72:00:09:01 "veth72000901" [203.0.113.11 2001:db8::11]`,
+			"ct-902 (ct-902) openvz running", `  c4:37:72:00:09:02 "veth72000902" [203.0.113.12]`,
+			"ct-903 (ct-903) openvz running",
+			`  c4:37:72:0a:09:03 "veth720a0903" [192.0.2.13]`, `  c4:37:72:00:09:03 "veth72000903" [203.0.113.13]`,
+			"ct-904 (ct-904) openvz stopped", `  - "" [203.0.113.14]`,
+		},
 		"prlctl7.json": {
 			"ccefa40c-5c72-4e17-94c7-d68034a1c1a5 (132694) openvz running", "  - \"\" [198.51.100.189]",
 			"5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02 (front) openvz running", "  - \"\" [198.51.100.190 2001:db8::190]",
@@ -96,6 +103,22 @@ func TestLists(t *testing.T) {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+// TestWhatPrlctlPrintsIsNotAlwaysJSON has two routed devices under one key, and a raw control character.
+func TestWhatPrlctlPrintsIsNotAlwaysJSON(t *testing.T) {
+	l, err := parse([]byte(`[{"ID": "5a2f90e1-03ab-4d59-9d3c-0c2d6a1b7e02", "Name": "web", "Description": "`+"\x1b"+`[1m", "Type": "CT",
+		"State": "running", "Hardware": {
+		"venet0": {"dev": "veth72000901", "enabled": true, "ifname": "venet0", "type": "routed", "mac": "C43772000901", "ips": "203.0.113.11 "},
+		"net1": {"dev": "", "enabled": true, "type": "direct", "device": "eth3"},
+		"venet0": {"dev": "veth72000902", "enabled": true, "ifname": "eth0", "type": "routed", "mac": "C43772000902"}}}]`), "", noConf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{`  c4:37:72:00:09:01 "veth72000901" [203.0.113.11]`, `  c4:37:72:00:09:02 "veth72000902" []`, `  - "" []`}
+	if got := show(l)[1:]; !slices.Equal(got, want) || l.VMs[0].NICs[2].Network != fsm.NetworkHostdev || len(l.VMs[0].Devices) > 0 {
+		t.Errorf("got %+v", l)
 	}
 }
 
@@ -232,7 +255,7 @@ func TestConfFiles(t *testing.T) {
 		"NETIF=ifname=net\n":                             "veth9.0",
 		"XNETIF=\"ifname=eth0\"\n":                       "",
 	} {
-		nics, _ := interfaces([]byte(conf), "9")
+		nics, _, _ := interfaces([]byte(conf), "9", true)
 		if got := fmt.Sprint(nics); want != "" && (len(nics) != 1 || nics[0].Tap != want) || want == "" && len(nics) > 0 {
 			t.Errorf("%q: %s", conf, got)
 		}
@@ -241,9 +264,9 @@ func TestConfFiles(t *testing.T) {
 
 // TestAddressesOfInterfaces: OpenVZ 7 separates the IPv4 addresses in NETIF by colons, and the IPv6 addresses by commas.
 func TestAddressesOfInterfaces(t *testing.T) {
-	nics, odd := interfaces([]byte(
+	nics, _, odd := interfaces([]byte(
 		`NETIF="ifname=eth0,host_ifname=veth1,dhcp6=no,ip=192.0.2.1/255.255.255.0:192.0.2.2/255.255.255.0,ip6=2001:db8::1/64,2001:db8::2/64;`+
-			`ifname=eth1,host_ifname=veth2,ip=,ip6=2001:db8::3/64"`), "9")
+			`ifname=eth1,host_ifname=veth2,ip=,ip6=2001:db8::3/64"`), "9", false)
 	if got, want := fmt.Sprint(nics[0].Addresses, nics[1].Addresses, odd),
 		"[192.0.2.1 192.0.2.2 2001:db8::1 2001:db8::2] [2001:db8::3] []"; got != want {
 		t.Errorf("%s, want %s", got, want)

@@ -3,6 +3,7 @@ package openvz
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,19 +18,45 @@ import (
 // device is a network device in the Hardware of prlctl's list. Older versions don't print dev.
 type device struct {
 	Dev  string `json:"dev"`  // interface on the host
-	Type string `json:"type"` // "routed"; a device of a virtual network has none
+	Type string `json:"type"` // "routed", "bridge", "direct" and others; a device of a virtual network has none
 	MAC  string `json:"mac"`  // "001C42E1A819"
 	IPs  string `json:"ips"`  // "192.0.2.7/255.255.255.0 2001:DB8:0:0:0:0:0:7/64 "
+}
+
+// hardwareList has the entries of Hardware by name.
+type hardwareList map[string]json.RawMessage
+
+// UnmarshalJSON keeps all routed devices of a container, although prlctl calls each of them venet0.
+func (h *hardwareList) UnmarshalJSON(data []byte) error {
+	*h = hardwareList{}
+	entries := json.NewDecoder(bytes.NewReader(data))
+	if open, err := entries.Token(); err != nil || open != json.Delim('{') {
+		return errors.New("the field Hardware is not an object")
+	}
+	for routed := 0; entries.More(); {
+		var entry json.RawMessage
+		key, err := entries.Token()
+		if err := errors.Join(err, entries.Decode(&entry)); err != nil {
+			return err
+		}
+		name := fmt.Sprint(key)
+		if name == "venet0" {
+			name = fmt.Sprint("venet", routed)
+			routed++
+		}
+		(*h)[name] = entry
+	}
+	return nil
 }
 
 // environment reads one element of prlctl's list: a container or a VM.
 func environment(data []byte) (inventory.Seen, []string, error) {
 	var e struct {
-		ID       string                     `json:"ID"`
-		Name     string                     `json:"Name"`
-		Type     string                     `json:"Type"`
-		State    string                     `json:"State"`
-		Hardware map[string]json.RawMessage `json:"Hardware"`
+		ID       string       `json:"ID"`
+		Name     string       `json:"Name"`
+		Type     string       `json:"Type"`
+		State    string       `json:"State"`
+		Hardware hardwareList `json:"Hardware"`
 	}
 	if err := json.Unmarshal(inventory.SpellJSON(data), &e); err != nil {
 		return inventory.Seen{}, nil, err
@@ -80,24 +107,16 @@ func state(s string) (phase fsm.Phase, moving, known bool) {
 	return "", false, false
 }
 
-// devices returns the names of the network devices in order: venet0, then net0, net1, …
+// devices returns the names of the network devices in order: the routed ones of a container, then net0, net1, …
 func devices(hardware map[string]json.RawMessage) []string {
 	var names []string
 	for name := range hardware {
-		if n, ok := strings.CutPrefix(name, "net"); name == "venet0" || ok && n != "" && strings.Trim(n, "0123456789") == "" {
+		if kind := strings.TrimRight(name, "0123456789"); kind != name && (kind == "net" || kind == "venet") {
 			names = append(names, name)
 		}
 	}
 	slices.SortFunc(names, func(a, b string) int {
-		switch {
-		case a == "venet0":
-			return -1
-		case b == "venet0":
-			return 1
-		case len(a) != len(b):
-			return len(a) - len(b)
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(cmp.Compare(b[0], a[0]), len(a)-len(b), strings.Compare(a, b))
 	})
 	return names
 }
@@ -106,6 +125,9 @@ func netDevice(data []byte) (nic fsm.NIC, odd []string) {
 	var d device
 	if err := json.Unmarshal(data, &d); err != nil {
 		return nic, []string{err.Error()}
+	}
+	if d.Type == "direct" { // a card of the node
+		nic.Network, d.Dev = fsm.NetworkHostdev, ""
 	}
 	if d.MAC != "" {
 		var err error

@@ -26,12 +26,12 @@ var (
 // had to ignore.
 func container(data []byte, prefix string, conf func(string) ([]byte, error)) (inventory.Seen, []string, error) {
 	var ct struct {
-		CTID         json.RawMessage `json:"ctid"` // a number in OpenVZ 6, a string in OpenVZ 7
+		CTID         json.RawMessage `json:"ctid"` // a number in OpenVZ 6, a string since OpenVZ 7
 		Name         *string         `json:"name"`
 		Hostname     *string         `json:"hostname"`
 		Status       string          `json:"status"`
 		IP           []string        `json:"ip"`
-		ConfiguredIP *[]string       `json:"configured_ip"` // OpenVZ 7
+		ConfiguredIP *[]string       `json:"configured_ip"` // since OpenVZ 7
 	}
 	if err := json.Unmarshal(inventory.SpellJSON(data), &ct); err != nil {
 		return inventory.Seen{}, nil, err
@@ -46,7 +46,7 @@ func container(data []byte, prefix string, conf func(string) ([]byte, error)) (i
 	}
 	vm.Name = vm.ID
 	for _, name := range []*string{ct.Hostname, ct.Name} {
-		if name != nil && *name != "" {
+		if name != nil && *name != "" && *name != "-" { // vzlist prints a dash for no name
 			vm.Name = *name
 		}
 	}
@@ -65,22 +65,23 @@ func container(data []byte, prefix string, conf func(string) ([]byte, error)) (i
 	if err != nil {
 		return inventory.Seen{}, nil, err
 	}
-	nics, problems := interfaces(text, ctid)
+	version6 := !bytes.HasPrefix(ct.CTID, []byte(`"`))
+	nics, routed, problems := interfaces(text, ctid, version6)
 	for _, p := range problems {
 		odd = append(odd, vm.ID+": NETIF: "+p)
 	}
-	// Only OpenVZ 6 has trustworthy addresses in the field ip: those that venet lets through, as the kernel lists them. OpenVZ 7, whose ids
-	// are strings, reads this field inside the container, where the customer can add any address.
+	// Only OpenVZ 6 has trustworthy addresses in the field ip: those that venet lets through, as the kernel lists them. Later
+	// versions read this field inside the container, where the customer can add any address.
 	var addresses []string
 	switch {
 	case ct.ConfiguredIP != nil:
 		addresses = *ct.ConfiguredIP
-	case bytes.HasPrefix(ct.CTID, []byte(`"`)):
+	case !version6:
 		addresses = strings.Fields(setting(text, addressLine))
 	default:
 		addresses = ct.IP
 	}
-	// OpenVZ 7 also lists the addresses of veth interfaces here. All others belong to venet.
+	// The list also has the addresses of bridged interfaces. All others belong to the container's venet0.
 	var venet fsm.NIC
 	for _, text := range addresses {
 		a, err := address(text)
@@ -88,11 +89,15 @@ func container(data []byte, prefix string, conf func(string) ([]byte, error)) (i
 			odd = append(odd, fmt.Sprintf("%s: ip: %s", vm.ID, err))
 			continue
 		}
-		if !slices.Contains(venet.Addresses, a) && !slices.ContainsFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, a) }) {
+		bridged := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, a) })
+		if !bridged && !a.IsUnspecified() && !slices.Contains(venet.Addresses, a) {
 			venet.Addresses = append(venet.Addresses, a)
 		}
 	}
-	if len(venet.Addresses) > 0 {
+	switch {
+	case routed >= 0:
+		nics[routed].Addresses = append(nics[routed].Addresses, venet.Addresses...)
+	case len(venet.Addresses) > 0: // it gets its veth at the first start, or never before OpenVZ 9
 		nics = append([]fsm.NIC{venet}, nics...)
 	}
 	vm.NICs, vm.Devices = nics, containerDevices(text)
@@ -154,9 +159,12 @@ func setting(conf []byte, line *regexp.Regexp) string {
 //
 //	NETIF="ifname=eth0,bridge=vzbr0,mac=00:18:51:01:02:03,host_ifname=veth101.0,host_mac=…;ifname=eth1,…"
 //	NETIF="ifname=eth0,…,ip=192.0.2.1/255.255.255.0:192.0.2.2/255.255.255.0,ip6=2001:db8::1/64,2001:db8::2/64"
+//	NETIF="ifname=venet0,mac=C4:37:72:01:02:03,host_mac=…,host_ifname=veth72010203,type=routed"
 //
-// Where host_ifname is not given, the tools name the interface after container and number.
-func interfaces(conf []byte, ctid string) (nics []fsm.NIC, odd []string) {
+// routed is the index of the veth that is called venet0 inside the container, or -1. Where host_ifname is not given, the tools name the
+// interface after its MAC address, and those of version 6 after container and number.
+func interfaces(conf []byte, ctid string, version6 bool) (nics []fsm.NIC, routed int, odd []string) {
+	routed = -1
 	for one := range strings.SplitSeq(setting(conf, netifLine), ";") {
 		if strings.TrimSpace(one) == "" {
 			continue
@@ -194,8 +202,15 @@ func interfaces(conf []byte, ctid string) (nics []fsm.NIC, odd []string) {
 			}
 			nic.Addresses = append(nic.Addresses, a)
 		}
-		if tap == "" {
+		switch {
+		case tap != "":
+		case version6:
 			tap = "veth" + ctid + "." + digits(inside)
+		case nic.MAC != fsm.MAC{}:
+			tap = fmt.Sprintf("veth%x", nic.MAC[2:])
+		}
+		if inside == "venet0" {
+			routed = len(nics)
 		}
 		var err error
 		if nic.Tap, err = tapName(tap); err != nil {
@@ -204,7 +219,7 @@ func interfaces(conf []byte, ctid string) (nics []fsm.NIC, odd []string) {
 		}
 		nics = append(nics, nic)
 	}
-	return nics, odd
+	return nics, routed, odd
 }
 
 // digits returns the number at the end of an interface's name, as vzctl does: 0 if there is none.
