@@ -56,6 +56,9 @@ type VM struct {
 	// Leaving is true for a running VM whose definition the hypervisor has handed over to another node. Its process here may take minutes
 	// to end.
 	Leaving bool
+	// Restoring is true for a stopped VM whose definition is only a stub, while a backup is restored under its id. The other fields then say
+	// nothing, so the registry keeps what it has.
+	Restoring bool
 }
 
 // OwnerDoubt is set by drivers that read the owner from a field which snapshots and backups include. The zero value means no doubt.
@@ -147,7 +150,8 @@ func Equal(a, b []VM) bool {
 		return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Phase == b.Phase &&
 			a.Fingerprint == b.Fingerprint && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel && a.OwnerDoubt == b.OwnerDoubt &&
 			slices.Equal(a.Assignments, b.Assignments) && a.AddressError == b.AddressError && a.ClonesInherit == b.ClonesInherit &&
-			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices)
+			fsm.SameNICs(a.NICs, b.NICs) && slices.Equal(a.Hints, b.Hints) && a.Leaving == b.Leaving && slices.Equal(a.Devices, b.Devices) &&
+			a.Restoring == b.Restoring
 	})
 }
 

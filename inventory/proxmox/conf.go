@@ -28,6 +28,7 @@ type conf struct {
 	bridges     []string // by index in nics
 	vlans       []uint16 // by index in nics; 0 without a tag
 	keys        int      // the number of settings
+	memory      string
 	template    bool
 	assignments []fsm.Assignment
 	unreadable  string // why addresses may be missing
@@ -59,6 +60,8 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 		switch key {
 		case "lock":
 			c.lock = value
+		case "memory":
+			c.memory = value
 		case "template":
 			c.template = value == "1"
 		case "smbios1":
@@ -112,10 +115,21 @@ func parse(data []byte, kind, vmid string) (c conf, odd []string) {
 	return c, odd
 }
 
-// placeholder reports whether the file only reserves its number, for a guest that is being created or destroyed. A restore over an existing
-// guest has the lock "create" too, but keeps the other settings.
+// placeholder reports whether the file only reserves its number, for a guest that is being created or destroyed.
 func (c *conf) placeholder() bool {
 	return c.lock == "destroyed" || c.keys == 1 && (c.lock == "clone" || c.lock == "create")
+}
+
+// restoreStub reports whether the file is the one that stands in for a guest's config while its disks are copied from a backup. A new
+// container begins with the same file.
+func (c *conf) restoreStub(kind string) bool {
+	switch {
+	case kind == lxc:
+		return c.keys == 1 && c.lock == "create"
+	case c.memory == "128": // qmrestore drops its lock, unless it reads from a Backup Server
+		return c.keys == 1 || c.keys == 2 && c.lock == "create"
+	}
+	return c.keys == 1 && c.lock == "restore" // an archive in the old tar format
 }
 
 // restoring reports whether the config is about to be replaced by that of a snapshot or a backup.

@@ -10,7 +10,7 @@ import (
 )
 
 // deleted returns those of the missing VMs that have a config on no node of the cluster. It removes the others from missing.
-func (n node) deleted(missing map[string]bool) ([]string, error) {
+func (n node) deleted(missing map[string]string) ([]string, error) {
 	// A single pass would miss a config that migrates from a directory that is read late to one that was read early.
 	for range 2 {
 		if len(missing) == 0 {
@@ -36,14 +36,14 @@ func (n node) deleted(missing map[string]bool) ([]string, error) {
 }
 
 // dropExisting removes one node's guests of a kind from missing.
-func (n node) dropExisting(missing map[string]bool, host, kind string) error {
+func (n node) dropExisting(missing map[string]string, host, kind string) error {
 	files, err := os.ReadDir(filepath.Join(n.dir, "nodes", host, kind))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, f := range files {
 		m := confForm.FindStringSubmatch(f.Name())
-		if m == nil || !missing[n.prefix+m[1]] {
+		if m == nil || missing[n.prefix+m[1]] == "" {
 			continue
 		}
 		g := guest{id: m[1], node: host, kind: kind}

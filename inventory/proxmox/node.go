@@ -85,6 +85,12 @@ func (n node) once() (listing, error) {
 	for _, g := range guests {
 		id, runs := g.id, active[g.id] != ""
 		c, odd := parse(g.conf, g.kind, id)
+		kind := map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind]
+		if c.restoreStub(g.kind) && !runs {
+			stub := inventory.VM{ID: n.prefix + id, Kind: kind, Owner: pools[id], Phase: fsm.PhaseStopped, Restoring: true}
+			l.VMs = append(l.VMs, inventory.Seen{VM: stub})
+			continue
+		}
 		if c.placeholder() && !runs {
 			continue
 		}
@@ -98,7 +104,7 @@ func (n node) once() (listing, error) {
 			odd = append(odd, "tags: "+err.Error())
 		}
 		seen := inventory.Seen{VM: inventory.VM{
-			ID: n.prefix + id, Name: c.name, Owner: cmp.Or(pools[id], owner), Kind: map[string]string{qemu: "kvm", lxc: "lxc"}[g.kind],
+			ID: n.prefix + id, Name: c.name, Owner: cmp.Or(pools[id], owner), Kind: kind,
 			NICs: c.nics, Devices: otherDevices(g.conf), Hints: c.hint, Phase: fsm.PhaseStopped, Fingerprint: idscope.Fingerprint(c.uuid),
 			Assignments: c.assignments, AddressError: c.unreadable, ClonesInherit: true,
 		}}

@@ -1,9 +1,11 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -32,9 +34,9 @@ type watcher struct {
 
 	// Owned by the goroutine that looks.
 	tags       map[string]ownerTag
-	expected   map[string]bool // ids of the VMs that were here, and are not known to be deleted or elsewhere
-	registered bool            // the registry's VMs were added to expected
-	frozen     bool            // a look has found no quorum, and none has succeeded since
+	expected   map[string]string // by id, the kinds of the VMs that were here, and are not known to be deleted or elsewhere
+	registered bool              // the registry's VMs were added to expected
+	frozen     bool              // a look has found no quorum, and none has succeeded since
 }
 
 // look implements poll.Options.Look.
@@ -59,14 +61,16 @@ func (w *watcher) look(ctx context.Context, list func(poll.Listing) error) error
 // findDeleted returns the VMs that were destroyed since the last successful look.
 func (w *watcher) findDeleted(l listing) ([]string, error) {
 	w.expectRegistered()
-	missing, listed := maps.Clone(w.expected), make(map[string]bool, len(l.VMs))
+	missing, listed := maps.Clone(w.expected), make(map[string]string, len(l.VMs))
 	for _, vm := range l.VMs {
-		listed[vm.ID] = true
-		delete(missing, vm.ID)
+		listed[vm.ID] = vm.Kind
+		if !vm.Restoring || missing[vm.ID] == vm.Kind { // a container is never restored over a VM
+			delete(missing, vm.ID)
+		}
 	}
 	for _, id := range l.running {
-		if missing[id] { // it has lost its config, but must stay blocked until its process ends
-			listed[id] = true
+		if kind, lost := missing[id]; lost { // it has lost its config, but must stay blocked until its process ends
+			listed[id] = kind
 			delete(missing, id)
 		}
 	}
@@ -89,11 +93,11 @@ func (w *watcher) expectRegistered() {
 	}
 	w.registered = true
 	if w.expected == nil {
-		w.expected = map[string]bool{}
+		w.expected = map[string]string{}
 	}
 	for vm := range w.registry.Store.View().VMsOn(w.registry.Node) {
 		if number, ours := strings.CutPrefix(vm.ID, w.files.prefix); ours && confForm.MatchString(number+".conf") {
-			w.expected[vm.ID] = true
+			w.expected[vm.ID] = cmp.Or(vm.Kind, "kvm")
 		}
 	}
 }
@@ -103,6 +107,13 @@ func (w *watcher) judgeOwners(l listing) {
 	for i, vm := range l.VMs {
 		tag := l.tags[vm.ID]
 		previous, seen := w.tags[vm.ID]
+		if vm.Restoring {
+			if seen && !slices.Contains(l.Deleted, vm.ID) {
+				previous.restoring = true
+				l.tags[vm.ID] = previous
+			}
+			continue
+		}
 		tag.complete = previous.complete || !tag.restoring
 		switch {
 		case tag.owner == "":

@@ -55,7 +55,7 @@ func TestWhichGuestsCountAsDeleted(t *testing.T) {
 		"destroyed":               {deleted: true},
 		"being destroyed":         {path: ownConfig, text: "lock: destroyed\n", deleted: true},
 		"a clone has its number":  {path: ownConfig, text: "# temporary\nlock: clone\n", deleted: true},
-		"a container has it":      {path: "local/lxc/100.conf", text: "lock: create\n", deleted: true},
+		"a container has it":      {path: "local/lxc/100.conf", text: "lock: create\n", listed: true, deleted: true},
 		"a clone on another node": {path: otherConfig, text: "lock: clone\n", deleted: true},
 		"migrated":                {path: otherConfig, text: webConfig},
 		"now a template":          {path: ownConfig, text: webConfig + "template: 1\n"},
@@ -142,6 +142,31 @@ func TestWhichOwnerTagsAreDoubted(t *testing.T) {
 		}
 		if got != test.want {
 			t.Errorf("%s: the doubt is %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestARestoreInPlaceIsNoDeletionAndNoSale(t *testing.T) {
+	for stub, path := range map[string]string{
+		"memory: 128\n": ownConfig, "memory: 128\nlock: create": ownConfig, "lock: restore\n": ownConfig, "lock: create\n": "local/lxc/100.conf",
+	} {
+		w := watching(t)
+		w.files.remove(t, ownConfig)
+		w.files.put(t, path, webConfig+"tags: owner-buyer\n")
+		w.next(t)
+		w.files.put(t, path, stub)
+		restarted := &watcher{files: w.files}
+		for _, l := range []poll.Listing{w.next(t), w.next(t), restarted.next(t)} {
+			if len(l.VMs) != 1 || !l.VMs[0].Restoring || len(l.Deleted) > 0 {
+				t.Fatalf("%q: the listing is %+v", stub, l)
+			}
+		}
+		w.files.put(t, path, webConfig+"tags: owner-seller\n")
+		if vm := w.next(t).VMs[0]; vm.Restoring || vm.OwnerDoubt != inventory.OwnerRestored {
+			t.Errorf("%q: afterwards, the VM is %+v", stub, vm)
+		}
+		if vm := restarted.next(t).VMs[0]; vm.OwnerDoubt != inventory.OwnerUnobserved {
+			t.Errorf("%q: after a restart, the VM is %+v", stub, vm)
 		}
 	}
 }
