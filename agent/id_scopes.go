@@ -53,8 +53,9 @@ func (r *registrar) idScopes(view *fsm.View) []fsm.IDScope {
 func (w *wiring) prefixProblem() feature.Problem {
 	return feature.Problem{
 		Code: "vm_prefix_conflict", Severity: fsm.Warning,
-		After:  2 * registrarInterval, // the nodes of a cluster report its new CA one after the other
-		Advice: "Set inventory.proxmox.prefix to the same value on all nodes of a cluster, and to another one in each cluster (docs/reference/hypervisors.md).",
+		After: 2 * registrarInterval, // the nodes of a cluster report its new CA one after the other
+		Advice: "If the other node is lost, retire it. Otherwise set inventory.proxmox.prefix to the same value on all nodes " +
+			"of a cluster, and to another one in each cluster (docs/reference/hypervisors.md).",
 		Look: func(time.Time) string {
 			return idscope.Conflict(w.member.store.View(), w.cfg.Node.ID, w.cfg.Inventory.Proxmox.Prefix != "")
 		},

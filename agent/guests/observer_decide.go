@@ -32,7 +32,10 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 			known = nil
 		}
 		vm, listed := findVM(o.vms, id)
-		if !listed || known != nil && leftFrom(known, o.node) && !vm.Here() {
+		if vm.Restoring && !o.deleted[id] {
+			continue
+		}
+		if !listed || vm.Restoring || known != nil && leftFrom(known, o.node) && !vm.Here() {
 			if op, due := o.decideGone(view, known); due {
 				ops = append(ops, op)
 			}
@@ -41,7 +44,7 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 			}
 			continue
 		}
-		if o.mayBeOutdated(known, vm) {
+		if o.mayBeOutdated(known, vm) || o.takenInAnotherCluster(view, known, vm) {
 			o.touch(id) // compare it again with the next check
 			continue
 		}

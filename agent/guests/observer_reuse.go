@@ -24,9 +24,6 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 		}
 		return
 	}
-	if known.State != fsm.VMGone && idscope.Foreign(view, known, o.node) {
-		return // the other VM still exists and must stay blocked; the problem vm_prefix_conflict reports this
-	}
 	deletedHere := o.deleted[vm.ID] && known.Node == o.node
 	if mayBeAnother(view, known, vm, deletedHere || known.Archived()) {
 		op.Reuse = &fsm.Reuse{Owner: vm.Owner, Settings: objects.OfLife(view, vm.ID), Revision: known.Revision}
@@ -37,6 +34,16 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 			return !retention.GivenAway(view, p, vm.ID, known.Owner)
 		})
 	}
+}
+
+// takenInAnotherCluster reports whether the registry has a different VM under this id, in another cluster. That VM keeps the id and its
+// blocks until it is gone or its node is retired; vm_prefix_conflict reports this. A reinstalled cluster counts as another one, because of
+// its new CA. If its VM overwrote the record now, nothing would show later that the number was reused. known may be nil.
+func (o *Observer) takenInAnotherCluster(view *fsm.View, known *fsm.VM, vm inventory.VM) bool {
+	if known == nil || known.Node == o.node || known.State == fsm.VMGone || known.State == fsm.VMLost {
+		return false
+	}
+	return idscope.Foreign(view, known, o.node) && mayBeAnother(view, known, vm, false)
 }
 
 // mayBeAnother reports whether a hypervisor's VM may not be the one that the registry has under its id. A wrong "yes" unblocks nobody,

@@ -169,5 +169,27 @@ func TestAVMOfAnotherClusterIsNotArchived(t *testing.T) {
 		if b, _ := h.View().Block("b1"); b.Target.VM != reusedID {
 			h.t.Errorf("the block has moved to %s", b.Target)
 		}
+
+		h.Apply(fsm.RetireNode{ID: "n2", Force: true}) // the cluster was lost, and n1 is its new installation
+		h.wantInherited(reusedID, "bob", false)
 	})
+}
+
+func TestTheStubOfARestoreChangesNothing(t *testing.T) {
+	for _, destroyed := range []bool{false, true} {
+		withHosting(t, func(h *hosting) {
+			vm := machine(reusedID, "", 1)
+			h.blockedVMOfAnn(vm)
+			if destroyed {
+				h.destroy(reusedID)
+			}
+			before := h.vm(reusedID)
+			h.start(inventory.VM{ID: reusedID, Kind: vm.Kind, Phase: fsm.PhaseStopped, Restoring: true})
+			if during := h.vm(reusedID); during.Revision != before.Revision {
+				h.t.Errorf("the VM has changed from %+v to %+v", before, during)
+			}
+			h.start(vm)
+			h.wantInherited(reusedID, "ann", true)
+		})
+	}
 }
