@@ -22,16 +22,20 @@ func (c *JoinCmd) pickPrefixes(ctx context.Context, t feature.Terminal, n *newNo
 	if !t.JSON() {
 		printFindings(t, found)
 	}
+	return n.savePrefixes(ctx, prefixes)
+}
+
+// savePrefixes writes prefixes into the config file, by driver, and reads it again.
+func (n *newNode) savePrefixes(ctx context.Context, prefixes map[string]string) (err error) {
 	if len(prefixes) == 0 {
 		return nil
 	}
-	if err := setup.SavePrefixes(ctx, c.Config, n.API.Socket, prefixes); err != nil {
+	if err := setup.SavePrefixes(ctx, n.flags.Config, n.API.Socket, prefixes); err != nil {
 		return err
 	}
-	reloaded, err := c.load(n.values.Address)
-	if err != nil {
-		return err
+	if n.blank = setup.ReadBlank(n.flags.Config); n.blank != nil {
+		return n.parse()
 	}
-	*n = *reloaded
-	return nil
+	n.Config, err = agent.LoadConfig(n.flags.Config, features()...)
+	return err
 }

@@ -88,6 +88,17 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if !c.NoFiles {
 		p.Archive = io.NewSectionReader(archive, 0, math.MaxInt64)
 	}
+	return c.propose(ctx, g, n, p, content)
+}
+
+// propose prints the plan, and carries it out once it is confirmed.
+func (c *RestoreCmd) propose(ctx context.Context, g *Globals, n *newNode, p *agent.RestorePlan, content *backup.Content) (err error) {
+	var prefixes map[string]string
+	if p.New || n.blank != nil {
+		if prefixes, err = setup.RestoredPrefixes(ctx, &n.Config, content.Store.View(), p.Replaced); err != nil {
+			return err
+		}
+	}
 	out := restoreOutput{Fleet: p.Fleet, Node: p.Node, Epoch: p.NewEpoch, Files: content.Files, Lost: []string{}, Returning: []string{}}
 	for _, l := range p.Lost(c.Keep) {
 		out.Lost = append(out.Lost, l.String())
@@ -96,7 +107,7 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 		out.Returning = append(out.Returning, r.String())
 	}
 	if !g.JSON() {
-		c.printPlan(g, p, content.Files)
+		c.printPlan(g, p, content.Files, prefixes)
 	}
 	if c.DryRun {
 		if g.JSON() {
@@ -105,6 +116,9 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 		return nil
 	}
 	if err := c.confirm(g, p, len(out.Lost)); err != nil {
+		return err
+	}
+	if err := n.savePrefixes(ctx, prefixes); err != nil {
 		return err
 	}
 	return c.restore(ctx, g, n, p, out)
@@ -202,7 +216,7 @@ func (c *RestoreCmd) confirm(g *Globals, p *agent.RestorePlan, lost int) error {
 	return g.confirmText("", p.Fleet, "", "Type the id of the fleet to go on")
 }
 
-func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestore.Contents) {
+func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestore.Contents, prefixes map[string]string) {
 	printf(g, "backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, local(p.At), cell(p.Header.Node))
 	printFiles(g.Stdout, files)
 	if c.NoFiles {
@@ -214,6 +228,9 @@ func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestor
 	}
 	printf(g, "this node %s, %s; its disk ends with log index %d, its kernel has %s\n", cell(p.Node), role, p.DiskIndex,
 		count(p.Kernel, "element"))
+	for driver, prefix := range prefixes {
+		printf(g, "VM ids    begin with %s here, as on the node that this machine replaces (inventory.%s.prefix)\n", cell(prefix), driver)
+	}
 	for _, l := range p.Losses {
 		what := "UNBLOCK"
 		if l.Agreed {

@@ -1,12 +1,14 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"strconv"
+	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 
@@ -39,10 +41,7 @@ func PickPrefixes(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) (
 	}
 	picked, c := map[string]string{}, &checker{}
 	for _, own := range scopes {
-		section, configured := inventory.Section(&cfg.Inventory.Proxmox), cfg.Inventory.Proxmox.Prefix
-		if own.Driver == "openvz" {
-			section, configured = &cfg.Inventory.OpenVZ, cfg.Inventory.OpenVZ.Prefix
-		}
+		section, configured := numberedSection(cfg, own.Driver)
 		vms, unread := readVMs(ctx, section)
 		var ids []string
 		for _, vm := range vms {
@@ -62,6 +61,40 @@ func PickPrefixes(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) (
 		}
 	}
 	return picked, c.found, nil
+}
+
+// numberedSection returns the config of a driver that has a prefix, and the prefix that the admin has set.
+func numberedSection(cfg *agent.Config, driver string) (section inventory.Section, prefix string) {
+	if driver == "openvz" {
+		return &cfg.Inventory.OpenVZ, cfg.Inventory.OpenVZ.Prefix
+	}
+	return &cfg.Inventory.Proxmox, cfg.Inventory.Proxmox.Prefix
+}
+
+// RestoredPrefixes returns, by driver, the prefixes that a new machine's VMs have in a backup and that its config lacks. replaced are the
+// nodes that had its address.
+func RestoredPrefixes(ctx context.Context, cfg *agent.Config, backup *fsm.View, replaced []string) (map[string]string, error) {
+	picked := map[string]string{}
+	for _, own := range cfg.Inventory.IDScopes() {
+		section, configured := numberedSection(cfg, own.Driver)
+		if configured != "" {
+			continue
+		}
+		machine := idscope.Machine{Scope: own, Name: cmp.Or(cfg.Node.Name, cfg.Node.ID), Replaced: replaced, MACs: map[string][]fsm.MAC{}}
+		vms, _ := readVMs(ctx, section) // without them, the name and the address decide
+		for _, vm := range vms {
+			machine.MACs[strings.TrimPrefix(vm.ID, own.Prefix)] = (&fsm.VM{NICs: vm.NICs}).MACs()
+		}
+		prefix, err := machine.PrefixIn(backup)
+		if err != nil {
+			return nil, fmt.Errorf("%w. Set inventory.%s.prefix in the config to that node's, or to a new one if it replaces none: nothing was done",
+				err, own.Driver)
+		}
+		if prefix != own.Prefix {
+			picked[own.Driver] = prefix
+		}
+	}
+	return picked, nil
 }
 
 // isRefusal reports whether the fleet would refuse a join, even if it has a leader.

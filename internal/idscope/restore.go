@@ -1,0 +1,64 @@
+package idscope
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// Machine describes a newly installed machine on which a backup is restored.
+type Machine struct {
+	Scope    fsm.IDScope // with the driver's default prefix
+	Name     string
+	Replaced []string             // the nodes of the backup that had its address
+	MACs     map[string][]fsm.MAC // of its VMs, by number
+}
+
+// PrefixIn returns the prefix that the machine's VMs have in a backup. A reinstalled hypervisor has a new scope, so its name, its address
+// and its VMs say which node it replaces. If they contradict each other, or say nothing and there is a choice, the error lists the choices.
+func (m *Machine) PrefixIn(backup *fsm.View) (string, error) {
+	all, matching := map[string][]string{}, map[string][]string{} // nodes by prefix
+	for n := range backup.Members() {
+		for _, s := range n.IDScopes {
+			if sameScope(s, m.Scope) {
+				return s.Prefix, nil
+			}
+			if s.Driver != m.Scope.Driver {
+				continue
+			}
+			all[s.Prefix] = append(all[s.Prefix], n.ID)
+			if n.ID == m.Name || n.Name == m.Name || slices.Contains(m.Replaced, n.ID) || m.hasVMOf(backup, n.ID, s.Prefix) {
+				matching[s.Prefix] = append(matching[s.Prefix], n.ID)
+			}
+		}
+	}
+	if len(matching) == 0 {
+		matching = all
+	}
+	prefixes := slices.Sorted(maps.Keys(matching))
+	switch len(prefixes) {
+	case 0:
+		return m.Scope.Prefix, nil
+	case 1:
+		return prefixes[0], nil
+	}
+	var choices []string
+	for _, prefix := range prefixes {
+		choices = append(choices, fmt.Sprintf("%q for %s", prefix, strings.Join(matching[prefix], ", ")))
+	}
+	return "", fmt.Errorf("it is not clear which node this machine replaces, and the backup's VM ids begin with %s",
+		strings.Join(choices, "; "))
+}
+
+func (m *Machine) hasVMOf(backup *fsm.View, node, prefix string) bool {
+	for vm := range backup.VMsOn(node) {
+		here := m.MACs[strings.TrimPrefix(vm.ID, prefix)]
+		if slices.ContainsFunc(vm.MACs(), func(mac fsm.MAC) bool { return slices.Contains(here, mac) }) {
+			return true
+		}
+	}
+	return false
+}
