@@ -96,6 +96,7 @@ func (vm *imitatedVM) switchOver(t *testing.T, to *node, tap, bridge string) {
 type hypervisor interface {
 	define(t *testing.T, vm *imitatedVM) // creates or changes the config of a stopped VM on vm.node
 	undefine(t *testing.T, vm *imitatedVM)
+	restore(t *testing.T, vm *imitatedVM) // from a backup
 	start(t *testing.T, vm *imitatedVM)
 	stop(t *testing.T, vm *imitatedVM)
 	migrate(t *testing.T, vm *imitatedVM, to *node)
@@ -134,7 +135,7 @@ func runImitation(t *testing.T, s *site, h hypervisor) {
 			must(t, err)
 			h.undefine(t, vm)
 			first.awaitVM(t, known.ID, "gone")
-			h.define(t, vm)
+			h.restore(t, vm)
 			first.awaitVM(t, known.ID, "stopped")
 		})},
 		{Name: "restart while the agent is down", Do: func(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/test/internal/command"
 )
 
 func TestReleaseImitatedOpenVZ(t *testing.T) { testListed(t, openVZ) }
@@ -26,6 +28,7 @@ type listed struct {
 	// The states of a migrating VM at its source and at its destination.
 	outgoing, incoming string
 	noOwners           bool
+	routed             bool // as in OpenVZ 9; otherwise the VMs are bridged
 }
 
 var staticFiles = listed{
@@ -47,20 +50,23 @@ var openVZ = listed{
 		monitor) tail -f /srv/events & cat > /dev/null; kill $! ;;
 		*) exit 1 ;;
 		esac`},
-	entry: prlctlEntry, outgoing: "migrating", incoming: "migrating", noOwners: true,
+	entry: prlctlEntry, outgoing: "migrating", incoming: "migrating", noOwners: true, routed: true,
 }
 
-func vethOf(vm *imitatedVM) string { return fmt.Sprintf("veth%d.0", vm.number) }
+func tapOf(vm *imitatedVM) string { return fmt.Sprintf("veth%d.0", vm.number) }
+
+// vethOf names a veth as OpenVZ does, after the last four bytes of its MAC address.
+func vethOf(vm *imitatedVM) string { return "veth" + strings.ReplaceAll(vm.mac(), ":", "")[4:] }
 
 func documentEntry(vm *imitatedVM, phase string) string {
 	return fmt.Sprintf(`{"id": "vm%d", "name": %q, "owner": %q, "phase": %q, "nics": [{"mac": %q, "tap": %q, "addresses": [%q, %q]}]}`,
-		vm.number, vm.name, vm.owner, phase, vm.mac(), vethOf(vm), vm.Addresses[0], vm.Addresses[1])
+		vm.number, vm.name, vm.owner, phase, vm.mac(), tapOf(vm), vm.Addresses[0], vm.Addresses[1])
 }
 
 func prlctlEntry(vm *imitatedVM, state string) string {
-	nic := fmt.Sprintf(`{"enabled": true, "dev": %q, "network": "Bridged", "mac": %q, "ips": "%s/255.255.255.0 %s/64 "}`,
+	nic := fmt.Sprintf(`{"dev": %q, "enabled": true, "ifname": "venet0", "type": "routed", "mac": %q, "ips": "%s %s ", "state": "connected"}`,
 		vethOf(vm), strings.ToUpper(strings.ReplaceAll(vm.mac(), ":", "")), vm.Addresses[0], vm.Addresses[1])
-	return fmt.Sprintf(`{"ID": "5a2f90e1-03ab-4d59-%04d-%012d", "Name": %q, "Type": "CT", "State": %q, "Hardware": {"net0": %s}}`,
+	return fmt.Sprintf(`{"ID": "5a2f90e1-03ab-4d59-%04d-%012d", "Name": %q, "Type": "CT", "State": %q, "Hardware": {"venet0": %s}}`,
 		vm.life, vm.number, vm.name, state, nic)
 }
 
@@ -93,12 +99,33 @@ func (l listed) publish(t *testing.T, n *node, vm *imitatedVM, state string) {
 }
 
 func (l listed) define(t *testing.T, vm *imitatedVM)   { l.publish(t, vm.node, vm, "stopped") }
+func (l listed) restore(t *testing.T, vm *imitatedVM)  { l.define(t, vm) }
 func (l listed) undefine(t *testing.T, vm *imitatedVM) { l.publish(t, vm.node, vm, "") }
 
 // start lists the VM as running only when it already sends, which is the harder order for the agent.
 func (l listed) start(t *testing.T, vm *imitatedVM) {
-	vm.powerOn(t, vethOf(vm), "br0")
+	if l.routed {
+		vm.powerOn(t, vethOf(vm), "")
+		routeVeth(t, vm)
+	} else {
+		vm.powerOn(t, tapOf(vm), "br0")
+	}
 	l.publish(t, vm.node, vm, "running")
+}
+
+// routeVeth does the work of vzctl's network scripts: the node routes the container's addresses, and stands in for it on the uplink.
+func routeVeth(t *testing.T, vm *imitatedVM) {
+	t.Helper()
+	const hostMAC, gateway = "fe:37:72:00:00:01", "fe80::ffff:1:1"
+	ip(t, vm.node.Netns, `link set %[1]s address %[2]s
+		addr add %[3]s/128 dev %[1]s nodad
+		route add %[4]s dev %[1]s
+		route add %[5]s dev %[1]s`, vethOf(vm), hostMAC, gateway, vm.Addresses[0], vm.Addresses[1])
+	command.Must(t, "ip", "netns", "exec", vm.node.Netns, "sysctl", "-qw", "net.ipv4.conf."+vethOf(vm)+".proxy_arp=1")
+	ip(t, vm.netns, `neigh replace 192.0.2.1 lladdr %[1]s dev eth0 nud permanent
+		neigh replace %[2]s lladdr %[1]s dev eth0 nud permanent
+		route replace ::/0 via %[2]s dev eth0`, hostMAC, gateway)
+	vm.node.site.pin(t, vm.host, fmt.Sprint("02:00:00:00:01:", vm.node.host))
 }
 
 func (l listed) stop(t *testing.T, vm *imitatedVM) {
@@ -110,7 +137,12 @@ func (l listed) migrate(t *testing.T, vm *imitatedVM, to *node) {
 	from := vm.node
 	l.publish(t, from, vm, l.outgoing)
 	l.publish(t, to, vm, l.incoming)
-	vm.switchOver(t, to, vethOf(vm), "br0")
+	if l.routed {
+		vm.switchOver(t, to, vethOf(vm), "")
+		routeVeth(t, vm)
+	} else {
+		vm.switchOver(t, to, tapOf(vm), "br0")
+	}
 	l.publish(t, to, vm, "running")
 	l.publish(t, from, vm, "")
 }

@@ -23,6 +23,7 @@ func (p *proxmox) operations(vm *imitatedVM) []Operation {
 			p.whileStopped(t, first, func() { first.awaitLog(t, "/etc/pve/local: no such file") })
 		}},
 		{Name: "rollback to a former owner's snapshot", Do: func(t *testing.T) { p.rollBack(t, vm) }},
+		{Name: "restore in place", Do: func(t *testing.T) { p.restoreInPlace(t, vm) }},
 		// Only the name of the tap can stop the VM in the next two operations.
 		{Name: "another NIC while the agent is down", Do: func(t *testing.T) {
 			first.withoutAgent(t, vm, func() {
@@ -71,6 +72,33 @@ func (p *proxmox) rollBack(t *testing.T, vm *imitatedVM) {
 		t.Errorf("after the rollback, the owner is %q: %v", known.Owner, err)
 	}
 	vm.node.awaitLog(t, "vm_owner_restored")
+}
+
+// restore follows qmrestore, whose config says nothing about the VM while the disks are copied.
+func (p *proxmox) restore(t *testing.T, vm *imitatedVM) {
+	t.Helper()
+	p.write(t, vm.configPath(vm.node), "memory: 128\n")
+	marker := &imitatedVM{number: 900, name: "marker", host: 29, node: vm.node} // once the agent reports it, it has read the stub too
+	p.writeConfig(t, marker, "")
+	vm.node.awaitVM(t, "pve-900", "stopped")
+	p.undefine(t, marker)
+	p.define(t, vm)
+}
+
+// restoreInPlace overwrites the VM with a backup that has another owner's tag.
+func (p *proxmox) restoreInPlace(t *testing.T, vm *imitatedVM) {
+	t.Helper()
+	former := *vm
+	former.owner = "acct-8"
+	p.stop(t, vm)
+	p.writeConfig(t, vm, "lock: create\n")
+	p.restore(t, &former)
+	p.change(t, `rm "$1"`, vm.firewallPath())
+	p.start(t, vm)
+	vm.node.awaitVM(t, vm.ID, "running")
+	if known, err := vm.node.api(t).VM(t.Context(), vm.ID); err != nil || known.Owner != vm.owner {
+		t.Errorf("after the restore, the owner is %q: %v", known.Owner, err)
+	}
 }
 
 // createNext follows "qm clone --full --pool" to the second node, for a panel that sets only ipconfig0.
