@@ -193,7 +193,7 @@ slow_parallel_tests() {
 }
 storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
 slow_kernel() { slower -p 1 $(having TestSlow $kernel ./test/matrix); }
-networks() { isolated $by_pool $networks; }
+networks() { isolated $by_pool -skip=^TestRelease $networks; }
 slow_qemu() { slower $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code
@@ -210,7 +210,7 @@ browser_half() { # 1 or 2
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
-release_qemu() { for_release $qemu; }
+release_qemu() { for_release -p 1 $qemu $networks ./test/matrix; } # emulated guests and kernels
 release_demo() { for_release ./test/readme; }
 release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }

@@ -6,8 +6,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
-// TestSlowDebiansKernel runs the tests that need a kernel with that of Debian 12, in a virtual machine.
-func TestSlowDebiansKernel(t *testing.T) {
+// TestReleaseDebiansKernel runs the tests that need a kernel with that of Debian 12, in a virtual machine.
+func TestReleaseDebiansKernel(t *testing.T) {
 	const tests = "^(TestKernel|TestFramesReachTheSegment|TestALinkCarriesItsSegmentAndNothingElse|TestPacketsOfLinksDoNotEnterALink" +
 		"|TestLargeSegmentsPassInFragments|TestARoutedVMKeepsItsGateway|TestASecondAddressLeadsToTheVM)$"
 	nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "nstat", "tc"}}.Run(t, tests)

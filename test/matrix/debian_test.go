@@ -18,8 +18,8 @@ import (
 // kernelSwitchFile has the table's column for the kernel datapath, so that TestEveryCell can write the table without a virtual machine.
 const kernelSwitchFile = "testdata/kernel-datapath.txt"
 
-// TestSlowDebiansKernel measures Open vSwitch's kernel datapath, which the kernels of many test machines lack.
-func TestSlowDebiansKernel(t *testing.T) {
+// TestReleaseDebiansKernel measures Open vSwitch's kernel datapath, which the kernels of many test machines lack.
+func TestReleaseDebiansKernel(t *testing.T) {
 	if nstest.InDebian() {
 		// Open vSwitch 3.1 counts no CPUs in the first 10 s after a boot, and then passes no packet. The VM's clock skips this pause.
 		time.Sleep(10 * time.Second)
@@ -84,7 +84,7 @@ func kernelSwitchCells(t *testing.T) (cells []string) {
 	for _, k := range kinds() {
 		_, rest, found := strings.Cut("\n"+string(saved), "\n"+k.name+": ")
 		if !found {
-			t.Fatalf("%s lacks %q; run TestSlowDebiansKernel with UPDATE_GOLDEN=1", kernelSwitchFile, k.name)
+			t.Fatalf("%s lacks %q; run TestReleaseDebiansKernel with UPDATE_GOLDEN=1", kernelSwitchFile, k.name)
 		}
 		cell, _, _ := strings.Cut(rest, "\n")
 		cells = append(cells, cell)

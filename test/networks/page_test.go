@@ -30,8 +30,8 @@ table bridge firewall {
 	chain sent { type filter hook postrouting priority 0; meta l4proto tcp ct state invalid drop; }
 }`
 
-// TestSlowThePageBesideFirewallsAndInAVRF runs in Debian's kernel, because many others have neither VRFs nor conntrack for bridges.
-func TestSlowThePageBesideFirewallsAndInAVRF(t *testing.T) {
+// TestReleaseThePageBesideFirewallsAndInAVRF runs in Debian's kernel, because many others have neither VRFs nor conntrack for bridges.
+func TestReleaseThePageBesideFirewallsAndInAVRF(t *testing.T) {
 	t.Parallel()
 	if !nstest.InDebian() {
 		nstest.Debian{

@@ -45,8 +45,8 @@ func TestSlowNetworksWithoutVLANs(t *testing.T) {
 	tryKinds(t, newSite(t, ""), false)
 }
 
-// TestSlowNetworksWithVLANs runs in Debian's kernel, because the kernels of many test machines have no VLANs.
-func TestSlowNetworksWithVLANs(t *testing.T) {
+// TestReleaseNetworksWithVLANs runs in Debian's kernel, because the kernels of many test machines have no VLANs.
+func TestReleaseNetworksWithVLANs(t *testing.T) {
 	t.Parallel()
 	if !nstest.InDebian() {
 		nstest.Debian{
