@@ -41,6 +41,7 @@ func mayImport() map[string][]string {
 		"internal/fanout":    {"fsm", "httpapi/wire"},
 		"internal/datadir":   {"internal/files"},
 		"internal/supervise": {},
+		"internal/manual":    {},
 		"internal/sender":    {},
 		"internal/edit":      {"feature", "httpapi/wire", "internal/text"},
 		"internal/when":      {"internal/configtype"},
@@ -422,6 +423,9 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			allowed := table[r]
 			if to == "internal/objects" || to == "internal/sealed" { // the typed form of what is in fsm
 				to = "fsm"
+			}
+			if to == "internal/manual" { // any package may give advice
+				continue
 			}
 			if to == "internal/wan" { // any package may have to wait for another node
 				continue

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 // interval is the time between two rounds of checks. A round takes some microseconds.
@@ -83,6 +84,7 @@ func (w *Watchdog) look(ctx context.Context, now time.Time) {
 }
 
 func (w *Watchdog) tell(ctx context.Context, c feature.Problem, begun time.Time, wrong string) {
+	c.Advice = manual.Locate(c.Advice)
 	p := fsm.Problem{Code: c.Code, Severity: c.Severity, Since: begun.Round(0).UTC(), Text: wrong + ". " + c.Advice}
 	w.mu.Lock()
 	_, reported := w.open[c.Code]

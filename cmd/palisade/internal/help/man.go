@@ -26,6 +26,7 @@ func ManPage(w io.Writer, root *kong.Node, description, version string) {
 	fmt.Fprintf(w, ".SH FILES\n")
 	for _, f := range [][2]string{
 		{"/etc/palisade/palisade.toml", "The agent's config; its comments say what each key does."},
+		{"/usr/share/doc/palisade/docs/README.md", "The index of the manual."},
 		{"/var/lib/palisade", "Identity, log, audit, and the ruleset for the next boot. It belongs to the user palisade."},
 		{"/run/palisade/palisade.sock", "The socket through which commands reach the agent. Only root and the agent's user may use it."},
 	} {

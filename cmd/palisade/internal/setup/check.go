@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 // Finding is the result of one check.
@@ -60,7 +61,7 @@ type checker struct {
 }
 
 func (c *checker) add(check string, result Result, format string, args ...any) {
-	c.found = append(c.found, Finding{check, result, fmt.Sprintf(format, args...)})
+	c.found = append(c.found, Finding{check, result, manual.Locate(fmt.Sprintf(format, args...))})
 }
 
 // Check tests whether this machine can work as a node, and changes nothing. While it runs, it listens on those ports of the node that are
