@@ -39,8 +39,11 @@ func unknown(root, parent *kong.Node, args []string, i int) error {
 		page = "palisade help --all"
 	}
 	text := fmt.Sprintf("%q is not a command (see %s)", args[i], page)
+	if parent != root || lines == nil { // the program's own list is long, and would bury a hint
+		text += ". The commands are: " + subcommands(parent)
+	}
 	if lines != nil {
-		text += ". You may mean:\n  " + strings.Join(lines, "\n  ")
+		text += "\nYou may mean:\n  " + strings.Join(lines, "\n  ")
 	}
 	return &UnknownError{Index: i, Alone: others == nil && !slices.Contains(args, "--help"), text: text}
 }
@@ -96,12 +99,15 @@ var synonyms = regexp.MustCompile(`\([a-z]+(, [a-z]+)*\)`)
 
 func hasSynonym(help, word string) bool { return mentions(synonyms.FindString(help), word) }
 
-// FlagHint says which flags of a command may be meant by one that it does not have: a mistyped or shortened one, or a synonym.
+// FlagHint lists the flags of a command, and says which may be meant by one that it lacks: a mistyped or shortened one, or a synonym.
 func FlagHint(n *kong.Node, name string) string {
 	usual := map[string]string{"limit": "rate", "comment": "note", "duration": "for", "end": "until", "expires": "until", "status": "state"}
-	var lines []string
+	var valid, lines []string
 	for _, f := range slices.Concat(n.AllFlags(true)...) {
 		own := slices.Contains(n.Flags, f)
+		if own {
+			valid = append(valid, "--"+f.Name)
+		}
 		resembles := func(known string) bool {
 			return isTypo(name, known) || own && len(name) > 2 && strings.HasPrefix(known, name)
 		}
@@ -112,10 +118,14 @@ func FlagHint(n *kong.Node, name string) string {
 			lines = append(lines, "--"+f.Name+": "+f.Help)
 		}
 	}
-	if lines == nil {
-		return ""
+	hint := ". It has no flags of its own"
+	if valid != nil {
+		hint = ". The flags are: " + strings.Join(valid, ", ")
 	}
-	return ". You may mean:\n  " + strings.Join(lines, "\n  ")
+	if lines != nil {
+		hint += "\nYou may mean:\n  " + strings.Join(lines, "\n  ")
+	}
+	return hint
 }
 
 // mentions reports whether a text has a word, in the singular or the plural.

@@ -75,7 +75,9 @@ func IsExact(root *kong.Node, args []string) bool {
 func subcommands(n *kong.Node) string {
 	var names []string
 	for _, child := range n.Children {
-		names = append(names, child.Name)
+		if !child.Hidden {
+			names = append(names, child.Name)
+		}
 	}
 	return strings.Join(names, ", ")
 }
