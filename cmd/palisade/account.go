@@ -17,7 +17,7 @@ import (
 type AccountCmd struct {
 	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have VMs, services, a note, or protection from blocks for the reason unpaid."`
 	Show AccountShowCmd `cmd:"" several:"" help:"Show an account."`
-	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's note, or until when it is not blocked for the reason unpaid."`
+	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's note."`
 
 	kong.Plugins // commands that features add
 }
@@ -78,10 +78,11 @@ type AccountSetCmd struct {
 	Writing
 }
 
-// Protection has the flags that protect an account or a VM from blocks for the reason unpaid.
+// Protection has the flags that protect an account or a VM from blocks for the reason unpaid. Scripts still use them; people are
+// taught exemption add.
 type Protection struct {
-	DoNotBlockUntil lastMoment `xor:"protect" placeholder:"TIME" help:"Refuse blocks with the reason unpaid that start before this time: +7d from now, or a time like 2026-01-31T08:00:00+01:00."`
-	NoProtection    bool       `xor:"protect" help:"Allow blocks with the reason unpaid again."`
+	DoNotBlockUntil lastMoment `xor:"protect" hidden:"" placeholder:"TIME" help:"Refuse blocks with the reason unpaid that start before this time: +7d from now, or a time like 2026-01-31T08:00:00+01:00."`
+	NoProtection    bool       `xor:"protect" hidden:"" help:"Allow blocks with the reason unpaid again."`
 }
 
 // apply changes t, the time before which blocks for the reason unpaid are refused, if one of the flags is given.

@@ -27,7 +27,7 @@ type BlockCmd struct {
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift blocks, or cancel pending ones. Other blocks on the same target stay."`
 	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`
-	Resume   BlockResumeCmd   `cmd:"" several:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
+	Resume   BlockResumeCmd   `cmd:"" several:"" hidden:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
 	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes enforce the block's last change, and wait for them."`
 	Bulk     BlockBulkCmd     `cmd:"" help:"Block the addresses in a file; or add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`
@@ -92,10 +92,10 @@ func (s *Sort) target(text string) client.Target {
 type BlockAddCmd struct {
 	Target string `arg:"" optional:"" help:"Address, CIDR, VM id, or a unique name; an account or list with its flag."`
 	Sort
-	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see block except."`
+	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see exemption add."`
 	PublicOnly bool   `help:"With --port or --rate: spare traffic between private addresses. Not for an address as TARGET."`
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
-	Direction  string `enum:"both,in,out" default:"both" help:"Seen from the target: both, in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
+	Direction  string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"Seen from the target: both (the default), in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
 	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`
 	Port       []port `sets:"ports" placeholder:"PORT" help:"Drop only these destination ports, for example tcp/25, smtp, udp/1000-2000 or icmp; in and out unless --direction says otherwise. Can be repeated."`
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
@@ -145,7 +145,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 		return err
 	}
 	req := client.BlockRequest{
-		Target: c.target(c.Target), Kind: c.kind(), Direction: c.Direction, RedirectTo: c.RedirectTo,
+		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
 		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly, WhileHeld: c.WhileHeld,
 	}
@@ -169,6 +169,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
+	c.warnOfIncomingMail(g)
 	if preview := write.Preview; preview != nil {
 		if b := preview.Would.Block; b != nil {
 			warnOfOpenAddresses(ctx, g, api, b)
@@ -181,6 +182,15 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 		done = what(&w.Block)
 	}
 	return printWritten(g, w, c.Wait, done)
+}
+
+// warnOfIncomingMail warns an admin who wants to stop spam, and has not thought of the direction.
+func (c *BlockAddCmd) warnOfIncomingMail(t feature.Terminal) {
+	const smtp = 25
+	closesMail := slices.ContainsFunc(c.Port, func(p port) bool { return p.Protocol == "tcp" && p.From <= smtp && smtp <= max(p.From, p.To) })
+	if closesMail && c.Direction == "" && !t.JSON() {
+		t.Note("palisade: warning: this closes incoming mail too. To stop only sending, use --direction out instead\n")
+	}
 }
 
 // warnOfOpenAddresses says which addresses of a VM stay open when one of them is blocked. To cut off the VM, the user has to block the VM

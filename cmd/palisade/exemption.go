@@ -136,7 +136,7 @@ func (c *ExemptionAddCmd) resolveSubject(ctx context.Context, api *client.Client
 
 // ExemptionEditCmd changes an exemption.
 type ExemptionEditCmd struct {
-	ID string `arg:"" help:"Id of the exemption, for example e17."`
+	ID string `arg:"" help:"Id of the exemption, for example e17. Or a VM or an account that has one exemption."`
 	ExemptionTerms
 	Waiting
 }
@@ -147,13 +147,17 @@ func (c *ExemptionEditCmd) Run(ctx context.Context, t feature.Terminal, api *cli
 		return usagef("nothing to change: give --for, --until or --note")
 	}
 	report := exemptionReport{t: t, api: api, write: c.write()}
-	w, err := api.PatchExemption(ctx, c.ID, c.change(), report.write)
+	id, err := exemptionID(ctx, api, c.ID)
+	if err != nil {
+		return err
+	}
+	w, err := api.PatchExemption(ctx, id, c.change(), report.write)
 	return report.finish(ctx, &w, err)
 }
 
 // ExemptionRmCmd ends an exemption.
 type ExemptionRmCmd struct {
-	ID    string `arg:"" help:"Id of the exemption, for example e17."`
+	ID    string `arg:"" help:"Id of the exemption, for example e17. Or a VM or an account that has one exemption."`
 	Force bool   `help:"Do it even if a block then cuts off an administrator."`
 	Waiting
 }
@@ -162,7 +166,11 @@ type ExemptionRmCmd struct {
 func (c *ExemptionRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	report := exemptionReport{t: t, api: api, write: c.write(), ended: true}
 	report.write.Force = c.Force
-	w, err := api.RemoveExemption(ctx, c.ID, report.write)
+	id, err := exemptionID(ctx, api, c.ID)
+	if err != nil {
+		return err
+	}
+	w, err := api.RemoveExemption(ctx, id, report.write)
 	return report.finish(ctx, &w, err)
 }
 

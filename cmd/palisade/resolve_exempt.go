@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"strings"
 
@@ -36,4 +37,36 @@ func resolveExempt(ctx context.Context, api *client.Client, word string) (string
 		return "", notFoundf("%q is not an id or an address, and no VM or account has this name", word)
 	}
 	return strings.Join(meanings, "\n"), nil
+}
+
+// exemptionID returns the id of the only exemption that a VM or an account has of its own. Any other word is returned as it is.
+func exemptionID(ctx context.Context, api *client.Client, word string) (string, error) {
+	if blockOrExceptionID.MatchString(word) {
+		return word, nil
+	}
+	subject, err := SubjectKind{}.subject(ctx, api, word)
+	if _, ambiguous := errors.AsType[usageError](err); ambiguous {
+		return "", usagef("%s can mean a VM or an account; give an id from: palisade exemption ls", cell(word))
+	}
+	if err != nil || subject.Prefix != "" {
+		return word, err
+	}
+	var ids []string
+	for e, err := range api.Exemptions(ctx, client.ExemptionFilter{Subject: subject}) {
+		switch {
+		case isAbsent(err):
+			return word, nil
+		case err != nil:
+			return "", err
+		case subject.VM != "" && e.Subject.VM != "", subject.Account != "" && e.Subject.Account != "":
+			ids = append(ids, e.ID)
+		}
+	}
+	switch len(ids) {
+	case 0:
+		return word, nil
+	case 1:
+		return ids[0], nil
+	}
+	return "", usagef("%s has the exemptions %s; give one of these ids", cell(word), some(ids, mostNamed))
 }

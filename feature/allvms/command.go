@@ -16,9 +16,9 @@ import (
 )
 
 type commands struct {
-	Except     exceptCmd `cmd:"" several:"target" help:"Exempt a VM, an account or a relay from a block on all VMs."`
-	Exceptions listCmd   `cmd:"" several:"" list:"created_at" help:"List the exceptions from blocks on all VMs, and below them those from other blocks."`
-	Unexcept   removeCmd `cmd:"" several:"" help:"End an exception."`
+	Except     exceptCmd `cmd:"" several:"target" help:"For a block on all VMs: keep a relay reachable, exempt from a rate limit, or let billing exempt. To open a port for a customer: palisade exemption add."`
+	Exceptions listCmd   `cmd:"" several:"" list:"created_at" hidden:"" help:"List the exceptions from blocks on all VMs, and below them those from other blocks."`
+	Unexcept   removeCmd `cmd:"" several:"" hidden:"" help:"End an exception."`
 }
 
 type exceptCmd struct {
@@ -26,14 +26,14 @@ type exceptCmd struct {
 	Target  string  `arg:"" optional:"" names:"vm" help:"VM id, or a unique name; an account or a remote network with its flag."`
 	Account bool    `xor:"sort" help:"TARGET is an account: all VMs that it owns, now and later."`
 	Remote  bool    `xor:"sort" help:"TARGET is an address or CIDR that all VMs may reach, such as your relay."`
-	Note    string  `help:"Free-text note: why it is protected."`
+	Note    string  `help:"Free-text note: why it is exempt."`
 	For     string  `sets:"duration" placeholder:"DURATION" help:"End automatically after this time, for example 30d or 1y."`
 	Billing *string `xor:"sort" enum:",allow,deny" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
 }
 
 func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if (c.Target == "") == (c.Billing == nil) {
-		return errors.New("give either a target, as in: palisade block except b7 mail1, or --billing")
+		return errors.New("give either a target, as in: palisade block except b7 192.0.2.25 --remote, or --billing")
 	}
 	if c.Billing != nil {
 		now := shared.BlockBilling{Allowed: *c.Billing == "allow"}

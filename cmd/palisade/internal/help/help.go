@@ -61,7 +61,9 @@ func Details() map[string]string {
     palisade vm set vm101 --address 192.0.2.7 --address 2001:db8:1::/64`,
 		"account set": `Example:
 
-    palisade account set acct-42 --do-not-block-until +14d --note 'promised to pay'`,
+    palisade account set acct-42 --note 'pays by bank transfer'
+
+To give a debtor time, see palisade exemption add.`,
 		"list put": `Examples:
 
     palisade list put feed feed.txt --dry-run

@@ -69,7 +69,7 @@
     <div class="field"><label for="vm-owner">{t().vms.owner}</label><input id="vm-owner" type="text" maxlength="255" bind:value={owner} /></div>
     {#if asked}<OwnerChange would={asked.would} {same} onchoose={choose} />{/if}
     {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
-    {#if fleet.sees('admin')}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
+    {#if fleet.sees('admin') && original.do_not_block_until}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
     {#if fleet.sees('admin')}
       <div class="field"><label for="vm-source">{t().source.title}</label><select id="vm-source" bind:value={source}>{#each ['inherit', 'on', 'report', 'off'] as const as c (c)}<option value={c}>{t().source.choices[c]}</option>{/each}</select><span class="hint">{t().source.hint}</span></div>
     {/if}

@@ -89,7 +89,7 @@
     {#if edit}
       <Ask title={t().common.edit} word={t().common.save} scope={fleet.blockScope} run={save} onclose={() => (edit = false)}>
         {#if !billing}<div class="field"><label for="a-note">{t().block.note}</label><textarea id="a-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>{/if}
-        {#if billing || fleet.sees('admin')}
+        {#if billing || (fleet.sees('admin') && a?.do_not_block_until)}
           <TimeField id="a-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />
         {/if}
       </Ask>
