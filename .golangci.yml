@@ -1,4 +1,6 @@
 version: "2"
+run:
+  go: "1.26" # otherwise a linter that Go 1.26 has built refuses the newer toolchain in go.mod
 linters:
   default: none
   enable:

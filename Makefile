@@ -7,6 +7,12 @@ LDFLAGS  := -s -w -X main.version=$(VERSION)
 BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
+# Go downloads the toolchain that go.mod names. Where that fails, the installed Go does for everything but a release.
+ifeq ($(shell $(GO) version 2> /dev/null),)
+export GOTOOLCHAIN := local
+endif
+package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
+
 .PHONY: help go build build-race stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
@@ -26,9 +32,9 @@ package: go ## build the packages for Debian and RHEL in dist, for amd64 and arm
 	@deploy/debian/build.sh
 	@$(GO) run ./billing/zip dist $(VERSION)
 
-release: go ## build what a release consists of in dist/release: the packages, archives with the program alone, what billing systems install, the lists of libraries, SHA256SUMS (needs only Go)
+release: go ## build what a release consists of in dist/release: the packages, archives with the program and the manual, what billing systems install, the lists of libraries, SHA256SUMS (needs only Go)
 	@rm -rf dist/release && mkdir -p dist/release
-	@DIST=dist/release PACKAGERS="deb rpm tar" deploy/debian/build.sh > dist/release/SHA256SUMS
+	@BINARY= DIST=dist/release PACKAGERS="deb rpm tar" deploy/debian/build.sh > dist/release/SHA256SUMS
 	@$(GO) run ./billing/zip dist/release $(VERSION) >> dist/release/SHA256SUMS
 	@cat dist/release/SHA256SUMS
 

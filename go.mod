@@ -2,6 +2,8 @@ module github.com/palisade/palisade
 
 go 1.26.0
 
+toolchain go1.27.3
+
 require (
 	filippo.io/age v1.3.1
 	github.com/alecthomas/kong v1.17.0
