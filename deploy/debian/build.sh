@@ -7,7 +7,7 @@
 # These variables change the build:
 #   VERSION      the version of the program (default: from deploy/version.sh)
 #   BINARY       a program to pack instead of a new build
-#   PACKAGERS    the kinds of packages: deb, rpm, and tar for an archive with only the program (default: "deb rpm")
+#   PACKAGERS    the kinds of packages: deb, rpm, and tar for an archive (default: "deb rpm")
 #   COMPRESSION  that of the .deb (default: xz; none is the fastest)
 #   DIST         the directory for the files (default: dist)
 #   HOOK_CACHE   the directory of Go's build cache for libvirt's hook (default: the usual one). With an empty directory, nothing compiled
@@ -16,6 +16,10 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../.."
 export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" GOGC=400 LC_ALL=C TZ=UTC
+if [ -z "${BINARY:-}" ]; then # an older standard library has known vulnerabilities, and a newer one gives other bytes
+	GOTOOLCHAIN=$(sed -n 's/^toolchain //p' go.mod)
+	export GOTOOLCHAIN
+fi
 tags=${TAGS:-}
 version=${VERSION:-$(deploy/version.sh)}
 SOURCE_DATE_EPOCH=$(deploy/version.sh time)
@@ -45,10 +49,18 @@ pack() { # PACKAGER FILE UNITS GROUP ZSH: UNITS is the directory of the units, G
 	mv "$work/package.$1" "$dist/$2"
 	files="$2 $files"
 }
-archive() { # FILE: packs the program, an example config, the license and the list of libraries into one folder
+manual() { # DIRECTORY: copies the manual there. Links to files that are not a part of it then lead to the repository
+	local source=https://github.com/palisade/palisade/blob/main
+	cp -r docs "$1"
+	sed -i "s|](\.\./|]($source/|g" "$1"/docs/*.md
+	sed -i "s|](\.\./\.\./|]($source/|g" "$1"/docs/*/*.md
+	chmod -R u=rwX,go=rX "$1/docs"
+	find "$1/docs" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+}
+archive() { # FILE: packs the program, an example config, the manual, the licences and the list of libraries into one folder
 	local folder=$work/archive/palisade-$PACKAGE_VERSION
 	rm -rf "$work/archive" && mkdir -p "$folder"
-	cp "$ROOT/palisade" "$ROOT/sbom.cdx.json" "$here/palisade.toml" LICENSE "$folder"
+	cp -r "$ROOT"/{palisade,sbom.cdx.json,THIRD-PARTY-LICENSES,docs} "$here/palisade.toml" LICENSE "$folder"
 	tar -C "$work/archive" --format=ustar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX -c "${folder##*/}" | gzip -9n > "$dist/$1"
 	files="$1 $files"
 }
@@ -65,6 +77,8 @@ for ARCH in "${@:-amd64 arm64}"; do
 		for shell in bash zsh fish; do "$host" completion "$shell" > "$ROOT/palisade.$shell"; done
 		"$host" man | gzip -9n > "$ROOT/palisade.1.gz"
 		"$work/sbom" "$ROOT/palisade" "$PACKAGE_VERSION" > "$ROOT/sbom.cdx.json"
+		GOARCH=$ARCH "$here/licenses.sh" > "$ROOT/THIRD-PARTY-LICENSES"
+		manual "$ROOT"
 		name=palisade_${PACKAGE_VERSION}_$ARCH
 		files=$name.cdx.json
 		for packager in ${PACKAGERS:-deb rpm}; do

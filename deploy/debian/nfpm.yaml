@@ -115,6 +115,12 @@ contents:
   - src: ${ROOT}/sbom.cdx.json
     dst: /usr/share/doc/palisade/sbom.cdx.json
     file_info: {mode: 0644}
+  - src: ${ROOT}/THIRD-PARTY-LICENSES
+    dst: /usr/share/doc/palisade/THIRD-PARTY-LICENSES
+    file_info: {mode: 0644}
+  - src: ${ROOT}/docs
+    dst: /usr/share/doc/palisade/docs
+    type: tree
 overrides:
   deb:
     depends:

@@ -261,6 +261,8 @@ func (m *machine) files() {
 		"/usr/share/bash-completion/completions/palisade":     "644 root:root",
 		"/usr/share/zsh/vendor-completions/_palisade":         "644 root:root",
 		"/usr/share/fish/vendor_completions.d/palisade.fish":  "644 root:root",
+		"/usr/share/doc/palisade/docs/README.md":              "644 root:root",
+		"/usr/share/doc/palisade/docs/guides":                 "755 root:root",
 		"/usr/share/doc/palisade/copyright":                   "644 root:root",
 		"/usr/share/palisade/fail2ban/palisade.conf":          "644 root:root",
 		"/usr/share/doc/palisade/sbom.cdx.json":               "644 root:root",
@@ -280,6 +282,12 @@ func (m *machine) files() {
 	}
 	if out := m.must("getent", "passwd", "palisade"); !strings.Contains(out, "nologin") {
 		m.t.Errorf("the user is %q", out)
+	}
+	licenses := m.must("cat", "/usr/share/doc/palisade/THIRD-PARTY-LICENSES")
+	for _, want := range []string{"hashicorp/raft@", "Mozilla Public License, version 2.0", ": NOTICE\n", "svelte, in the web page"} {
+		if !strings.Contains(licenses, want) {
+			m.t.Errorf("the licences lack %q", want)
+		}
 	}
 	page := must(m.t, "sh", "-c", "zcat "+filepath.Join(m.Root, "usr/share/man/man1/palisade.1.gz"))
 	if err := wants(page, `.SS "block add"`); err != nil {

@@ -65,6 +65,13 @@ func TestReleaseIsReproducible(t *testing.T) {
 		}
 		must(t, "tar", "-C", files, "-xf", filepath.Join(release, "palisade-1.2.3-linux-"+arch+".tar.gz"))
 		must(t, "cmp", filepath.Join(files, "palisade-1.2.3/palisade"), filepath.Join(files, "usr/bin/palisade"))
+		for _, shipped := range []string{"docs", "THIRD-PARTY-LICENSES"} {
+			must(t, "diff", "-r", filepath.Join(files, "palisade-1.2.3", shipped), filepath.Join(files, "usr/share/doc/palisade", shipped))
+		}
+		toolchain := must(t, "sed", "-n", "s/^toolchain //p", filepath.Join(root, "go.mod"))
+		if got := must(t, "go", "version", filepath.Join(files, "usr/bin/palisade")); !strings.HasSuffix(got, toolchain) {
+			t.Errorf("the release was not built with the toolchain in go.mod: %s", got)
+		}
 		beside, err := os.ReadFile(name + ".cdx.json")
 		if err != nil {
 			t.Fatal(err)

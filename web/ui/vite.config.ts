@@ -1,5 +1,6 @@
 import { svelte } from '@sveltejs/vite-plugin-svelte';
 import { defineConfig } from 'vite';
+import { licenses } from './licenses.js';
 
 // The build is committed, and a test proves that it regenerates byte for byte: nothing in it may depend
 // on the machine, its paths or the time.
@@ -8,6 +9,7 @@ export default defineConfig({
     svelte({
       compilerOptions: { runes: true, cssHash: ({ hash, css }) => `s-${hash(css)}` },
     }),
+    licenses('../licenses.txt'),
   ],
   build: {
     outDir: '../dist',
