@@ -16,6 +16,8 @@ const maxIDs = 80_000
 type Usage struct {
 	Scopes []fsm.IDScope `json:"scopes"` // of members, then of retired nodes
 	IDs    []string      `json:"ids"`    // of the numbered VMs that members have now, sorted
+	// Lost has a digest of id and MAC address for the VMs of retired nodes whose prefix no member has, sorted.
+	Lost []string `json:"lost,omitempty"`
 	// Complete is true if every Proxmox VE cluster in the fleet is among the Scopes.
 	Complete bool `json:"complete"`
 }
@@ -35,12 +37,13 @@ func UsageOf(view *fsm.View) *Usage {
 			u.Complete = false
 		}
 	}
+	u.Lost = lostVMs(view, u.Scopes)
 	u.Scopes = append(u.Scopes, retired...)
 	for vm := range view.VMs("") {
 		if vm.State == fsm.VMDeclared || vm.State == fsm.VMLost || vm.State == fsm.VMGone {
 			continue
 		}
-		if s, numbered := scopeOf(view, vm); numbered && len(u.IDs) < maxIDs {
+		if s, numbered := scopeOf(view, vm); numbered && len(u.IDs)+len(u.Lost) < maxIDs {
 			u.IDs, u.Complete = append(u.IDs, vm.ID), u.Complete && !unidentified(s)
 		}
 	}

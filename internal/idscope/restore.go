@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Machine describes a newly installed machine on which a backup is restored.
+// Machine describes a newly installed machine that may replace a lost node.
 type Machine struct {
 	Scope    fsm.IDScope // with the driver's default prefix
 	Name     string
@@ -58,6 +58,49 @@ func (m *Machine) hasVMOf(backup *fsm.View, node, prefix string) bool {
 		here := m.MACs[strings.TrimPrefix(vm.ID, prefix)]
 		if slices.ContainsFunc(vm.MACs(), func(mac fsm.MAC) bool { return slices.Contains(here, mac) }) {
 			return true
+		}
+	}
+	return false
+}
+
+// lostVMs returns Usage.Lost. inUse are the scopes of the members.
+func lostVMs(view *fsm.View, inUse []fsm.IDScope) (lost []string) {
+	for vm := range view.VMs("") {
+		if vm.State != fsm.VMLost || len(vm.MACs()) == 0 || len(lost) == maxIDs/2 {
+			continue
+		}
+		own, numbered := scopeOf(view, vm)
+		if numbered && !slices.ContainsFunc(inUse, func(s fsm.IDScope) bool { return s.Prefix == own.Prefix }) {
+			lost = append(lost, digest(vm.ID+" "+vm.MACs()[0].String()))
+		}
+	}
+	slices.Sort(lost)
+	return lost
+}
+
+// PrefixOfLost returns the prefix under which a joining machine's VMs were lost with their node, or "" unless there is exactly one. With
+// it, they keep their ids, and so their blocks and their services in the billing system.
+func (u *Usage) PrefixOfLost(m *Machine) (prefix string) {
+	for _, s := range u.Scopes {
+		switch {
+		case sameScope(s, m.Scope): // its cluster has a prefix
+			return ""
+		case s.Driver != m.Scope.Driver || s.Prefix == prefix || !u.hasLost(s.Prefix, m):
+		case prefix != "":
+			return ""
+		default:
+			prefix = s.Prefix
+		}
+	}
+	return prefix
+}
+
+func (u *Usage) hasLost(prefix string, m *Machine) bool {
+	for number, macs := range m.MACs {
+		for _, mac := range macs {
+			if _, lost := slices.BinarySearch(u.Lost, digest(prefix+number+" "+mac.String())); lost {
+				return true
+			}
 		}
 	}
 	return false

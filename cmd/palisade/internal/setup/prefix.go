@@ -48,7 +48,11 @@ func PickPrefixes(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) (
 			ids = append(ids, vm.ID)
 		}
 		key := "inventory." + own.Driver + ".prefix"
-		switch prefix, certain := usage.Pick(cfg.Node.ID, own, ids); {
+		prefix, certain := usage.Pick(cfg.Node.ID, own, ids)
+		if earlier := usage.PrefixOfLost(machineWith(own, vms)); earlier != "" {
+			prefix, certain = earlier, true
+		}
+		switch {
 		case configured != "":
 			if id := usage.Taken(own, ids); id != "" {
 				c.add("VM ids", Failed, "another node has a VM %s, too, so a block would hit both; change %s, or remove it to have one picked", id, key)
@@ -71,6 +75,14 @@ func numberedSection(cfg *agent.Config, driver string) (section inventory.Sectio
 	return &cfg.Inventory.Proxmox, cfg.Inventory.Proxmox.Prefix
 }
 
+func machineWith(own fsm.IDScope, vms []inventory.VM) *idscope.Machine {
+	machine := &idscope.Machine{Scope: own, MACs: map[string][]fsm.MAC{}}
+	for _, vm := range vms {
+		machine.MACs[strings.TrimPrefix(vm.ID, own.Prefix)] = (&fsm.VM{NICs: vm.NICs}).MACs()
+	}
+	return machine
+}
+
 // RestoredPrefixes returns, by driver, the prefixes that a new machine's VMs have in a backup and that its config lacks. replaced are the
 // nodes that had its address.
 func RestoredPrefixes(ctx context.Context, cfg *agent.Config, backup *fsm.View, replaced []string) (map[string]string, error) {
@@ -80,14 +92,12 @@ func RestoredPrefixes(ctx context.Context, cfg *agent.Config, backup *fsm.View, 
 		if configured != "" {
 			continue
 		}
-		machine := idscope.Machine{Scope: own, Name: cmp.Or(cfg.Node.Name, cfg.Node.ID), Replaced: replaced, MACs: map[string][]fsm.MAC{}}
 		vms, _ := readVMs(ctx, section) // without them, the name and the address decide
-		for _, vm := range vms {
-			machine.MACs[strings.TrimPrefix(vm.ID, own.Prefix)] = (&fsm.VM{NICs: vm.NICs}).MACs()
-		}
+		machine := machineWith(own, vms)
+		machine.Name, machine.Replaced = cmp.Or(cfg.Node.Name, cfg.Node.ID), replaced
 		prefix, err := machine.PrefixIn(backup)
 		if err != nil {
-			return nil, fmt.Errorf("%w. Set inventory.%s.prefix in the config to that node's, or to a new one if it replaces none: nothing was done",
+			return nil, fmt.Errorf("%w. Set inventory.%s.prefix in the config to that node's, or to a new one if it replaces none",
 				err, own.Driver)
 		}
 		if prefix != own.Prefix {
