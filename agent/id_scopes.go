@@ -50,14 +50,14 @@ func (r *registrar) idScopes(view *fsm.View) []fsm.IDScope {
 	return scopes
 }
 
-func (w *wiring) prefixProblem() feature.Problem {
+func (w *wiring) prefixProblem(takenIDs func() string) feature.Problem {
 	return feature.Problem{
 		Code: "vm_prefix_conflict", Severity: fsm.Warning,
 		After: 2 * registrarInterval, // the nodes of a cluster report its new CA one after the other
 		Advice: "If the other node is lost, retire it. Otherwise set inventory.proxmox.prefix to the same value on all nodes " +
 			"of a cluster, and to another one in each cluster (docs/reference/hypervisors.md).",
 		Look: func(time.Time) string {
-			return idscope.Conflict(w.member.store.View(), w.cfg.Node.ID, w.cfg.Inventory.Proxmox.Prefix != "")
+			return cmp.Or(idscope.Conflict(w.member.store.View(), w.cfg.Node.ID, w.cfg.Inventory.Proxmox.Prefix != ""), takenIDs())
 		},
 	}
 }

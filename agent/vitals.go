@@ -64,7 +64,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	})
 	to.NewGaugeVec(prometheus.GaugeOpts{Name: "palisade_build_info", Help: "1, with the version of the build."},
 		[]string{"version"}).WithLabelValues(w.version).Set(1)
-	more = append(more, w.prefixProblem(), w.optional.problem(), w.crashes.Problem())
+	more = append(more, w.optional.problem(), w.crashes.Problem())
 	more = append(more, w.addBootWait(h)...)
 	out := watchdog.New(w.log.With("room", "watchdog"), reg, append(v.Checks(reg), more...), h.flowtables.Refresh)
 	w.plan.add(stageFleet, "clock", func(ctx context.Context) error { // the checks must not wait for silent voters

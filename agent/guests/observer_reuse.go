@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/internal/idscope"
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
 
@@ -44,6 +45,20 @@ func (o *Observer) takenInAnotherCluster(view *fsm.View, known *fsm.VM, vm inven
 		return false
 	}
 	return idscope.Foreign(view, known, o.node) && mayBeAnother(view, known, vm, false)
+}
+
+// TakenIDs describes the VMs here that can't be registered, because a VM of another cluster has their id, or returns "".
+func (o *Observer) TakenIDs() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	view := o.store.View()
+	var texts []string
+	for _, vm := range o.vms {
+		if known, exists := view.VM(vm.ID); exists && o.takenInAnotherCluster(view, known, vm) {
+			texts = append(texts, "a different VM on "+known.Node+" also has the id "+vm.ID+", so its blocks hit both")
+		}
+	}
+	return text.FirstFew(texts, 3, "; ")
 }
 
 // mayBeAnother reports whether a hypervisor's VM may not be the one that the registry has under its id. A wrong "yes" unblocks nobody,

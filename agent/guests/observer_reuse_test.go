@@ -169,6 +169,9 @@ func TestAVMOfAnotherClusterIsNotArchived(t *testing.T) {
 		if b, _ := h.View().Block("b1"); b.Target.VM != reusedID {
 			h.t.Errorf("the block has moved to %s", b.Target)
 		}
+		if got := h.observer.TakenIDs(); !strings.Contains(got, "n2 also has the id "+reusedID) {
+			h.t.Errorf("the problem is %q", got)
+		}
 
 		h.Apply(fsm.RetireNode{ID: "n2", Force: true}) // the cluster was lost, and n1 is its new installation
 		h.wantInherited(reusedID, "bob", false)
@@ -192,4 +195,18 @@ func TestTheStubOfARestoreChangesNothing(t *testing.T) {
 			h.wantInherited(reusedID, "ann", true)
 		})
 	}
+}
+
+func TestAnOldTagDoesNotFreeAVMThatWasDestroyedAndRestored(t *testing.T) {
+	withHosting(t, func(h *hosting) {
+		h.start(machine(reusedID, "ann", 1))
+		h.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}})
+		h.destroy(reusedID)
+		restored := machine(reusedID, "seller", 1)
+		restored.OwnerDoubt = inventory.OwnerUnobserved
+		h.start(restored)
+		if !h.cutOff(reusedID) || h.observer.DoubtedOwners(time.Now()) == "" {
+			h.t.Errorf("the VM is %+v", h.vm(reusedID))
+		}
+	})
 }

@@ -16,10 +16,14 @@ import (
 // doubtsOwner reports whether the hypervisor's owner of a VM may be a former one that a rollback has brought back. Such an owner is
 // ignored, or customers could end their account's block by themselves. known may be nil. The caller holds mu.
 func (o *Observer) doubtsOwner(view *fsm.View, known *fsm.VM, vm inventory.VM) bool {
-	if vm.OwnerDoubt == 0 || known == nil || known.Owner == "" || known.Owner == vm.Owner || known.Archived() || o.deleted[vm.ID] {
+	if vm.OwnerDoubt == 0 || known == nil || known.Owner == "" || known.Owner == vm.Owner {
 		return false
 	}
-	if vm.OwnerDoubt == inventory.OwnerRestored { // the snapshot may have another UUID and other NICs, too
+	deleted := known.Archived() || o.deleted[vm.ID]
+	if deleted && vm.Fingerprint == "" { // some panels derive the MAC address from the number, so it takes a UUID to recognize a backup
+		return false
+	}
+	if !deleted && vm.OwnerDoubt == inventory.OwnerRestored { // the snapshot may have another UUID and other NICs, too
 		return true
 	}
 	sameMAC := slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return slices.Contains(known.MACs(), n.MAC) })
