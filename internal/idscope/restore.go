@@ -35,14 +35,15 @@ func (m *Machine) PrefixIn(backup *fsm.View) (string, error) {
 			}
 		}
 	}
-	if len(matching) == 0 {
+	recognized := len(matching) > 0
+	if !recognized {
 		matching = all
 	}
 	prefixes := slices.Sorted(maps.Keys(matching))
-	switch len(prefixes) {
-	case 0:
+	switch {
+	case len(prefixes) == 0:
 		return m.Scope.Prefix, nil
-	case 1:
+	case len(prefixes) == 1 && (recognized || !m.collides(backup, prefixes[0])):
 		return prefixes[0], nil
 	}
 	var choices []string
@@ -51,6 +52,16 @@ func (m *Machine) PrefixIn(backup *fsm.View) (string, error) {
 	}
 	return "", fmt.Errorf("it is not clear which node this machine replaces, and the backup's VM ids begin with %s",
 		strings.Join(choices, "; "))
+}
+
+// collides reports whether a prefix would give one of the machine's VMs an id that the backup has.
+func (m *Machine) collides(backup *fsm.View, prefix string) bool {
+	for number := range m.MACs {
+		if _, taken := backup.VM(prefix + number); taken {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *Machine) hasVMOf(backup *fsm.View, node, prefix string) bool {
@@ -95,13 +106,17 @@ func (u *Usage) PrefixOfLost(m *Machine) (prefix string) {
 	return prefix
 }
 
+// hasLost reports whether most of the machine's VMs were lost under a prefix. One rescued VM must not rename the others on a busy server.
 func (u *Usage) hasLost(prefix string, m *Machine) bool {
+	count := 0
 	for number, macs := range m.MACs {
-		for _, mac := range macs {
-			if _, lost := slices.BinarySearch(u.Lost, digest(prefix+number+" "+mac.String())); lost {
-				return true
-			}
+		wasLost := func(mac fsm.MAC) bool {
+			_, found := slices.BinarySearch(u.Lost, digest(prefix+number+" "+mac.String()))
+			return found
+		}
+		if slices.ContainsFunc(macs, wasLost) {
+			count++
 		}
 	}
-	return false
+	return 2*count > len(m.MACs)
 }

@@ -35,10 +35,11 @@ func TestWhichPrefixARestoredMachineTakes(t *testing.T) {
 		"the same address":  {two, idscope.Machine{Scope: reinstalled, Name: "spare", Replaced: []string{"n2"}}, "b-"},
 		"the same VM":       {two, idscope.Machine{Scope: reinstalled, Name: "spare", MACs: ofSecond}, "b-"},
 		"nothing in common": {two, idscope.Machine{Scope: reinstalled, Name: "spare"}, ""},
+		"an unrelated VM":   {one, idscope.Machine{Scope: reinstalled, Name: "spare", MACs: map[string][]fsm.MAC{"100": {{2, 9}}}}, ""},
 		"a contradiction":   {two, idscope.Machine{Scope: reinstalled, Name: "n1", MACs: ofSecond}, ""},
 	} {
 		got, err := c.machine.PrefixIn(c.backup)
-		if got != c.want || got == "" && !strings.Contains(err.Error(), `"b-" for n2; "pve-" for n1`) {
+		if got != c.want || got == "" && !strings.Contains(err.Error(), `"b-" for n2`) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}

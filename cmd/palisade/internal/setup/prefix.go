@@ -51,6 +51,9 @@ func PickPrefixes(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) (
 		prefix, certain := usage.Pick(cfg.Node.ID, own, ids)
 		if earlier := usage.PrefixOfLost(machineWith(own, vms)); earlier != "" {
 			prefix, certain = earlier, true
+		} else if len(usage.Lost) > 0 && configured == "" {
+			c.add("VM ids", Warning, "if the VMs of a lost node are to be restored here, first set %s to that node's, and restart the agent. "+
+				"Otherwise they get new ids, which the billing system does not know", key)
 		}
 		switch {
 		case configured != "":
