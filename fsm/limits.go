@@ -18,12 +18,12 @@ const (
 	// An IPv4 /8 is the widest registry allocation; an IPv6 /16 is wider than any.
 	MinPrefixBits4 = 8
 	MinPrefixBits6 = 16
-	// RetainedResults limits the replicated idempotency results (bans and the oldest are forgotten first).
+	// RetainedResults limits the replicated idempotency results (oldest forgotten first).
 	RetainedResults = 65_536
 	// RetainedItems limits the elements in all these results together, because the result of a bulk request has thousands. The newest result
 	// always stays.
 	RetainedItems = 2 * RetainedResults
-	// RetainedLifted limits the lifted blocks that can still be looked up (oldest forgotten first).
+	// RetainedLifted limits the lifted blocks that can still be looked up (bans and the oldest are forgotten first).
 	RetainedLifted = 10_000
 	// RetainedEvents limits the change feed (oldest forgotten first).
 	RetainedEvents = 65_536
