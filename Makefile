@@ -8,7 +8,7 @@ BIN      := bin
 DEMO_DIR ?= /var/tmp/palisade-demo
 
 # Go downloads the toolchain that go.mod names. Where that fails, the installed Go does for everything but a release.
-ifeq ($(shell $(GO) version 2> /dev/null),)
+ifeq ($(if $(filter-out help clean demo-down,$(MAKECMDGOALS)),$(shell $(GO) version 2> /dev/null),unused),)
 export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)

@@ -7,6 +7,10 @@ case ${GOFLAGS:-} in
 *toolexec*) ;; # sourced before
 *) export GOFLAGS="-trimpath -gcflags=all=-dwarf=false '-toolexec=\"$(realpath "$(dirname "${BASH_SOURCE[0]}")")/toolexec.sh\"' ${GOFLAGS:-}" ;;
 esac
+if [ "${GOTOOLCHAIN:-auto}" = auto ]; then # tools and earlier releases have their own go.mod, but must use the checkout's Go
+	GOTOOLCHAIN=$(go -C "$(dirname "${BASH_SOURCE[0]}")" env GOVERSION 2> /dev/null || echo local)
+	export GOTOOLCHAIN=${GOTOOLCHAIN%% *}
+fi
 export CGO_ENABLED=0
 export GORACE=atexit_sleep_ms=0 # or each command with the race detector takes a second longer
 

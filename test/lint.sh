@@ -8,6 +8,6 @@ version=v2.15.0
 export GOBIN=${XDG_CACHE_HOME:-$HOME/.cache}/palisade/golangci-lint-$version-$(go env GOVERSION)
 if [ ! -x "$GOBIN/golangci-lint" ]; then
 	echo "lint: building golangci-lint $version (a few minutes, once)"
-	GOTOOLCHAIN=$(go env GOVERSION | cut -d' ' -f1) go install -ldflags='-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version"
+	go install -ldflags='-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version"
 fi
 GOGC=400 GOMEMLIMIT=6GiB exec "$GOBIN/golangci-lint" run ./...
