@@ -19,6 +19,7 @@ func (op PutNode) apply(a *applier) Result {
 		checkIDScopes(n.IDScopes),
 		checkCount("addresses", len(n.Addresses), MaxNodeAddresses),
 		checkCount("gateways", len(n.Gateways), MaxNodeAddresses),
+		checkCount("assignable_gateways", len(n.AssignableGateways), MaxNodeAddresses),
 		checkCount("macs", len(n.MACs), MaxNodeAddresses),
 		checkCount("guards", len(n.Guards), MaxNodeAddresses),
 	); refused != nil {
@@ -33,6 +34,7 @@ func (op PutNode) apply(a *applier) Result {
 		return Result{Err: refused}
 	}
 	n.Addresses, n.Gateways = cleanAddrs(n.Addresses), cleanAddrs(n.Gateways)
+	n.AssignableGateways = cleanAddrs(n.AssignableGateways)
 	n.MACs = sortedSet(n.MACs, func(a, b MAC) int { return bytes.Compare(a[:], b[:]) })
 	n.Guards = sortedSet(n.Guards, comparePrefix)
 	n.IDScopes = append([]IDScope(nil), n.IDScopes...)

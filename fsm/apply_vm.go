@@ -26,7 +26,7 @@ func (op DeclareVM) apply(a *applier) Result {
 		if isLinkLocal(p) {
 			continue // it can't be blocked, but anti-spoofing needs to know that the VM may use it
 		}
-		if refused := a.guardSet().fixed.refuse("addresses", p); refused != nil {
+		if refused := a.guardSet().unassignable.refuse("addresses", p); refused != nil {
 			return Result{Err: refused}
 		}
 	}

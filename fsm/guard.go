@@ -41,7 +41,8 @@ type guardSet struct {
 	macs  map[MAC]string
 	vms   map[string]string // notes about the protected VMs, by id
 
-	nodeMACs map[MAC]string // the part of macs that belongs to nodes and their gateways
+	nodeMACs     map[MAC]string // the part of macs that belongs to nodes and their gateways
+	unassignable guardIndex     // the part of fixed that can't be declared for a VM: all but Node.AssignableGateways
 }
 
 // guardIndex finds protected prefixes.
@@ -64,12 +65,17 @@ func (g *guardSet) build(s *state) {
 			g.list = append(g.list, GuardedPrefix{netip.PrefixFrom(a, a.BitLen()), why})
 		}
 	}
+	assignable := make(map[GuardedPrefix]bool)
 	for n := range s.nodes.all() {
 		if !n.Member() {
 			continue // other VMs may use its addresses by now
 		}
 		single(n.Addresses, "address of node "+n.ID)
-		single(n.Gateways, "gateway of node "+n.ID)
+		gateway := "gateway of node " + n.ID
+		single(n.Gateways, gateway)
+		for _, a := range n.AssignableGateways {
+			assignable[GuardedPrefix{netip.PrefixFrom(a, a.BitLen()), gateway}] = true
+		}
 		for _, p := range n.Guards {
 			g.list = append(g.list, GuardedPrefix{p, "guard of node " + n.ID})
 		}
@@ -88,6 +94,10 @@ func (g *guardSet) build(s *state) {
 		}
 	}
 	g.fixed = newGuardIndex(g.list)
+	g.unassignable = g.fixed
+	if len(assignable) > 0 {
+		g.unassignable = newGuardIndex(slices.DeleteFunc(slices.Clone(g.fixed.sorted), func(p GuardedPrefix) bool { return assignable[p] }))
+	}
 	for w := range s.guards.under([]byte{'v'}) {
 		vm, ok := s.vms.get([]byte(w.VM))
 		if !ok {

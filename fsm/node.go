@@ -14,6 +14,9 @@ type Node struct {
 	Addresses []netip.Addr `pb:"3" audit:"addresses"`
 	// Gateways are the next hops of the node's routes. They can never be blocked.
 	Gateways []netip.Addr `pb:"4" audit:"gateways"`
+	// AssignableGateways are those Gateways behind which lies neither a default route nor a peer. They may be customers' VMs with routed
+	// prefixes, so a VM can be given their addresses. The node then removes them from both lists.
+	AssignableGateways []netip.Addr `pb:"120,since=15" audit:"assignable_gateways"`
 	// MACs are the hardware addresses of the node's own interfaces (bridges and uplinks, never the taps of guests) and of its gateways.
 	// They can never be blocked.
 	MACs       []MAC          `pb:"5,full" audit:"macs"`
