@@ -258,7 +258,11 @@ func declared(vm VM) uint64 {
 	sizes := map[bool]uint64{}
 	for _, p := range vm.Declared {
 		if !isLinkLocal(p) && !slices.ContainsFunc(vm.Declared, func(o netip.Prefix) bool { return o != p && inside(p, o) }) {
-			sizes[p.Addr().Is4()] += sizeOf(p)
+			if p.Addr().Is4() {
+				sizes[true] += sizeOf(p)
+			} else {
+				sizes[false] = max(sizes[false], sizeOf(p))
+			}
 		}
 	}
 	return max(sizes[false], sizes[true])

@@ -11,7 +11,24 @@ import (
 // declared returns the number of declared IPv4 addresses or of declared IPv6 /64 networks of a VM, whichever is larger. They count because
 // every node drops them when the VM is blocked.
 func (vm *VM) declared() uint64 {
-	var v4, v6 uint64
+	v4, v6, _ := vm.countDeclared()
+	return max(v4, v6)
+}
+
+// widestPrefixFormat is the first format in which only a VM's widest IPv6 prefix counts toward Settings.MaxAddresses.
+const widestPrefixFormat = 15
+
+// limited returns how many declared addresses of a VM count toward Settings.MaxAddresses. A routed /48 alone reaches the default limit, and
+// its VM always has another IPv6 address. With their sum, neither billing nor a policy could block that VM.
+func (s *state) limited(vm *VM) uint64 {
+	if s.format < widestPrefixFormat {
+		return vm.declared()
+	}
+	v4, _, widest6 := vm.countDeclared()
+	return max(v4, widest6)
+}
+
+func (vm *VM) countDeclared() (v4, v6, widest6 uint64) {
 	var last netip.Prefix
 	for _, p := range vm.Declared { // sorted: a prefix comes before those inside it
 		if isLinkLocal(p) || last.IsValid() && last.Overlaps(p) {
@@ -21,9 +38,10 @@ func (vm *VM) declared() uint64 {
 			v4 += addresses(p)
 		} else {
 			v6 += addresses(p)
+			widest6 = max(widest6, addresses(p))
 		}
 	}
-	return max(v4, v6)
+	return v4, v6, widest6
 }
 
 // addresses counts the addresses of an IPv4 prefix or the /64 networks of an IPv6 prefix, at least 1.
@@ -127,16 +145,16 @@ func (s *state) Widened(name string, set PrefixSet) *Error {
 // block exceeded that limit before, it was made with force, so more addresses may be declared.
 func (s *state) checkDeclared(old, updated *VM) *Error {
 	limit := s.Settings().MaxAddresses
-	if updated.declared() <= limit {
+	if s.limited(updated) <= limit {
 		return nil
 	}
 	var on []Target
-	if old == nil || old.declared() <= limit {
+	if old == nil || s.limited(old) <= limit {
 		on = append(on, Target{VM: updated.ID})
 	}
 	wide := false
 	for vm := range s.Targeted(Target{Account: updated.Owner}) {
-		wide = wide || vm.declared() > limit
+		wide = wide || s.limited(vm) > limit
 	}
 	if !wide {
 		on = append(on, Target{Account: updated.Owner})
@@ -163,7 +181,7 @@ func (a *applier) countTouched(t Target, limits Settings) (n touches) {
 	}
 	for vm := range a.Targeted(t) {
 		if t.VM != "" || t.Account != "" {
-			n.addresses = max(n.addresses, vm.declared()) // the limit is for each VM, because the number of VMs has its own limit
+			n.addresses = max(n.addresses, a.limited(vm)) // the limit is for each VM, because the number of VMs has its own limit
 		}
 		if n.vms++; n.vms > limits.MaxVMs {
 			break
