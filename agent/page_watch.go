@@ -3,11 +3,13 @@ package agent
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/ufw"
 )
 
 // pageWatchInterval is how often a node that serves the page looks for new VRFs and for visitors without an answer.
@@ -54,6 +56,10 @@ func (p *pager) unanswered(ctx context.Context) string {
 		return ""
 	}
 	const named = 3
+	if ufw.Enabled(os.DirFS("/")) {
+		return fmt.Sprintf("ufw probably keeps visitors of %s from the suspension page: %s",
+			text.FirstFew(redirected, named, ", "), ufw.PageAdvice(p.port))
+	}
 	return fmt.Sprintf("visitors of %s do not get the page of their redirect: this node's firewall closes TCP port %d, "+
 		"or the node has no route back to them", text.FirstFew(redirected, named, ", "), p.port)
 }

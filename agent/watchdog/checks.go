@@ -147,7 +147,7 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "audit_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.Audit() },
 			Advice: "The other nodes keep the records meanwhile. Look at the disk of data_dir/audit."},
 		{Code: "page_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.Page() },
-			Advice: "Open redirect.port to everybody in the node's firewall, and check that the node has a route to visitors. If another program uses the port, stop it or set another port."},
+			Advice: "With ufw, add the rules that the message names; with another firewall, open redirect.port to everybody. Check that the node has a route to visitors. If another program uses the port, stop it or set another port."},
 		{Code: "boot_ruleset_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.BootRuleset() },
 			Advice: "After a reboot, this node would start with older blocks. Look at the disk of data_dir."},
 		{Code: "store_set_aside", Severity: fsm.Warning, Look: func(time.Time) string { return v.SetAside() },

@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/internal/manual"
+	"github.com/palisade/palisade/internal/ufw"
 )
 
 // Finding is the result of one check.
@@ -192,6 +193,9 @@ func (c *checker) kernel(ctx context.Context) {
 		c.add("firewall", Warning, "nftables' table %s closes ports; the other nodes need %s/tcp, %s/tcp and %[3]s/udp, moved VMs 4789/udp, "+
 			"and visitors of suspended VMs %[4]d/tcp",
 			strings.Join(firewalls, ", "), portOf(cluster.Listen), portOf(cluster.Gossip), c.Config.Redirect.Port)
+	}
+	if root, port := os.DirFS("/"), c.Config.Redirect.Port; ufw.Enabled(root) && ufw.LacksPageRule(root, port) {
+		c.add("firewall", Warning, "ufw needs two rules for the suspension page: %s", ufw.PageAdvice(port))
 	}
 	rules, _ := os.ReadFile("/etc/nftables.conf") // most machines have none
 	_, disabled := os.Stat("/etc/systemd/system/sysinit.target.wants/nftables.service")
