@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 const (
@@ -19,22 +20,16 @@ const (
 	resolveWait     = 20 * time.Millisecond
 )
 
-// nextHop is a router's address on one of this node's interfaces.
-type nextHop struct {
-	link    int
-	address netip.Addr
-}
-
 // gatewayMACs remembers the MAC addresses of this node's gateways, because the kernel forgets neighbours that it does not talk to. It is
 // not safe for concurrent use.
 type gatewayMACs struct {
-	known    map[nextHop][]fsm.MAC // the newest first
-	resolved time.Time             // when the kernel was last asked to resolve gateways
+	known    map[routes.Hop][]fsm.MAC // the newest first
+	resolved time.Time                // when the kernel was last asked to resolve gateways
 }
 
 // update returns the MAC addresses of the given gateways, sorted. With an error, it returns those that were known before.
-func (g *gatewayMACs) update(hops []nextHop) ([]fsm.MAC, error) {
-	known, due := make(map[nextHop][]fsm.MAC, len(hops)), time.Since(g.resolved) >= resolveInterval
+func (g *gatewayMACs) update(hops []routes.Hop) ([]fsm.MAC, error) {
+	known, due := make(map[routes.Hop][]fsm.MAC, len(hops)), time.Since(g.resolved) >= resolveInterval
 	for _, hop := range hops {
 		macs, seen := g.known[hop]
 		known[hop], due = macs, due || !seen
@@ -45,7 +40,7 @@ func (g *gatewayMACs) update(hops []nextHop) ([]fsm.MAC, error) {
 		g.resolved = time.Now()
 		for hop := range missing {
 			// NTF_USE starts ARP or neighbour discovery, as a packet to the gateway would. After a failure, the next round tries again.
-			_ = netlink.NeighSet(&netlink.Neigh{LinkIndex: hop.link, IP: hop.address.AsSlice(), Flags: netlink.NTF_USE})
+			_ = netlink.NeighSet(&netlink.Neigh{LinkIndex: hop.Link, IP: hop.Gateway.AsSlice(), Flags: netlink.NTF_USE})
 		}
 		time.Sleep(resolveWait)
 		_, err = g.read()
@@ -54,7 +49,7 @@ func (g *gatewayMACs) update(hops []nextHop) ([]fsm.MAC, error) {
 }
 
 // read learns from the kernel's neighbour table, and returns the gateways that have no valid entry there.
-func (g *gatewayMACs) read() (missing map[nextHop][]fsm.MAC, err error) {
+func (g *gatewayMACs) read() (missing map[routes.Hop][]fsm.MAC, err error) {
 	if len(g.known) == 0 {
 		return nil, nil
 	}
@@ -65,7 +60,7 @@ func (g *gatewayMACs) read() (missing map[nextHop][]fsm.MAC, err error) {
 	missing = maps.Clone(g.known)
 	for _, n := range neighbours {
 		address, _ := netip.AddrFromSlice(n.IP)
-		hop := nextHop{n.LinkIndex, address.Unmap()}
+		hop := routes.Hop{Link: n.LinkIndex, Gateway: address.Unmap()}
 		macs, isGateway := g.known[hop]
 		if !isGateway || n.State == netlink.NUD_NONE || n.State&(netlink.NUD_INCOMPLETE|netlink.NUD_FAILED) != 0 {
 			continue

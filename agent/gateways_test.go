@@ -13,6 +13,7 @@ import (
 
 func TestGatewayMACsAreResolvedAndRemembered(t *testing.T) {
 	node, router, r := nstest.New(t), nstest.New(t), registrarOf(fsmtest.New(t))
+	defer func() { _ = r.routes.Close() }()
 	want := []fsm.MAC{{2, 0, 0, 0, 0, 1}, {2, 0, 0, 0, 0, 2}}
 	node.IP(fmt.Sprintf("link add up0 up type veth peer name eth0 address %s netns %s", want[0], router.Name))
 	router.IP("link set eth0 up")
@@ -25,7 +26,7 @@ func TestGatewayMACsAreResolvedAndRemembered(t *testing.T) {
 		node.IP(line)
 	}
 	check := func() error {
-		_, hops, err := r.self()
+		hops, err := r.addGateways(&fsm.Node{}, r.store.View())
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	netlinks "github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // kernelTables are the connections to this node's nftables tables. The tables keep their rules when the connections are closed.
@@ -73,6 +74,7 @@ type host struct {
 	enforcer   *enforcing.Enforcer
 	lists      *enforcing.Lists
 	links      *netlinks.Monitor
+	routes     routes.Tracker
 	devices    *links.Devices
 	flowtables *links.Flowtables
 	vlans      *bridgevlan.Manager
@@ -115,8 +117,10 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	h.links = netlinks.New(log.With("room", "links")) // the parts below subscribe to it before it runs
 	bridges := links.NewBridges(h.links, h.enforcer.SetBridges)
 	h.devices = links.NewDevices(log.With("room", "devices"), h.links, t.blocks, h.lists)
+	h.devices.Routes = &h.routes
+	w.plan.closeLater(&h.routes)
 	h.flowtables = links.NewFlowtables(links.FlowtablesOptions{
-		List: t.blocks.Flowtables, Links: h.links, Guests: h.enforcer.Guests, Logger: log.With("room", "watchdog"),
+		List: t.blocks.Flowtables, Links: h.links, Routes: &h.routes, Guests: h.enforcer.Guests, Logger: log.With("room", "watchdog"),
 	})
 
 	w.plan.add(stageBoot, "boot ruleset", saver.Run)

@@ -11,14 +11,13 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // registrar keeps this node's entry in the registry up to date: its addresses, gateways and hardware addresses, which no node may block. It
@@ -35,6 +34,8 @@ type registrar struct {
 	taps       func() map[string]bool // interfaces of local guests, which are not this node's own
 	guards     []netip.Prefix         // protected prefixes last passed to the enforcer
 	gateways   gatewayMACs
+	routes     *routes.Tracker
+	peerHops   peerHops
 }
 
 const registrarInterval = 5 * time.Second
@@ -42,7 +43,8 @@ const registrarInterval = 5 * time.Second
 // Run keeps the entry up to date until ctx ends. Call it after the state was read from the disk: a route can lead to a guest, and without
 // the state the guest's address would be protected like that of a gateway.
 func (r *registrar) Run(ctx context.Context) error {
-	for {
+	for ctx.Err() == nil {
+		index := r.store.View().Index()
 		n, ok := r.protect()
 		r.enforcer.Begin()
 		if ok {
@@ -50,18 +52,22 @@ func (r *registrar) Run(ctx context.Context) error {
 				r.log.Warn("this node's addresses are not registered yet", "err", err)
 			}
 		}
-		if !loop.Sleep(ctx, registrarInterval) {
-			return nil
-		}
+		r.awaitRound(ctx, &n, index)
 	}
+	return nil
 }
 
 // protect passes this node's own addresses to the enforcer, because the kernel must never drop their packets, even before the registry has
 // them. ok is false if the addresses can't be read.
 func (r *registrar) protect() (n fsm.Node, ok bool) {
-	n, hops, err := r.self()
+	n, err := r.self()
 	if err != nil {
 		r.log.Error("can't read this node's own addresses", "err", err)
+		return n, false
+	}
+	hops, err := r.addGateways(&n, r.store.View())
+	if err != nil {
+		r.log.Error("can't read this node's routes", "err", err)
 		return n, false
 	}
 	macs, err := r.gateways.update(hops)
@@ -81,8 +87,13 @@ func (r *registrar) protect() (n fsm.Node, ok bool) {
 }
 
 func (r *registrar) register(ctx context.Context, n fsm.Node) error {
-	n.IDScopes = r.idScopes(r.store.View())
-	if known, ok := r.store.View().Node(n.ID); ok && sameNode(*known, n) {
+	view := r.store.View()
+	n.IDScopes = r.idScopes(view)
+	known, ok := view.Node(n.ID)
+	if !ok || view.Writes() < assignableGatewaysFormat {
+		n.AssignableGateways = nil
+	}
+	if ok && sameNode(*known, n) {
 		return nil
 	}
 	res, err := r.propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.PutNode{Node: n}})
@@ -95,9 +106,9 @@ func (r *registrar) register(ctx context.Context, n fsm.Node) error {
 	return nil
 }
 
-// self returns this node's entry: the addresses of its own interfaces, the next hops of its routes, and the address where others reach it,
+// self returns this node's entry without its gateways: the addresses of its own interfaces, and the address where others reach it,
 // which need not belong to an interface.
-func (r *registrar) self() (fsm.Node, []nextHop, error) {
+func (r *registrar) self() (fsm.Node, error) {
 	n := fsm.Node{ID: r.cfg.Node.ID, Name: r.cfg.Node.Name, Version: r.version, Format: fsm.Format}
 	n.Generation = r.generation()
 	n.Guards = append(n.Guards, configtype.Prefixes(r.cfg.Node.Guards)...)
@@ -111,12 +122,12 @@ func (r *registrar) self() (fsm.Node, []nextHop, error) {
 	}
 	links, err := netdump.Whole(netlink.LinkList)
 	if err != nil {
-		return n, nil, fmt.Errorf("list interfaces: %w", err)
+		return n, fmt.Errorf("list interfaces: %w", err)
 	}
 	// One call for all interfaces: the kernel goes through all addresses even if it is asked for those of one interface.
 	list, err := netdump.Whole(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
-		return n, nil, fmt.Errorf("list addresses: %w", err)
+		return n, fmt.Errorf("list addresses: %w", err)
 	}
 	addresses := make(map[int][]netlink.Addr)
 	for _, a := range list {
@@ -137,21 +148,10 @@ func (r *registrar) self() (fsm.Node, []nextHop, error) {
 			n.MACs = append(n.MACs, fsm.MAC(hw))
 		}
 	}
-	view := r.store.View()
-	hops, err := nextHops(func(a netip.Addr) bool { return isGuest(view, a) })
-	if err != nil {
-		return n, nil, fmt.Errorf("list routes: %w", err)
-	}
-	for _, hop := range hops {
-		if !hop.address.IsLinkLocalUnicast() { // these are protected anyway
-			n.Gateways = append(n.Gateways, hop.address)
-		}
-	}
 	n.Addresses = sortedUnique(n.Addresses, netip.Addr.Compare)
-	n.Gateways = sortedUnique(n.Gateways, netip.Addr.Compare)
 	n.Guards = sortedUnique(n.Guards, netip.Prefix.Compare)
 	n.MACs = sortedUnique(n.MACs, compareMACs)
-	return n, hops, nil
+	return n, nil
 }
 
 // localGuards returns the prefixes of a node's entry that its own kernel must never block.
@@ -166,7 +166,8 @@ func localGuards(n fsm.Node) []netip.Prefix {
 func sameNode(a, b fsm.Node) bool {
 	return a.Generation == b.Generation && a.Address == b.Address && a.Gossip == b.Gossip && a.API == b.API && a.Name == b.Name &&
 		a.Version == b.Version && a.Format == b.Format && slices.Equal(a.IDScopes, b.IDScopes) && slices.Equal(a.Addresses, b.Addresses) &&
-		slices.Equal(a.Gateways, b.Gateways) && slices.Equal(a.MACs, b.MACs) && slices.Equal(a.Guards, b.Guards)
+		slices.Equal(a.Gateways, b.Gateways) && slices.Equal(a.MACs, b.MACs) && slices.Equal(a.Guards, b.Guards) &&
+		slices.Equal(a.AssignableGateways, b.AssignableGateways)
 }
 
 func sortedUnique[T comparable](s []T, cmp func(a, b T) int) []T {
@@ -188,74 +189,8 @@ func (a *Agent) apiNames(r *registrar) ([]string, []netip.Addr) {
 			names = append(names, host)
 		}
 	}
-	if n, _, err := r.self(); err == nil { // otherwise the certificate is requested without the addresses of the interfaces
+	if n, err := r.self(); err == nil { // otherwise the certificate is requested without the addresses of the interfaces
 		addrs = append(addrs, n.Addresses...)
 	}
 	return sortedUnique(names, strings.Compare), sortedUnique(addrs, netip.Addr.Compare)
-}
-
-// nextHops returns the next hops of the routes in all of this node's routing tables. No node may block them. A guest to which networks are
-// routed is left out, unless the default route leads to it: then the guest is this node's router.
-func nextHops(guest func(netip.Addr) bool) ([]nextHop, error) {
-	routes, err := netdump.Whole(func() ([]netlink.Route, error) {
-		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
-	})
-	if err != nil {
-		return nil, err
-	}
-	seen := make(map[nextHop]bool) // next hops; true: protected
-	for _, r := range routes {
-		isDefault := r.Dst == nil
-		if !isDefault {
-			bits, _ := r.Dst.Mask.Size()
-			isDefault = bits == 0
-		}
-		for _, a := range hopsOf(r) {
-			if protected, known := seen[a]; !protected && (isDefault || !known) {
-				seen[a] = isDefault || !a.address.IsLinkLocalUnicast() && !guest(a.address) // guests have link-local addresses too
-			}
-		}
-	}
-	var hops []nextHop
-	for a, protected := range seen {
-		if protected {
-			hops = append(hops, a)
-		}
-	}
-	return hops, nil
-}
-
-// hopsOf returns the next hops of one route, which has several if it is a multipath route.
-func hopsOf(r netlink.Route) []nextHop {
-	var hops []nextHop
-	add := func(link int, gateway net.IP, via netlink.Destination) {
-		if v, ok := via.(*netlink.Via); ok { // a route for IPv4 through a router with an IPv6 address
-			gateway = v.Addr
-		}
-		if a, ok := netip.AddrFromSlice(gateway); ok && !a.IsUnspecified() {
-			hops = append(hops, nextHop{link, a.Unmap()})
-		}
-	}
-	add(r.LinkIndex, r.Gw, r.Via)
-	for _, hop := range r.MultiPath {
-		add(hop.LinkIndex, hop.Gw, hop.Via)
-	}
-	return hops
-}
-
-// isGuest reports whether the hoster has assigned an address to a VM. Addresses that are only hints do not count, because customers may
-// have made them up.
-func isGuest(v *fsm.View, a netip.Addr) bool {
-	p := netip.PrefixFrom(a, a.BitLen())
-	for vm := range v.VMsWithin(p) {
-		if slices.Contains(vm.DeclaredInUse(), p) {
-			return true
-		}
-		for _, n := range vm.NICs {
-			if !n.Hinted() && slices.Contains(n.Addresses, a) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -9,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/routes"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
@@ -21,13 +24,13 @@ import (
 
 func registrarOf(state *fsmtest.State) *registrar {
 	return &registrar{
-		log: slog.New(slog.DiscardHandler), store: state.Store,
+		log: slog.New(slog.DiscardHandler), store: state.Store, routes: new(routes.Tracker),
 		generation: func() uint64 { return 1 }, taps: func() map[string]bool { return nil },
 	}
 }
 
 // TestNextHopsAreProtected: the next hops in all routing tables and multipath routes are protected. A guest is not, unless the default
-// route leads to it.
+// route or a peer lies behind it.
 func TestNextHopsAreProtected(t *testing.T) {
 	ns, state := nstest.New(t), fsmtest.New(t)
 	for _, line := range []string{
@@ -41,29 +44,81 @@ func TestNextHopsAreProtected(t *testing.T) {
 		"route add 198.51.100.8/29 via 10.0.0.51",  // a customer only claims that its VM has this next hop's address
 		"route add 198.51.100.16/29 via 10.0.0.52", // a router in a VM
 		"route add default via 10.0.0.52 table 101",
+		"route add 198.51.100.24/29 via 10.0.0.53", // a peer is behind this VM
+		"route add 198.51.0.0/16 via 10.0.0.50",    // contains the peer, but is not the route to it
+		"route add 2001:db8:1::/48 via fd00::1:1",  // in a declared prefix
+		"route add 2001:db8:2::/48 via fd00::2:1",  // in an assigned prefix
+		"route add 2001:db8:3::/48 via fd00::3:1",  // only allowed
 	} {
 		ns.IP(line)
 	}
-	for i, network := range []string{"", fsm.NetworkHint, ""} {
+	for i, network := range []string{"", fsm.NetworkHint, "", ""} {
 		vm := fmt.Sprintf("vm%d", i)
 		state.Apply(fsm.DeclareVM{ID: vm, Owner: "acct"})
 		state.Apply(fsm.ObserveVM{ID: vm, Name: vm, Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
 			{MAC: fsm.MAC{2, 0, 0, 0, 0, byte(i)}, Network: network, Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(50 + i)})}},
 		}})
 	}
+	state.Apply(fsm.DeclareVM{ID: "vm0", Owner: "acct", Addresses: []netip.Prefix{netip.MustParsePrefix("fd00::1:0/112")}})
+	state.Apply(fsm.AssignAddresses{ID: "vm0", Source: fsm.SourceHypervisor, Assignments: []fsm.Assignment{
+		{Prefix: netip.MustParsePrefix("fd00::2:0/112"), Use: fsm.UseOnNIC},
+		{Prefix: netip.MustParsePrefix("fd00::3:0/112"), Use: fsm.UseAllowed},
+	}})
+	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Membership: fsm.Membership{Address: "198.51.100.25:7420"}}})
+	r := registrarOf(state)
+	r.cfg.Node.ID = "n1"
+	defer func() { _ = r.routes.Close() }()
 	var n fsm.Node
-	if err := ns.Do(func() (err error) { n, _, err = registrarOf(state).self(); return err }); err != nil {
+	if err := ns.Do(func() (err error) {
+		if n, err = r.self(); err == nil {
+			_, err = r.addGateways(&n, state.View())
+		}
+		return err
+	}); err != nil {
 		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(n.AssignableGateways), "[10.0.0.2 10.0.0.3 10.0.0.51 fd00::3:1]"; got != want {
+		t.Errorf("assignable gateways: %s, want %s", got, want)
 	}
 	var got []string
 	for _, a := range n.Gateways {
 		got = append(got, a.String())
 	}
-	if want := "10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.51 10.0.0.52 fd00::1"; strings.Join(got, " ") != want {
+	if want := "10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.51 10.0.0.52 10.0.0.53 fd00::1 fd00::3:1"; strings.Join(got, " ") != want {
 		t.Errorf("protected next hops: %s, want %s", got, want)
 	}
 	if want := []netip.Addr{netip.MustParseAddr("10.0.0.9"), netip.MustParseAddr("fd00::9")}; !slices.Equal(n.Addresses, want) {
 		t.Errorf("own addresses %v, want %v", n.Addresses, want)
+	}
+}
+
+func TestADeclaredGatewayWakesTheRegistrar(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		state := fsmtest.New(t)
+		n := &fsm.Node{AssignableGateways: []netip.Addr{netip.MustParseAddr("192.0.2.9")}}
+		for declared, want := range map[string]time.Duration{"192.0.2.0/29": registrarInterval, "192.0.2.8/29": 0} {
+			index, began := state.View().Index(), time.Now()
+			state.Apply(fsm.DeclareVM{ID: "vm1", Addresses: []netip.Prefix{netip.MustParsePrefix(declared)}})
+			registrarOf(state).awaitRound(t.Context(), n, index)
+			if got := time.Since(began); got != want {
+				t.Errorf("%s: the next round begins after %v, want %v", declared, got, want)
+			}
+		}
+	})
+}
+
+func TestAssignableGatewaysWaitForTheUpgrade(t *testing.T) {
+	state := fsmtest.New(t)
+	state.Format = assignableGatewaysFormat - 1
+	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
+	r, gateways := registrarOf(state), []netip.Addr{netip.MustParseAddr("192.0.2.9")}
+	var needed uint32
+	r.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
+		needed = fsm.FormatOf(c.Op)
+		return fsm.Result{}, nil
+	}
+	if err := r.register(t.Context(), fsm.Node{ID: "n1", Gateways: gateways, AssignableGateways: gateways}); err != nil || needed != 1 {
+		t.Errorf("the entry needs format %d: %v", needed, err)
 	}
 }
 
@@ -94,7 +149,7 @@ func TestAddressesAreAskedForOnce(t *testing.T) {
 	}
 	err := ns.Do(func() error {
 		one := fastest(func() error { _, err := netlink.LinkList(); return err })
-		self := fastest(func() error { _, _, err := registrarOf(state).self(); return err })
+		self := fastest(func() error { _, err := registrarOf(state).self(); return err })
 		t.Logf("a list of %d interfaces takes %v, this node's own addresses %v", 2*guests, one, self)
 		if self > 10*one {
 			t.Errorf("this node's own addresses take %v, a list of all interfaces %v", self, one)

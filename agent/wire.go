@@ -205,7 +205,7 @@ func (w *wiring) newRegistrar(id *cluster.Identity, h *host, o *guests.Observer,
 	m := w.member
 	r := &registrar{
 		log: w.log.With("room", "registrar"), cfg: w.cfg, version: w.version,
-		store: m.store, propose: m.cluster.Propose, enforcer: h.enforcer, taps: o.Taps, generation: id.Generation,
+		store: m.store, propose: m.cluster.Propose, enforcer: h.enforcer, taps: o.Taps, generation: id.Generation, routes: &h.routes,
 	}
 	renewer := certs.NewRenewer(certs.Options{
 		Store: m.store, Cluster: m.cluster, API: api, Names: func() ([]string, []netip.Addr) { return w.apiNames(r) },

@@ -41,9 +41,16 @@ func reviewAddresses(view *fsm.View, vms []inventory.VM) ([]inventory.VM, addres
 	if view.Format() < shared.AssignmentsFormat || !slices.ContainsFunc(vms, needsReview) {
 		return vms, addressReview{}
 	}
-	r := reviewer{view: view, rivals: map[string]bool{}}
+	r := reviewer{view: view, rivals: map[string]bool{}, assignable: map[netip.Addr]bool{}}
 	for n := range view.Members() {
-		r.ofNodes = append(append(r.ofNodes, n.Addresses...), n.Gateways...)
+		r.ofNodes = append(r.ofNodes, n.Addresses...)
+		for _, gateway := range n.Gateways {
+			if _, found := slices.BinarySearchFunc(n.AssignableGateways, gateway, netip.Addr.Compare); found {
+				r.assignable[gateway] = true
+			} else {
+				r.ofNodes = append(r.ofNodes, gateway)
+			}
+		}
 	}
 	slices.SortFunc(r.ofNodes, netip.Addr.Compare)
 	vms = slices.Clone(vms)
@@ -63,10 +70,11 @@ func reviewAddresses(view *fsm.View, vms []inventory.VM) ([]inventory.VM, addres
 
 // reviewer builds an addressReview.
 type reviewer struct {
-	view     *fsm.View
-	ofNodes  []netip.Addr // sorted addresses of nodes and their gateways
-	examined netipx.IPSetBuilder
-	rivals   map[string]bool
+	view       *fsm.View
+	ofNodes    []netip.Addr        // sorted addresses of nodes and their gateways, except the assignable ones
+	assignable map[netip.Addr]bool // gateways that a platform may give to a VM
+	examined   netipx.IPSetBuilder
+	rivals     map[string]bool
 }
 
 // hasRival reports whether another customer's VM has a public address in p, among those that addressesOf returns. A VM with one of vm's
@@ -110,6 +118,8 @@ func (r *reviewer) credible(vm *inventory.VM) (list []fsm.Assignment) {
 				a.Use = fsm.UseAllowed // the VM shares this network with others
 			}
 		case r.containsNode(a.Prefix): // a forwarded port does not make the node's address the VM's
+			continue
+		case !a.Held() && r.assignable[a.Prefix.Addr()]: // a customer can't choose a router's address
 			continue
 		case !a.Held() && r.hasRival(vm, a.Prefix, (*fsm.VM).HeldAddresses): // a guest can ask DHCP for its neighbour's address
 			continue

@@ -45,15 +45,22 @@ func TestAssignmentsThatTheRegistryContradicts(t *testing.T) {
 		prefix    string
 		use, want fsm.AddressUse
 	}{
-		"its own prefix":           {"2001:db8::/64", fsm.UseOnNIC, fsm.UseOnNIC},
-		"a network with other VMs": {"192.0.2.0/26", fsm.UseOnNIC, fsm.UseAllowed},
-		"a network with a node":    {"198.51.100.0/26", fsm.UseOnNIC, fsm.UseAllowed},
-		"a port of a node":         {"198.51.100.1/32", fsm.UseTranslated, ""},
-		"a free lease":             {"192.0.2.8/32", fsm.UseAllowed, fsm.UseAllowed},
-		"a neighbour's address":    {contested + "/32", fsm.UseAllowed, ""},
+		"its own prefix":            {"2001:db8::/64", fsm.UseOnNIC, fsm.UseOnNIC},
+		"a network with other VMs":  {"192.0.2.0/26", fsm.UseOnNIC, fsm.UseAllowed},
+		"a network with a node":     {"198.51.100.0/26", fsm.UseOnNIC, fsm.UseAllowed},
+		"a port of a node":          {"198.51.100.1/32", fsm.UseTranslated, ""},
+		"a network with the uplink": {"203.0.113.0/29", fsm.UseOnNIC, fsm.UseAllowed},
+		"a prefix with a next hop":  {"203.0.113.8/29", fsm.UseOnNIC, fsm.UseOnNIC},
+		"a next hop":                {"203.0.113.9/32", fsm.UseOnNIC, fsm.UseOnNIC},
+		"a lease of a next hop":     {"203.0.113.9/32", fsm.UseAllowed, ""},
+		"a free lease":              {"192.0.2.8/32", fsm.UseAllowed, fsm.UseAllowed},
+		"a neighbour's address":     {contested + "/32", fsm.UseAllowed, ""},
 	} {
 		b := newReviewBed(t, withAssignment(suspect("vm1", 1, ""), c.prefix, c.use), assignedTo("vm2", 2, contested))
-		b.apply(fsm.PutNode{Node: fsm.Node{ID: "n3", Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}})
+		gateways := []netip.Addr{netip.MustParseAddr("203.0.113.1"), netip.MustParseAddr("203.0.113.9")}
+		b.apply(fsm.PutNode{Node: fsm.Node{
+			ID: "n3", Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}, Gateways: gateways, AssignableGateways: gateways[1:],
+		}})
 		b.n1.overlay()
 		b.settle(b.n1)
 		var got fsm.AddressUse

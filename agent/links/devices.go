@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // Devices finds the interfaces of guests whose packets reach neither a bridge nor this node's own network stack: macvtap, Open vSwitch and
@@ -27,6 +28,8 @@ type Devices struct {
 	routed  func() (map[int]bool, error) // returns the indexes of interfaces that routes lead to
 	read    func() (map[int]bool, error) // returns the indexes of interfaces whose packets another program reads
 	routes  routeCache
+	// Routes is optional, and must be set before Run. Without it, each search for routes reads all of them.
+	Routes *routes.Tracker
 	// Changed is called when the result of Networks has changed. It must be set before Run.
 	Changed func()
 	// rewired is true if an interface was added, removed, renamed or given another master since the last tick. Comparing two ticks would
@@ -53,8 +56,9 @@ const (
 
 // NewDevices returns a Devices that is not running yet. It passes the devices to all kernels.
 func NewDevices(log *slog.Logger, monitor *links.Monitor, kernels ...Tables) *Devices {
-	d := &Devices{log: log, links: monitor, kernels: kernels, news: make(chan struct{}, 1), Changed: func() {}, routed: routedLinks,
+	d := &Devices{log: log, links: monitor, kernels: kernels, news: make(chan struct{}, 1), Changed: func() {},
 		read: new(packetSockets).links}
+	d.routed = func() (map[int]bool, error) { return routedLinks(d.Routes) }
 	monitor.Subscribe(func(changes []links.Change) {
 		if slices.ContainsFunc(changes, links.Change.Rewired) {
 			d.rewired.Store(true)

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // flowtableInterval is the shortest time between two searches for flowtables.
@@ -34,11 +35,12 @@ type FlowtablesOptions struct {
 	Links  *links.Monitor
 	Guests func() iter.Seq2[string, []fsm.NIC] // returns the interfaces of the VMs here, by id
 	Logger *slog.Logger
+	Routes *routes.Tracker // optional, as in Devices
 }
 
 // NewFlowtables returns a Flowtables that has not searched yet.
 func NewFlowtables(o FlowtablesOptions) *Flowtables {
-	return &Flowtables{FlowtablesOptions: o, routed: routedLinks}
+	return &Flowtables{FlowtablesOptions: o, routed: func() (map[int]bool, error) { return routedLinks(o.Routes) }}
 }
 
 // Refresh searches for flowtables, at most every five seconds. If the kernel has none, that takes some microseconds.

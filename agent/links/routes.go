@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // maxRouteInterval is the longest time between two searches for the routes of an interface that has none so far.
 const maxRouteInterval = time.Minute
 
-// routeCache knows to which interfaces the node routes packets. A node may have a full BGP table, so routes are listed only while an
-// interface has neither a master nor a route, and less often the longer that lasts. An interface stays routed until it gets a master or is
-// deleted, because a hypervisor removes the routes of a departing VM before its tap.
+// routeCache knows to which interfaces the node routes packets. It searches only while an interface has neither a master nor a route, and
+// less often the longer that lasts. An interface stays routed until it gets a master or is deleted, because a hypervisor removes the
+// routes of a departing VM before its tap.
 type routeCache struct {
 	mu      sync.Mutex
 	routed  map[int]bool // by the index of each standalone interface
@@ -49,4 +50,18 @@ func (c *routeCache) lookup(all []links.Link, listRoutes func() (map[int]bool, e
 	}
 	c.routed = routed
 	return maps.Clone(routed), nil
+}
+
+// routedLinks returns the indexes of the interfaces that routes of any table lead to. Without a tracker, it reads all routes.
+func routedLinks(tracker *routes.Tracker) (map[int]bool, error) {
+	if tracker == nil {
+		tracker = new(routes.Tracker)
+		defer func() { _ = tracker.Close() }()
+	}
+	summary, err := tracker.Summary()
+	routed := make(map[int]bool)
+	for hop := range summary.Hops {
+		routed[hop.Link] = true
+	}
+	return routed, err
 }

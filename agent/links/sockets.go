@@ -5,17 +5,11 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
-
-	"github.com/palisade/palisade/internal/netdump"
 )
 
 // packetSockets finds the network interfaces on which another program, such as a switch in user space, receives all packets.
@@ -78,29 +72,4 @@ func parsePacketSockets(r io.Reader, own map[string]bool) (map[int]bool, error) 
 		}
 	}
 	return read, lines.Err()
-}
-
-// routedLinks returns the indexes of the interfaces that routes of any table lead to. Link-local and multicast routes do not count, because
-// every interface has them.
-func routedLinks() (map[int]bool, error) {
-	routes, err := netdump.Whole(func() ([]netlink.Route, error) {
-		return netlink.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list routes: %w", err)
-	}
-	routed := make(map[int]bool)
-	for _, r := range routes {
-		if r.Dst != nil {
-			if a, ok := netip.AddrFromSlice(r.Dst.IP); ok && (a.Unmap().IsLinkLocalUnicast() || a.Unmap().IsMulticast()) {
-				continue
-			}
-		}
-		routed[r.LinkIndex] = true
-		for _, hop := range r.MultiPath {
-			routed[hop.LinkIndex] = true
-		}
-	}
-	delete(routed, 0) // routes without an interface, or with several
-	return routed, nil
 }
