@@ -77,7 +77,9 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		t.Fatalf("%+v, want proxy ARP, two routes and an address", g)
 	}
 	for _, want := range []bool{false, true} {
-		index, daemon, err := home.Uplink()
+		var index int
+		var daemon bool
+		err := b.home.Do(func() (err error) { index, daemon, err = home.Uplink(); return err })
 		if up, uerr := home.LinkByName("eth0"); err != nil || uerr != nil || daemon != want || !daemon && index != up.Attrs().Index {
 			t.Errorf("the uplink is %d, with a routing daemon: %v, %v, %v", index, daemon, err, uerr)
 		}
@@ -111,9 +113,7 @@ func TestARoutedVMKeepsItsGateway(t *testing.T) {
 		vm nstest.NS
 	}{{"a", returned}, {"b", b.vm}, {"a", returned}} {
 		list := netdev.Ways("a", []state.StoredLink{l}, func(string) string { return c.at }, func(*state.StoredLink) bool { return true })
-		if err := home.SetWays(list, true); err != nil {
-			t.Fatal(err)
-		}
+		must(b.home, func() error { return home.SetWays(list, true) })
 		if got := received(c.vm); got != 2 {
 			t.Errorf("on node %s the VM received %d requests, want 2", c.at, got)
 		}

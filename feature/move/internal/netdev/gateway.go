@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // Gateway describes the host interface of a VM that this node routes, and returns the interface's MTU.
@@ -32,15 +33,18 @@ func (k Kernel) Gateway(tap string) (*state.Gateway, int, error) {
 	for _, a := range addresses {
 		g.Addresses = append(g.Addresses, prefixOf(a.IPNet))
 	}
-	routes, err := k.RouteListFiltered(netlink.FAMILY_ALL, &netlink.Route{LinkIndex: a.Index}, netlink.RT_FILTER_OIF)
+	err = routes.Each(routes.Filter{Table: unix.RT_TABLE_MAIN, Link: a.Index}, func(r *routes.Route) bool {
+		if r.Type == unix.RTN_UNICAST && len(r.Hops) == 1 && r.To.Bits() > 0 && r.To.Addr().IsGlobalUnicast() {
+			route := state.Route{To: r.To}
+			if via := r.Hops[0].Gateway; via.BitLen() == r.To.Addr().BitLen() { // setWay can't mix address families
+				route.Via = via
+			}
+			g.Routes = append(g.Routes, route)
+		}
+		return true
+	})
 	if err != nil {
 		return nil, 0, fmt.Errorf("routes to %s: %w", tap, err)
-	}
-	for _, r := range routes {
-		if to := prefixOf(r.Dst); r.Type == unix.RTN_UNICAST && to.Bits() > 0 && to.Addr().IsGlobalUnicast() {
-			via, _ := netip.AddrFromSlice(r.Gw)
-			g.Routes = append(g.Routes, state.Route{To: to, Via: via.Unmap()})
-		}
 	}
 	// The netlink library does not read this setting. The agent can read these files, but not write them.
 	proxy, _ := os.ReadFile("/proc/sys/net/ipv4/conf/" + tap + "/proxy_arp")

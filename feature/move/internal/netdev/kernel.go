@@ -17,7 +17,8 @@ import (
 	"github.com/palisade/palisade/internal/bridgeport"
 )
 
-// Kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys.
+// Kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys. It lists routes in
+// the network namespace of the calling thread, whichever namespace the handle has.
 type Kernel struct{ *netlink.Handle }
 
 // bridgeMTU is less than IPv6 needs, so the kernel has no IPv6 on the bridge. Otherwise the node would take addresses and a default route

@@ -2,7 +2,6 @@ package netdev
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,10 +17,11 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // learned reports whether a routing daemon made a route that it has learned from other routers.
-func learned(r *netlink.Route) bool {
+func learned(r *routes.Route) bool {
 	switch r.Protocol {
 	case unix.RTPROT_ZEBRA, unix.RTPROT_BIRD, unix.RTPROT_BABEL, unix.RTPROT_BGP, unix.RTPROT_ISIS, unix.RTPROT_OSPF, unix.RTPROT_RIP,
 		unix.RTPROT_EIGRP:
@@ -33,24 +33,20 @@ func learned(r *netlink.Route) bool {
 // Uplink returns the index of the interface of the default route, 0 if there is none. daemon is true if a routing daemon exchanges routes
 // with other routers. Then the other routers learn from a VM's new node where the VM is.
 func (k Kernel) Uplink() (index int, daemon bool, err error) {
-	var best *netlink.Route
-	err = k.RouteListFilteredIter(netlink.FAMILY_ALL, &netlink.Route{}, 0, func(r netlink.Route) bool {
-		daemon = learned(&r)
-		isDefault := r.Type == unix.RTN_UNICAST && prefixOf(r.Dst).Bits() == 0
-		if isDefault && (best == nil || cmp.Or(r.Family-best.Family, r.Priority-best.Priority) < 0) { // IPv4 first
-			best = &r
+	var bits int // of the best route's addresses
+	var metric uint32
+	err = routes.Each(routes.Filter{Table: unix.RT_TABLE_MAIN}, func(r *routes.Route) bool {
+		daemon = learned(r)
+		isDefault := r.Type == unix.RTN_UNICAST && r.To.Bits() == 0 && len(r.Hops) > 0
+		if isDefault && (index == 0 || r.To.Addr().BitLen() == bits && r.Metric < metric) { // IPv4 comes first, and wins
+			index, bits, metric = r.Hops[0].Link, r.To.Addr().BitLen(), r.Metric
 		}
 		return !daemon // stop at the first route of a routing daemon: there may be a million more
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, false, fmt.Errorf("routes of this node: %w", err)
-	case best == nil:
-		return 0, daemon, nil
-	case len(best.MultiPath) > 0:
-		return best.MultiPath[0].LinkIndex, daemon, nil
 	}
-	return best.LinkIndex, daemon, nil
+	return index, daemon, nil
 }
 
 // DefaultGateway returns the gateway of the default route for IPv4, and the index of its interface. The index is 0 if there is none.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // Routes to VMs that have left their home node are in a table of their own, which the kernel reads before the main table. So the routes
@@ -92,15 +93,19 @@ func (k Kernel) setWays(family int, list []Way, only bool) error {
 	if !only {
 		return nil
 	}
-	routes, err := k.RouteListFiltered(family, &netlink.Route{Table: routeTable}, netlink.RT_FILTER_TABLE)
+	var unwanted []netip.Prefix
+	err = routes.Each(routes.Filter{Family: uint8(family), Table: routeTable}, func(r *routes.Route) bool {
+		if _, wanted := want[r.To]; !wanted {
+			unwanted = append(unwanted, r.To)
+		}
+		return true
+	})
 	if err != nil {
 		return fmt.Errorf("routes to VMs elsewhere: %w", err)
 	}
-	for _, r := range routes {
-		if _, wanted := want[prefixOf(r.Dst)]; !wanted {
-			if err := k.RouteDel(&r); err != nil {
-				return fmt.Errorf("remove the route to %v: %w", r.Dst, err)
-			}
+	for _, to := range unwanted {
+		if err := k.RouteDel(&netlink.Route{Dst: netOf(to), Table: routeTable, Scope: netlink.SCOPE_NOWHERE}); err != nil {
+			return fmt.Errorf("remove the route to %v: %w", to, err)
 		}
 	}
 	if len(want) > 0 {
