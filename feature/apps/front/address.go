@@ -6,20 +6,21 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // IPv6 returns the address at which this machine is reached over IPv6. It returns the zero value if there is no such address or no IPv6
 // default route.
 func IPv6() netip.Addr {
-	routes, _ := os.ReadFile("/proc/thread-self/net/ipv6_route") // a kernel without IPv6 does not have this file
-	device := ""
-	for line := range strings.Lines(string(routes)) {
-		if d := default6(strings.Fields(line)); d != "" && d != "lo" {
-			device = d
-		}
+	devices, err := defaultDevices(routes.Filter{Family: unix.AF_INET6})
+	if err != nil || len(devices) == 0 {
+		return netip.Addr{}
 	}
 	addresses, _ := os.ReadFile("/proc/thread-self/net/if_inet6")
-	return ownIPv6(string(addresses), device)
+	return ownIPv6(string(addresses), devices[len(devices)-1])
 }
 
 // ownIPv6 returns the permanent public address of a device. list is the text of the kernel's if_inet6.

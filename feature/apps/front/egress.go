@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -13,7 +14,10 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/internal/routes"
 )
 
 // Way is how the containers of one app reach the internet: through the device of the app's tunnel on this front.
@@ -98,40 +102,40 @@ func runForStderr(c *exec.Cmd) ([]byte, error) {
 
 // publicDevices returns the devices of the default routes.
 func publicDevices() ([]string, error) {
-	var devices []string
-	for file, isDefault := range map[string]func(f []string) string{
-		"route": func(f []string) string { // device, destination, …, mask
-			if len(f) > 7 && f[1] == "00000000" && f[7] == "00000000" {
-				return f[0]
-			}
-			return ""
-		},
-		"ipv6_route": default6,
-	} {
-		b, err := os.ReadFile("/proc/thread-self/net/" + file)
-		if err != nil && !errors.Is(err, os.ErrNotExist) { // a kernel without IPv6
-			return nil, err
-		}
-		for line := range strings.Lines(string(b)) {
-			if d := isDefault(strings.Fields(line)); d != "" && d != "lo" && !slices.Contains(devices, d) {
-				devices = append(devices, d)
-			}
-		}
+	devices, err := defaultDevices(routes.Filter{Family: unix.AF_INET, Table: unix.RT_TABLE_MAIN}, routes.Filter{Family: unix.AF_INET6})
+	if err != nil {
+		return nil, err
 	}
 	if len(devices) == 0 {
 		return nil, errors.New("this machine has no default route, so apps can't reach the internet through it")
 	}
 	slices.Sort(devices)
-	return devices, nil
+	return slices.Compact(devices), nil
 }
 
-// default6 returns the device of an IPv6 default route, "" for any other route. f has the fields of a line of the kernel's ipv6_route:
-// destination, its prefix length, …, device.
-func default6(f []string) string {
-	if len(f) > 9 && f[1] == "00" && strings.Trim(f[0], "0") == "" {
-		return f[9]
+// defaultDevices returns the devices of the default routes that match one of the filters.
+func defaultDevices(filters ...routes.Filter) (devices []string, err error) {
+	var hops []routes.Hop
+	for _, filter := range filters {
+		if err := routes.Each(filter, func(r *routes.Route) bool {
+			if r.Type == unix.RTN_UNICAST && r.To.Bits() == 0 {
+				hops = append(hops, r.Hops...)
+			}
+			return true
+		}); err != nil {
+			return nil, err
+		}
 	}
-	return ""
+	for _, hop := range hops {
+		device, err := net.InterfaceByIndex(hop.Link)
+		if err != nil {
+			return nil, fmt.Errorf("the device of a default route: %w", err)
+		}
+		if device.Name != "lo" {
+			devices = append(devices, device.Name)
+		}
+	}
+	return devices, nil
 }
 
 // ownResolver returns the name server that this machine uses. A loopback address is of no use to containers: systemd-resolved then keeps
