@@ -26,9 +26,39 @@ func (c *GuardLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 	if c.All && !t.JSON() {
 		return printAllGuards(t, api.Guards(ctx, true))
 	}
-	return printList(t, api.Guards(ctx, c.All), []string{"GUARDED", "BY", "NOTE"}, func(w client.Guard) []string {
+	guards := api.Guards(ctx, c.All)
+	if !t.JSON() {
+		guards = withGateways(guards, api.Guards(ctx, true))
+	}
+	return printList(t, guards, []string{"GUARDED", "BY", "NOTE"}, func(w client.Guard) []string {
 		return []string{guardText(&w), w.Actor, w.Note}
 	})
+}
+
+// withGateways appends the nodes' gateways in all to what operators have protected. An admin may not expect them, because any route
+// adds one.
+func withGateways(added, all iter.Seq2[client.Guard, error]) iter.Seq2[client.Guard, error] {
+	return func(yield func(client.Guard, error) bool) {
+		for w, err := range added {
+			if !yield(w, err) {
+				return
+			}
+		}
+		var gateways guardReasons
+		for w, err := range all {
+			if err != nil {
+				yield(w, err)
+				return
+			}
+			if strings.HasPrefix(w.Why, "gateway of node ") {
+				gateways.add(w.Prefix, w.Why)
+			}
+		}
+		more := true
+		gateways.each(func(prefix, why string) {
+			more = more && yield(client.Guard{Prefix: prefix, Actor: "route", Note: why}, nil)
+		})
+	}
 }
 
 func printAllGuards(t feature.Terminal, guards iter.Seq2[client.Guard, error]) error {
