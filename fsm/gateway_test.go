@@ -8,7 +8,9 @@ import (
 func TestAssignableGatewaysCanBeDeclaredButNotBlocked(t *testing.T) {
 	log := newLog(NewStore())
 	uplink, uplinkOfN2, customer := addr("192.0.2.254"), addr("192.0.2.253"), addr("2001:db8:22::1")
-	n1 := PutNode{Node{ID: "n1", Gateways: []netip.Addr{uplink, uplinkOfN2, customer}, AssignableGateways: []netip.Addr{customer, uplinkOfN2}}}
+	n1 := PutNode{Node{
+		ID: "n1", Gateways: []netip.Addr{uplink, uplinkOfN2, customer}, AssignableGateways: []netip.Addr{customer, uplinkOfN2},
+	}}
 	if got := FormatOf(n1); got != 15 {
 		t.Errorf("the op needs format %d", got)
 	}

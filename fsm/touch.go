@@ -18,8 +18,8 @@ func (vm *VM) declared() uint64 {
 // widestPrefixFormat is the first format in which only a VM's widest IPv6 prefix counts toward Settings.MaxAddresses.
 const widestPrefixFormat = 15
 
-// limited returns how many declared addresses of a VM count toward Settings.MaxAddresses. A routed /48 alone reaches the default limit, and
-// its VM always has another IPv6 address. With their sum, neither billing nor a policy could block that VM.
+// limited returns how many declared addresses of a VM count toward Settings.MaxAddresses. A routed /48 alone reaches the default limit,
+// and its VM always has another IPv6 address. With their sum, neither billing nor a policy could block that VM.
 func (s *state) limited(vm *VM) uint64 {
 	if s.format < widestPrefixFormat {
 		return vm.declared()
