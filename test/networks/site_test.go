@@ -112,10 +112,16 @@ func eventually(t *testing.T, what string, f func() error) {
 	wait.Poll{Pause: 100 * time.Millisecond, Limit: 2 * time.Minute}.Succeeds(t, what, f)
 }
 
-// palisade runs a command on node-3, which no test switches off.
+// apiNode returns node-3, which no test switches off, or the last node of a smaller site.
+func (s *site) apiNode() fleet.Node {
+	all := s.Nodes()
+	return all[min(2, len(all)-1)]
+}
+
+// palisade runs a command.
 func (s *site) palisade(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	n, _ := s.Node("node-3")
+	n := s.apiNode()
 	out, err := exec.CommandContext(t.Context(), s.Binary(n.Name), append([]string{"--socket", n.Socket}, args...)...).CombinedOutput()
 	return string(out), err
 }
@@ -224,7 +230,7 @@ func (v *vm) await(t *testing.T, what string, holds func(*document) bool) (d doc
 	t.Helper()
 	eventually(t, v.id+" "+what, func() error {
 		d = document{}
-		if err := v.site.Call(t.Context(), "node-3", http.MethodGet, "/v1/vms/"+v.id, nil, &d); err != nil || holds(&d) {
+		if err := v.site.Call(t.Context(), v.site.apiNode().Name, http.MethodGet, "/v1/vms/"+v.id, nil, &d); err != nil || holds(&d) {
 			return err
 		}
 		return fmt.Errorf("it is %+v", d)
