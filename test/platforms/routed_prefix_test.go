@@ -15,7 +15,7 @@ func TestSlowRoutedPrefix(t *testing.T) {
 	const routed4, routed6, own6, otherRouter = "203.0.113.64/29", "2001:db8:f021::/48", "2001:db8::20/127", "192.0.2.2"
 	s, h := newSite(t), staticFiles
 	h.entry = func(vm *imitatedVM, phase string) string {
-		return fmt.Sprintf(`{"id": %q, "phase": %q, "nics": [{"mac": %q, "tap": %q}]}`, vm.name, phase, vm.mac(), vethOf(vm))
+		return fmt.Sprintf(`{"id": %q, "phase": %q, "nics": [{"mac": %q, "tap": %q}]}`, vm.name, phase, vm.mac(), tapOf(vm))
 	}
 	first, second := h.addNode(t, s), h.addNode(t, s)
 	vm := s.newVM(t, &imitatedVM{number: 100, name: "target", host: 21, role: Target, node: first})
