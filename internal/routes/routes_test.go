@@ -139,5 +139,11 @@ func TestTracker(t *testing.T) {
 		check("a notification is lost", "10.0.0.1 fd00::1")
 		time.Sleep(2 * count * pauseAfterLoss)
 		check("soon afterwards", "10.0.0.1 10.0.0.2 fd00::1")
+
+		ip(ns, "route add default via 10.0.0.2")
+		check("a customer announces a default route", "10.0.0.1 10.0.0.2* fd00::1")
+		ip(ns, "route del default via 10.0.0.2")
+		time.Sleep(2 * count * pauseAfterLoss)
+		check("soon after it was withdrawn", "10.0.0.1 10.0.0.2 fd00::1")
 	})
 }

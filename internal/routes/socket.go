@@ -15,6 +15,8 @@ type socket struct {
 	fd     int
 	buffer []byte
 	route  Route
+	// defaultDeleted is set when a notification says that a default route is gone.
+	defaultDeleted bool
 }
 
 func openSocket() (*socket, error) {
@@ -67,6 +69,8 @@ func (s *socket) receive(visit func(*Route)) error {
 				return unix.Errno(-code)
 			}
 			return io.EOF
+		case unix.RTM_DELROUTE:
+			s.defaultDeleted = s.defaultDeleted || s.route.decode(body) && s.route.To.Bits() <= defaultBits
 		case unix.RTM_NEWROUTE:
 			if s.route.decode(body) {
 				visit(&s.route)

@@ -33,7 +33,7 @@ type Tracker struct {
 	version       uint64
 	dumpedAt      time.Time
 	routes        int  // in the last dump
-	lost          bool // notifications were lost since the last dump began
+	lost          bool // since the last dump began, notifications were lost or a default route has gone
 }
 
 // Summary describes the routing tables, without the link-local and multicast routes that every interface has.
@@ -109,7 +109,8 @@ func (t *Tracker) drain() {
 			return
 		}
 		t.version++
-		t.lost = t.lost || err != nil
+		t.lost = t.lost || err != nil || t.notifications.defaultDeleted // its hop may be a VM, whose address can't be blocked until a dump
+		t.notifications.defaultDeleted = false
 	}
 	t.lost = true
 }
@@ -130,6 +131,7 @@ func (t *Tracker) dump() error {
 	t.drain()
 	if t.version != version { // a dump can skip routes while others change, so a hop has to be missing twice
 		for hop, isDefault := range previous {
+			t.lost = t.lost || isDefault && !t.hops[hop]
 			t.hops.put(hop, isDefault)
 		}
 	}
