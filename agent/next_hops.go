@@ -38,13 +38,17 @@ func (r *registrar) addGateways(n *fsm.Node, view *fsm.View) (hops []routes.Hop,
 		}
 	}
 	for address, needed := range essential {
-		n.Gateways = append(n.Gateways, address)
-		if !needed {
+		if needed {
+			n.Gateways = append(n.Gateways, address)
+		} else {
 			n.AssignableGateways = append(n.AssignableGateways, address)
 		}
 	}
-	slices.SortFunc(n.Gateways, netip.Addr.Compare)
 	slices.SortFunc(n.AssignableGateways, netip.Addr.Compare)
+	room := max(fsm.MaxNodeAddresses-len(n.Gateways), 0) // with more, the state would refuse the whole entry
+	n.AssignableGateways = n.AssignableGateways[:min(len(n.AssignableGateways), room)]
+	n.Gateways = append(n.Gateways, n.AssignableGateways...)
+	slices.SortFunc(n.Gateways, netip.Addr.Compare)
 	return hops, nil
 }
 
