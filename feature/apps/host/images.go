@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/image"
@@ -99,6 +101,9 @@ func (i *images) get(ctx context.Context, want hostapi.Image) (_ string, _ image
 	b, err := json.Marshal(c)
 	if err != nil {
 		return "", c, err
+	}
+	if err := unix.Syncfs(int(in.Fd())); err != nil { // or a power cut could leave config.json beside empty files
+		return "", c, fmt.Errorf("write the image to disk: %w", err)
 	}
 	return root, c, errors.Join(os.Remove(file), files.ReplaceBytes(filepath.Join(folder, "config.json"), b))
 }

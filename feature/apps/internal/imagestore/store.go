@@ -126,7 +126,14 @@ func (i *Store) keep(f *os.File, digest string) error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), i.file(digest))
+	if err := os.Rename(f.Name(), i.file(digest)); err != nil {
+		return err
+	}
+	dir, err := os.Open(i.dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // describe returns the size of an image's file and the image's config.
