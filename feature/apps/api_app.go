@@ -131,12 +131,22 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 			return nil, err
 		}
 	}
-	return s.storeApp(ctx, f, in.WriteInput, a)
+	skipped, err := s.changeCommand(ctx, a, b)
+	if err != nil {
+		return nil, err
+	}
+	out, err := s.storeApp(ctx, f, in.WriteInput, a)
+	if err == nil {
+		out.Body.SkippedEntrypoint = skipped
+	}
+	return out, err
 }
 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
+	case len(b.Args) > 0:
+		return requireFormat(f.View(), state.VolumeCareFormat)
 	case b.StopTimeout != 0, b.Restart, b.OwnHosts != nil && *b.OwnHosts:
 		return checkLifecycleFormat(f.View())
 	case needsFinal(b):
@@ -220,9 +230,6 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 	}
 	if b.Restart {
 		a.Restarts++
-	}
-	if b.Command != nil {
-		a.Command = *b.Command
 	}
 	if len(b.Before) > 0 {
 		a.Before = &state.FirstTask{Command: b.Before, Asked: s.node.Now()}

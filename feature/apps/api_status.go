@@ -83,6 +83,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p.Catalog, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
+		Args: a.Args,
 	}
 	serves, failed := false, ""
 	for _, place := range p.OfApp[a.ID] {

@@ -99,7 +99,7 @@ func portTaken(view *fsm.View, a *state.App, before uint16) string {
 func sameContainer(a, b *state.App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
-		slices.Equal(a.Command, b.Command) && a.Volume == b.Volume && a.Restarts == b.Restarts &&
+		slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) && a.Volume == b.Volume && a.Restarts == b.Restarts &&
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 
@@ -128,8 +128,11 @@ func checkFinal(v *fsm.View) error {
 }
 
 // checkLifecycleFormat is checkFinal for what came with state.LifecycleFormat.
-func checkLifecycleFormat(v *fsm.View) error {
-	if refused := v.ReadableFormat(fsm.PutObject{}, state.LifecycleFormat); refused != nil {
+func checkLifecycleFormat(v *fsm.View) error { return requireFormat(v, state.LifecycleFormat) }
+
+// requireFormat refuses a request until the upgrade to a command format is final.
+func requireFormat(v *fsm.View, format uint32) error {
+	if refused := v.ReadableFormat(fsm.PutObject{}, format); refused != nil {
 		return httpapi.Refusal(refused, nil)
 	}
 	return nil

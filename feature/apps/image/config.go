@@ -28,6 +28,8 @@ type Config struct {
 	// Health is the image's HEALTHCHECK, nil if it has none.
 	Health  *HealthCheck `json:"health,omitempty"`
 	Volumes []string     `json:"volumes,omitempty"` // the paths of its VOLUME instructions
+	// Entrypoint is the start of Args. It is empty if the image has no ENTRYPOINT, and nil if an earlier version has stored the image.
+	Entrypoint []string `json:"entrypoint,omitzero"`
 }
 
 // HealthCheck is a command that succeeds in a healthy container. Values that are 0 have Docker's defaults.
@@ -68,7 +70,7 @@ func configOf(img v1.Image, arch string) (Config, error) {
 	}
 	c := Config{
 		Arch: f.Architecture, Args: slices.Concat(f.Config.Entrypoint, f.Config.Cmd), Env: f.Config.Env, Dir: f.Config.WorkingDir,
-		User: f.Config.User, Stop: f.Config.StopSignal,
+		User: f.Config.User, Stop: f.Config.StopSignal, Entrypoint: append([]string{}, f.Config.Entrypoint...),
 	}
 	if len(c.Args) == 0 {
 		return c, errors.New("the image does not say what to run: give its Dockerfile a CMD")

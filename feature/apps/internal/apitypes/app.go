@@ -47,6 +47,7 @@ type AppRequest struct {
 
 	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
 	Command *[]string `json:"command,omitempty" maxItems:"256" doc:"Replaces the image's ENTRYPOINT and CMD; an empty list goes back to them"`
+	Args    []string  `json:"args,omitempty" maxItems:"256" doc:"Replaces only the image's CMD, so that its ENTRYPOINT runs. The field command undoes it"`
 	Before  []string  `json:"before,omitempty" maxItems:"256" doc:"A command that runs once with the new version, which starts only if it succeeds"`
 
 	Restart  bool  `json:"restart,omitempty" doc:"Replace all replicas, as in an update, even if nothing else changes"`

@@ -48,6 +48,9 @@ type AppStatus struct {
 	Tasks   []state.AppTask `json:"tasks,omitempty" doc:"Its last tasks, oldest first"`
 	Volume  *AppVolume      `json:"volume,omitempty"`
 
+	Args              []string `json:"args,omitempty" doc:"What replaces the image's CMD. The field command then begins with the image's ENTRYPOINT"`
+	SkippedEntrypoint []string `json:"skipped_entrypoint,omitempty" doc:"The ENTRYPOINT that command replaces. Only in the response to a new image or command"`
+
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
 	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a replica has to end; missing for the default of 30"`
 }

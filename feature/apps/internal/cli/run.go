@@ -28,7 +28,7 @@ import (
 type runCmd struct {
 	Image       string        `arg:"" help:"An archive that \"docker save shop > shop.tar\" has made, or the name of the app to change."`
 	Next        string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the archive with its new version."`
-	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD."`
+	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD; see --keep-entrypoint."`
 	Name        string        `help:"Name of the app; by default that of the file."`
 	Tag         string        `help:"The image to take, if the archive has several."`
 	Fronts      int           `help:"Number of entry hosts through which visitors reach it; 1 by default."`
@@ -54,6 +54,8 @@ type runCmd struct {
 	Volume      string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica."`
 	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
 	Wait        time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
+
+	KeepEntrypoint bool `help:"The words after -- replace only the image's CMD, as with docker run."`
 }
 
 type updateCmd struct{ runCmd }
@@ -103,6 +105,9 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	if body.Command, err = c.command(typed); err != nil {
 		return err
 	}
+	if err := c.setArgs(&body); err != nil {
+		return err
+	}
 	if body.Before, err = splitCommand(c.Before); err != nil {
 		return err
 	}
@@ -148,6 +153,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	if old.Name == "" && status.Volume != nil {
 		noteKeptVolume(ctx, t, &status)
 	}
+	warnOfEntrypoint(t, &status)
 	warnOfVolumes(t, volumes, status.Volume)
 	return await(ctx, t, &status, c.Wait)
 }

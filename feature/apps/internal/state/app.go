@@ -54,6 +54,8 @@ type App struct {
 	// Worker is true for an app without a port. It never changes.
 	Worker  bool     `json:"worker,omitempty"`
 	Command []string `json:"command,omitempty"` // see hostapi.Back
+	// Args replace the image's CMD. Command is then the image's ENTRYPOINT followed by Args, so hosts need not know the difference.
+	Args []string `json:"args,omitempty"`
 	// Before is a task that must succeed before this version starts. The leader removes it after it has succeeded; until then, later
 	// versions inherit it.
 	Before      *FirstTask `json:"before,omitempty"`

@@ -73,3 +73,6 @@ const AppsFormat = 5
 
 // LifecycleFormat is the command format of the first release that knows stop timeouts, restarts, ended apps, kept volumes and own hosts.
 const LifecycleFormat = 8
+
+// VolumeCareFormat is the command format of the first release that knows App.Args, App.Folders, growing volumes, their copies, and execs.
+const VolumeCareFormat = 15
