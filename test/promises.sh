@@ -49,10 +49,10 @@ moved_types() {
 	done
 }
 
-go_names() { # apidiff leaves out packages below internal. fsm.Format and wire.Kinds grow by design
+go_names() { # apidiff leaves out packages below internal. fsm.Format, wire.Kinds and hostapi.Level grow by design
 	(cd "$source" && without_inlining "$apidiff" -m -w "$work/api" "$module")
 	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
-		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds): value changed/d' || { cat "$work/log" >&2; return 1; }
+		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds|feature\/apps\/hostapi\.Level): value changed/d' || { cat "$work/log" >&2; return 1; }
 }
 
 http_api() { # documents up to 0.6 lack the maximum of 16-bit fields, although larger values were refused

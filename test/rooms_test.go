@@ -319,7 +319,7 @@ func mayImport() map[string][]string {
 		"feature/apps/hostapi/hostapitest": {"feature/apps/hostapi", "httpapi/wire", "pki"},
 		"feature/apps/image":               {"feature/apps/hostapi"},
 		"feature/apps/place": {"feature/apps/container", "feature/apps/front", "feature/apps/hostapi", "feature/apps/image",
-			"feature/apps/tunnel", "enforce/page", "internal/files", "internal/loop"},
+			"feature/apps/internal/tarball", "feature/apps/tunnel", "enforce/page", "internal/files", "internal/loop"},
 		"internal/dnsupdate":  {"internal/text"},
 		"feature/apps/tunnel": {"feature/apps/hostapi", "internal/netdump", "internal/namespace"},
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
 // Volume is a file system in a file that outlives containers. Its value is the folder with that file.
@@ -46,7 +48,7 @@ func (v Volume) Lock() (*os.File, error) {
 // Use calls f with the folder that has the app's files. It never makes an empty volume in place of one that is missing.
 func (v Volume) Use(ctx context.Context, f func(folder string) error) error {
 	if !v.Exists() {
-		return errors.New(`its volume is missing on this host; "palisade app volume load" gives it another one`)
+		return errors.New(`its volume is missing on this host; "palisade app volume restore" or "load" gives it another one`)
 	}
 	return v.disk().mounted(ctx, f)
 }
@@ -73,14 +75,36 @@ func (v Volume) Replace(ctx context.Context, size int64, fill func(folder string
 	}); err != nil {
 		return err
 	}
-	if err := errors.Join(v.Unmount(), os.Rename(next.file(), v.disk().file())); err != nil {
+	return v.switchToNext()
+}
+
+// switchToNext atomically makes the finished file system in next the volume.
+func (v Volume) switchToNext() error {
+	if err := errors.Join(v.disk().unmount(), os.Rename(v.next().file(), v.disk().file())); err != nil {
 		return err
 	}
 	return syncPath(v.disk().dir, func(f *os.File) error { return f.Sync() })
 }
 
 // Unmount unmounts what a crash has left.
-func (v Volume) Unmount() error { return errors.Join(v.disk().unmount(), v.next().unmount()) }
+func (v Volume) Unmount() error {
+	return errors.Join(v.disk().unmount(), v.next().unmount(), v.snapshot().disk().unmount())
+}
+
+// Usage returns how full the volume is. Only the size is known while it is not mounted.
+func (v Volume) Usage() (use hostapi.VolumeUse, mounted bool) {
+	if info, err := os.Stat(v.disk().file()); err == nil {
+		use.Size = info.Size()
+	}
+	var s unix.Statfs_t
+	if unix.Statfs(filepath.Join(v.disk().folder(), "data"), &s) != nil {
+		return use, false
+	}
+	blocks := s.Blocks - s.Bfree
+	use.Used = int64(blocks) * s.Bsize
+	use.Percent = int(max(100*blocks/max(blocks+s.Bavail, 1), 100*(s.Files-s.Ffree)/max(s.Files, 1)))
+	return use, true
+}
 
 // mounted calls f while the disk of a volume is mounted, and afterwards writes everything to the machine's disk.
 func (d disk) mounted(ctx context.Context, f func(folder string) error) error {

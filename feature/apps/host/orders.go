@@ -34,6 +34,9 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	if err != nil {
 		return place.Orders{}, err
 	}
+	if b.Folders != nil {
+		b.Volume, b.Folders = &b.Folders.Volume, &hostapi.VolumeFolders{Paths: b.Folders.Paths}
+	}
 	if b.Volume != nil { // first: a host that is paused still hands its volumes over
 		if b.Idle, err = s.syncVolumeJob(ctx, b.Back); err != nil || b.Idle != "" {
 			return place.Orders{Back: &b}, err
@@ -51,7 +54,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		}
 		return place.Orders{Back: &b}, nil
 	}
-	b.Upload = w.Upload / int64(copies)
+	b.Upload = s.uploads.leftForApps(w.Upload) / int64(copies)
 	key, err := s.dir.key(id)
 	if err != nil {
 		return place.Orders{}, err

@@ -72,11 +72,15 @@ func (s *Service) watchSettings(ctx context.Context) {
 			continue
 		}
 		last, usedUp, silent = changed, exceeded, alone
-		s.lock.Lock()
-		for _, u := range s.units {
-			u.wake()
-		}
-		s.lock.Unlock()
+		s.wakeUnits()
+	}
+}
+
+func (s *Service) wakeUnits() {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	for _, u := range s.units {
+		u.wake()
 	}
 }
 

@@ -38,6 +38,7 @@ type Service struct {
 	units   map[string]*unit // of backs by place, and one for all fronts
 	old     map[string]bool  // places that are being removed, or were
 	ended   sync.WaitGroup
+	uploads uploads
 	unsaved bool // the files do not have the present assignments
 
 	lock sync.Mutex // for jobs, and for units and want, which only Run's own goroutine changes

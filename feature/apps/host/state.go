@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -104,6 +105,12 @@ func (s *state) traffic() uint64 {
 	return s.status.Month.Bytes
 }
 
+func (s *state) addTraffic(bytes uint64) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	s.status.Month.add(bytes)
+}
+
 func (s *state) empty() bool {
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -121,6 +128,7 @@ func (s *state) update(places []hostapi.Place) {
 			s.status.Month.add(since(p.Used, now.Used))
 			log := slices.Concat(p.Log, now.Log)
 			now.Key, now.Volume, now.Log = p.Key, p.Volume, log[max(0, len(log)-keepLines):]
+			now.VolumeUse = p.VolumeUse
 			*p = now
 		}
 	})
@@ -219,6 +227,9 @@ func (s *state) now() Status {
 	now := s.status
 	now.Now.Places, now.Now.Level = nil, hostapi.Level
 	for _, id := range slices.Sorted(maps.Keys(s.places)) {
+		if use, mounted := container.Volume(s.dir.place(id)).Usage(); mounted {
+			s.places[id].VolumeUse = use
+		}
 		p := *s.places[id]
 		p.Log, p.Backs = slices.Clone(p.Log), slices.Clone(p.Backs)
 		now.Now.Places = append(now.Now.Places, p)

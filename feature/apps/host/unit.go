@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/loop"
@@ -91,7 +92,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer c.Close()
-	gone := make(chan struct{})
+	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
 	go func() {
 		defer close(gone)
 		d := json.NewDecoder(c)
@@ -101,9 +102,12 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 				return // the process has ended, or this connection
 			}
 			u.report(places)
+			if len(places) > 0 && places[0].Level < volumeLevel {
+				loop.Wake(outdated)
+			}
 		}
 	}()
-	to := json.NewEncoder(c)
+	to, replace := json.NewEncoder(c), false
 	for {
 		if err := to.Encode(orders); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
@@ -111,22 +115,40 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		if orders.Stop {
 			select {
 			case <-gone:
-				return true, nil
+				return !replace, nil
 			case <-ctx.Done():
 				return false, nil
 			}
+		}
+		var tooOld <-chan struct{}
+		if u.needsVolumeLevel(orders.Back) {
+			tooOld = outdated
 		}
 		select {
 		case <-gone:
 			return false, errors.New("the app's process has ended unexpectedly and is started again")
 		case <-ctx.Done():
 			return false, nil
+		case <-tooOld:
+			orders, replace = place.Orders{Stop: true}, true
 		case <-u.woken:
 			if orders, err = u.orders(ctx); err != nil {
 				return false, err
 			}
 		}
 	}
+}
+
+// volumeLevel is the hostapi.Level from which the process of a back grows its volume and mounts several folders.
+const volumeLevel = 2
+
+// needsVolumeLevel reports whether a process from before an upgrade of the host must be replaced. That of a volume outlives all updates.
+func (u *unit) needsVolumeLevel(b *place.Back) bool {
+	if b == nil || b.Volume == nil {
+		return false
+	}
+	use, _ := container.Volume(u.dir).Usage()
+	return b.Folders != nil || use.Size < b.Volume.Size
 }
 
 func (u *unit) orders(ctx context.Context) (place.Orders, error) {

@@ -5,10 +5,9 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
-	"net/url"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/container"
@@ -25,14 +24,23 @@ const loadedFile = "loaded"
 
 // volumeJob saves or loads the volume of a place, beside the place's unit.
 type volumeJob struct {
-	id     string
-	cancel func()
-	done   chan struct{}
+	id       string
+	cancel   func()
+	done     chan struct{}
+	unit     *unit // nil if the place is being removed
+	stopsApp atomic.Bool
+}
+
+func (j *volumeJob) setStopsApp(stops bool) {
+	j.stopsApp.Store(stops)
+	if j.unit != nil {
+		j.unit.wake()
+	}
 }
 
 // syncVolumeJob starts and ends the jobs for the volume of a back. It returns why the app must not run now, or "".
 func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle string, _ error) {
-	dir, id := s.dir.place(b.ID), cmp.Or(b.Volume.Save, b.Volume.Load)
+	dir, id := s.dir.place(b.ID), cmp.Or(b.Volume.Load, b.Volume.Save, b.Volume.Copy)
 	if b.Volume.Hold {
 		idle = "its volume moves to another host"
 	}
@@ -41,6 +49,7 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 	case err != nil && !errors.Is(err, os.ErrNotExist):
 		return "", err
 	case id == "" || id == string(loaded):
+		s.removeSnapshot(b.ID) // a crash may have left one
 		s.state.setVolume(b.ID, hostapi.VolumeState{Exists: container.Volume(dir).Exists(), Job: id})
 		return idle, nil
 	}
@@ -51,35 +60,31 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 		job = s.startJob(ctx, b, id)
 		s.jobs[b.ID] = job
 	}
-	select {
-	case <-job.done:
-		return idle, nil
-	default:
+	if job.stopsApp.Load() {
 		return cmp.Or(idle, "its volume is being copied"), nil
 	}
+	return idle, nil
 }
 
 // startJob starts a job that lasts until endJob. The caller has the lock.
 func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volumeJob {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	job, u := &volumeJob{id: id, cancel: cancel, done: make(chan struct{})}, s.units[b.ID]
+	job, run := &volumeJob{id: id, cancel: cancel, done: make(chan struct{}), unit: s.units[b.ID]}, s.saveVolume
+	if b.Volume.Load != "" {
+		run = s.loadVolume
+	}
+	job.stopsApp.Store(b.Volume.Copy == "") // a copy first checks that it has room
 	go func() {
 		state := hostapi.VolumeState{Job: id}
-		if err := s.copyVolume(ctx, b); err != nil {
+		if err := run(ctx, b, job); err != nil {
 			s.Log.Warn("copy a volume", "place", b.ID, "err", err)
-			state.Fault = hostapi.CleanLine(err.Error())
-			if errors.As(err, new(*url.Error)) || errors.As(err, new(*net.OpError)) { // they have addresses of nodes, and customers see the fault
-				state.Fault = "its host has lost the connection to the fleet"
-			}
+			state.Fault = faultText(err)
 		}
 		state.Exists = container.Volume(s.dir.place(b.ID)).Exists()
 		if ctx.Err() == nil {
 			s.state.setVolume(b.ID, state)
 		}
 		close(job.done)
-		if u != nil {
-			u.wake()
-		}
 	}()
 	return job
 }
@@ -98,10 +103,11 @@ func (s *Service) endJob(place, keep string) {
 	<-job.done
 }
 
-// copyVolume waits until the app has ended, and does the job.
-func (s *Service) copyVolume(ctx context.Context, b hostapi.Back) error {
-	dir := s.dir.place(b.ID)
-	volume := container.Volume(dir)
+// withAppStopped stops the app, calls f with the volume's lock, and lets the app start again.
+func (s *Service) withAppStopped(ctx context.Context, id string, job *volumeJob, f func() error) error {
+	job.setStopsApp(true)
+	defer job.setStopsApp(false)
+	volume := container.Volume(s.dir.place(id))
 	lock, err := volume.Lock()
 	for errors.Is(err, container.ErrVolumeBusy) && loop.Sleep(ctx, 50*time.Millisecond) {
 		lock, err = volume.Lock()
@@ -110,18 +116,58 @@ func (s *Service) copyVolume(ctx context.Context, b hostapi.Back) error {
 		return err
 	}
 	defer lock.Close()
-	place.End(ctx, b.ID, dir)
-	if b.Volume.Save != "" {
-		return volume.Use(ctx, func(from string) error {
-			return pipe(packing(from, "."), func(r io.Reader) error { return s.client.SaveVolume(ctx, b.Volume.Save, r) })
-		})
+	place.End(ctx, id, s.dir.place(id))
+	return f()
+}
+
+func (s *Service) loadVolume(ctx context.Context, b hostapi.Back, job *volumeJob) error {
+	dir := s.dir.place(b.ID)
+	return s.withAppStopped(ctx, b.ID, job, func() error {
+		if err := container.Volume(dir).Replace(ctx, b.Volume.Size, func(to string) error {
+			return tarball.Pipe(func(w io.Writer) error { return s.client.Image(ctx, b.Volume.Archive, w) }, filesOf(to).Unpack)
+		}); err != nil {
+			return err
+		}
+		return files.ReplaceBytes(filepath.Join(dir, loadedFile), []byte(job.id))
+	})
+}
+
+// saveVolume sends a volume to the fleet. If possible, the app stops only for a local copy.
+func (s *Service) saveVolume(ctx context.Context, b hostapi.Back, job *volumeJob) error {
+	volume := container.Volume(s.dir.place(b.ID))
+	s.removeSnapshot(b.ID)
+	switch noRoom := volume.RoomForSnapshot(); {
+	case noRoom != nil && b.Volume.Copy != "":
+		return noRoom
+	case noRoom != nil, b.Volume.Hold, b.Ending:
+		return s.withAppStopped(ctx, b.ID, job, func() error { return s.sendVolume(ctx, job.id, volume) })
 	}
-	if err := volume.Replace(ctx, b.Volume.Size, func(to string) error {
-		return pipe(func(w io.Writer) error { return s.client.Image(ctx, b.Volume.Archive, w) }, unpacking(to))
+	defer s.removeSnapshot(b.ID)
+	var snapshot container.Volume
+	if err := s.withAppStopped(ctx, b.ID, job, func() (err error) {
+		snapshot, err = volume.Snapshot(ctx)
+		return err
 	}); err != nil {
 		return err
 	}
-	return files.ReplaceBytes(filepath.Join(dir, loadedFile), []byte(b.Volume.Load))
+	const attempts = 3
+	err := s.sendVolume(ctx, job.id, snapshot)
+	for n := 1; n < attempts && connectionLost(err) && loop.Sleep(ctx, longestRetry); n++ {
+		err = s.sendVolume(ctx, job.id, snapshot)
+	}
+	return err
+}
+
+func (s *Service) sendVolume(ctx context.Context, job string, volume container.Volume) error {
+	return volume.Use(ctx, func(from string) error {
+		return s.upload(ctx, filesOf(from).Pack, func(r io.Reader) error { return s.client.SaveVolume(ctx, job, r) })
+	})
+}
+
+func (s *Service) removeSnapshot(id string) {
+	if err := container.Volume(s.dir.place(id)).RemoveSnapshot(); err != nil {
+		s.Log.Warn("remove the local copy of a volume", "place", id, "err", err)
+	}
 }
 
 // createVolume makes the first volume of an app. As with Docker, it begins with what the image has at its path.
@@ -136,51 +182,12 @@ func (s *Service) createVolume(ctx context.Context, b *place.Back) error {
 	}
 	defer lock.Close()
 	err = volume.Replace(ctx, b.Volume.Size, func(to string) error {
-		if err := pipe(packing(b.Files, "."+b.Volume.Path), unpacking(to)); !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-		return nil
+		return filesOf(to).Seed(b.Files, b.Volume.Path)
 	})
 	s.state.setVolume(b.ID, hostapi.VolumeState{Exists: err == nil})
 	return err
 }
 
-// packing returns a function that packs the folder at path, which can't lead out of top.
-func packing(top, path string) func(io.Writer) error {
-	return func(w io.Writer) error {
-		outer, err := os.OpenRoot(top)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = outer.Close() }()
-		root, err := outer.OpenRoot(path)
-		if err != nil {
-			return err
-		}
-		return errors.Join(tarball.Pack(root, w, container.Shift), root.Close())
-	}
-}
-
-func unpacking(to string) func(io.Reader) error {
-	return func(r io.Reader) error {
-		root, err := os.OpenRoot(to)
-		if err != nil {
-			return err
-		}
-		return errors.Join(tarball.Unpack(r, root, container.Shift), root.Close())
-	}
-}
-
-// pipe runs both functions, the second one on what the first one writes. It fails if either does.
-func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
-	r, w := io.Pipe()
-	written := make(chan error)
-	go func() {
-		err := write(w)
-		w.CloseWithError(err)
-		written <- err
-	}()
-	err := read(r)
-	_ = r.Close()
-	return cmp.Or(err, <-written)
+func filesOf(folder string) tarball.Volume {
+	return tarball.Volume{First: folder, Shift: container.Shift}
 }

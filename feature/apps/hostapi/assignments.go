@@ -80,6 +80,8 @@ type Back struct {
 	// Volume is set for an app whose data stays. Its place takes each new version itself; Version tells them apart, see Place.Version.
 	Volume  *Volume `json:"volume,omitempty"`
 	Version int     `json:"version,omitempty"`
+	// Folders is set if the volume has several folders.
+	Folders *VolumeFolders `json:"folders,omitempty"`
 
 	// Names are host names that the container resolves besides those of DNS: the VMs to which the app is linked.
 	Names map[string]netip.Addr `json:"names,omitempty"`

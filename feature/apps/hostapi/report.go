@@ -23,7 +23,8 @@ const (
 // older than level 1 report no level.
 //
 //	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
-const Level = 1
+//	2: Folders of Back; Copy and a growing Size of Volume; Execs
+const Level = 2
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
 // trust what the report says.
@@ -74,6 +75,8 @@ type Place struct {
 	// Version is the Back.Version that State is about.
 	Version int         `json:"version,omitempty"`
 	Volume  VolumeState `json:"volume,omitzero"`
+	// VolumeUse is from the last time that the volume was mounted.
+	VolumeUse VolumeUse `json:"volume_use,omitzero"`
 
 	// Level is that of the process that runs the place, which goes on when the host's service is upgraded.
 	Level int `json:"level,omitempty"`
@@ -122,6 +125,7 @@ func (r *Report) Clean() error {
 		}
 		p.Reason, p.Crash = CleanLine(p.Reason), CleanLine(p.Crash)
 		p.Volume.Job, p.Volume.Fault = CleanLine(p.Volume.Job), CleanLine(p.Volume.Fault)
+		p.VolumeUse.Used, p.VolumeUse.Percent = max(p.VolumeUse.Used, 0), min(max(p.VolumeUse.Percent, 0), 100)
 		p.Log = p.Log[max(0, len(p.Log)-maxLines):]
 		for j := range p.Log {
 			p.Log[j].Text = cleanText(p.Log[j].Text, maxLine)

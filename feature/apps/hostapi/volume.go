@@ -13,13 +13,29 @@ type Volume struct {
 	Size int64  `json:"size"` // bytes
 	// Create is true until the fleet knows that the volume exists. Afterwards the app must not start without it.
 	Create bool `json:"create,omitempty"`
-	// Save is the id of a job: the host stops the app, and sends the volume with Client.SaveVolume.
+	// Save is the id of a job: the host stops the app for a local copy of the volume, and sends that with Client.SaveVolume.
 	Save string `json:"save,omitempty"`
+	// Copy is like Save, but the job fails if the host has no room for the local copy. Save would keep the app stopped instead.
+	Copy string `json:"copy,omitempty"`
 	// Load is the id of a job: the host stops the app, and replaces the volume by the files in Archive, which it gets like an image.
 	Load    string `json:"load,omitempty"`
 	Archive Image  `json:"archive,omitzero"`
 	// Hold is true while the volume moves to another host. The app must not run on either.
 	Hold bool `json:"hold,omitempty"`
+}
+
+// VolumeFolders describes a volume with several folders. A host below level 2 would run the app and save the volume with only the first
+// one. So Back.Volume tells such a host to hold the volume, and the real assignment is here.
+type VolumeFolders struct {
+	Paths  []string `json:"paths"` // in the container, besides Volume.Path
+	Volume Volume   `json:"volume"`
+}
+
+// VolumeUse says how full a volume is. It is zero if that is unknown.
+type VolumeUse struct {
+	Size    int64 `json:"size"`    // bytes; less than Volume.Size if it could not grow
+	Used    int64 `json:"used"`    // bytes
+	Percent int   `json:"percent"` // of the space or of the inodes, whichever is higher
 }
 
 // VolumeState is what a host says about the volume of a place.
@@ -31,10 +47,14 @@ type VolumeState struct {
 
 // SaveVolume sends the archive of a volume to the node that has answered last. It does not try again.
 func (c *Client) SaveVolume(ctx context.Context, job string, archive io.Reader) error {
+	return c.upload(ctx, "/v1/host/volumes/"+url.PathEscape(job), archive)
+}
+
+func (c *Client) upload(ctx context.Context, path string, body io.Reader) error {
 	c.lock.Lock()
 	node, token := c.access.Nodes[0], c.access.Token
 	c.lock.Unlock()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+node+"/v1/host/volumes/"+url.PathEscape(job), archive)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+node+path, body)
 	if err != nil {
 		return err
 	}

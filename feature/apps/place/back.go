@@ -18,6 +18,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/tarball"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/loop"
@@ -207,8 +208,17 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	}
 	defer lock.Close()
 	End(ctx, want.ID, b.dir)
-	return volume.Use(ctx, func(folder string) error {
-		return b.runContainer(ctx, want, map[string]string{want.Volume.Path: folder})
+	if err := volume.Grow(ctx, want.Volume.Size); err != nil {
+		b.note("the volume keeps its old size until the next start: " + err.Error())
+	}
+	return volume.Use(ctx, func(first string) (err error) {
+		folders, mounted := map[string]string{want.Volume.Path: first}, tarball.Volume{First: first, Shift: container.Shift}
+		for _, path := range cmp.Or(want.Folders, &hostapi.VolumeFolders{}).Paths {
+			if folders[path], err = mounted.Folder(want.Files, path); err != nil {
+				return fmt.Errorf("add %s to the volume: %w", path, err)
+			}
+		}
+		return b.runContainer(ctx, want, folders)
 	})
 }
 

@@ -21,11 +21,20 @@ import (
 const ids = 65536
 
 // Pack writes a folder as a tar archive with gzip. shift is subtracted from the ids of owners. Nobody may change the folder meanwhile.
-func Pack(root *os.Root, to io.Writer, shift int) error {
+func Pack(root *os.Root, to io.Writer, shift int) error { return pack(root, nil, to, shift) }
+
+// pack is Pack that also writes the folder others, unless it is nil, under the name foldersInArchive.
+func pack(root, others *os.Root, to io.Writer, shift int) error {
 	z, _ := gzip.NewWriterLevel(to, gzip.BestSpeed) // the level is valid
 	p := packer{root: root, to: tar.NewWriter(z), shift: shift, linked: map[uint64]string{}}
 	if err := p.add("."); err != nil {
 		return err
+	}
+	if others != nil {
+		p.root, p.prefix = others, foldersInArchive
+		if err := p.add("."); err != nil {
+			return err
+		}
 	}
 	return errors.Join(p.to.Close(), z.Close())
 }
@@ -34,6 +43,7 @@ type packer struct {
 	root   *os.Root
 	to     *tar.Writer
 	shift  int
+	prefix string            // of the names in the archive
 	linked map[uint64]string // by inode, the first name of each file that has several
 }
 
@@ -52,12 +62,12 @@ func (p *packer) add(name string) error {
 	if err != nil {
 		return err
 	}
-	h.Name, h.Uid, h.Gid, h.Uname, h.Gname = name, max(0, h.Uid-p.shift), max(0, h.Gid-p.shift), "", ""
+	h.Name, h.Uid, h.Gid, h.Uname, h.Gname = path.Join(p.prefix, name), max(0, h.Uid-p.shift), max(0, h.Gid-p.shift), "", ""
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && stat.Nlink > 1 && h.Typeflag == tar.TypeReg {
 		if first, seen := p.linked[stat.Ino]; seen {
 			h.Typeflag, h.Linkname, h.Size = tar.TypeLink, first, 0
 		} else {
-			p.linked[stat.Ino] = name
+			p.linked[stat.Ino] = h.Name
 		}
 	}
 	if err := p.to.WriteHeader(h); err != nil || h.Typeflag != tar.TypeReg && !info.IsDir() {

@@ -1,0 +1,121 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+func (v Volume) snapshot() Volume { return Volume(filepath.Join(string(v), "snapshot")) }
+
+// RoomForSnapshot returns an error unless the machine's disk has room for a second volume of this size.
+func (v Volume) RoomForSnapshot() error {
+	var machine unix.Statfs_t
+	if err := unix.Statfs(string(v), &machine); err != nil {
+		return err
+	}
+	if use, _ := v.Usage(); int64(machine.Bavail)*machine.Bsize < use.Size+spareDisk {
+		return errors.New("the disk of its host has no room for a local copy")
+	}
+	return nil
+}
+
+// Snapshot returns a local copy of the volume, which stays until RemoveSnapshot. The caller must hold the lock, but needs none to use
+// the copy.
+func (v Volume) Snapshot(ctx context.Context) (Volume, error) {
+	return v.snapshot(), v.clone(ctx, v.snapshot().disk())
+}
+
+// RemoveSnapshot deletes the snapshot, if there is one.
+func (v Volume) RemoveSnapshot() error {
+	if err := v.snapshot().disk().unmount(); err != nil {
+		return err
+	}
+	return os.RemoveAll(string(v.snapshot()))
+}
+
+// Grow enlarges the volume to size bytes, unless it has them. The caller must hold the lock. An interrupted resize2fs can destroy a file
+// system, so it works on a copy, and the old volume stays unless everything succeeds.
+func (v Volume) Grow(ctx context.Context, size int64) error {
+	if use, _ := v.Usage(); !v.Exists() || use.Size >= size {
+		return nil
+	}
+	if err := v.RoomForSnapshot(); err != nil {
+		return err
+	}
+	next := v.next()
+	defer func() { _ = os.RemoveAll(next.dir) }() // the next call tries again
+	if err := v.clone(ctx, next); err != nil {
+		return err
+	}
+	if err := os.Truncate(next.file(), size); err != nil {
+		return err
+	}
+	const repaired = 1 // an exit code of e2fsck
+	check := exec.CommandContext(ctx, "e2fsck", "-f", "-p", next.file())
+	if out, err := check.CombinedOutput(); err != nil && check.ProcessState.ExitCode() != repaired {
+		return fmt.Errorf("e2fsck: %w: %s", err, strings.TrimSpace(string(out)))
+	}
+	if out, err := exec.CommandContext(ctx, "resize2fs", next.file()).CombinedOutput(); err != nil {
+		return fmt.Errorf("resize2fs: %w: %s", err, strings.TrimSpace(string(out)))
+	}
+	// resize2fs cuts the file to the blocks that it uses.
+	if err := errors.Join(os.Truncate(next.file(), size), reserve(next.file(), size), syncPath(next.file(), (*os.File).Sync)); err != nil {
+		return err
+	}
+	return v.switchToNext()
+}
+
+// clone copies the file system of the volume.
+func (v Volume) clone(ctx context.Context, to disk) error {
+	if err := v.Use(ctx, func(string) error { return nil }); err != nil { // flushes what a crashed process has left mounted
+		return err
+	}
+	if err := errors.Join(to.unmount(), os.RemoveAll(to.dir), os.MkdirAll(to.dir, 0o711)); err != nil {
+		return err
+	}
+	in, err := os.Open(v.disk().file())
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to.file(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(copySparse(ctx, out, in), out.Close())
+}
+
+// copySparse copies only the parts of a file that were ever written.
+func copySparse(ctx context.Context, out, in *os.File) error {
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	// Reserved blocks count as data once they are in the page cache, so reading ahead would make the whole file count.
+	_ = unix.Fadvise(int(in.Fd()), 0, 0, unix.FADV_RANDOM)
+	for end := int64(0); ctx.Err() == nil; {
+		start, err := in.Seek(end, unix.SEEK_DATA)
+		if errors.Is(err, unix.ENXIO) {
+			return out.Truncate(info.Size())
+		}
+		if err != nil {
+			return err
+		}
+		if end, err = in.Seek(start, unix.SEEK_HOLE); err != nil {
+			return err
+		}
+		from := io.NewSectionReader(in, start, end-start)
+		if _, err := io.CopyBuffer(io.NewOffsetWriter(out, start), from, make([]byte, min(end-start, 4<<20))); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
