@@ -117,7 +117,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err := changeLinks(v, a, b); err != nil {
 		return nil, err
 	}
-	if err := s.changeVolume(a, b.Volume); err != nil {
+	if err := s.changeVolume(ctx, v, a, b); err != nil {
 		return nil, err
 	}
 	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
@@ -145,7 +145,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
-	case len(b.Args) > 0:
+	case len(b.Args) > 0, len(b.VolumeFolders) > 0, b.DailyCopy != nil && *b.DailyCopy:
 		return requireFormat(f.View(), state.VolumeCareFormat)
 	case b.StopTimeout != 0, b.Restart, b.OwnHosts != nil && *b.OwnHosts:
 		return checkLifecycleFormat(f.View())

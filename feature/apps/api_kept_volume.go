@@ -18,7 +18,7 @@ func keptStatus(c *state.Catalog, v *state.Volume) apitypes.KeptVolumeStatus {
 	k := v.Kept
 	return apitypes.KeptVolumeStatus{
 		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
-		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.KeepsVolumes,
+		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.KeepsVolumes, Folders: k.Folders,
 	}
 }
 

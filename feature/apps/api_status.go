@@ -82,8 +82,8 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
 		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
-		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p.Catalog, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
-		Args: a.Args,
+		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
+		Args: a.Args, VolumeFolders: a.Folders,
 	}
 	serves, failed := false, ""
 	for _, place := range p.OfApp[a.ID] {

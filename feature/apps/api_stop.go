@@ -87,7 +87,8 @@ func inherit(v *fsm.View, a *state.App) error {
 		a.Listen = old.Listen
 	}
 	for _, kept := range c.KeptOf(a.ID, a.Account) {
-		if !kept.Kept.Replaced && kept.Kept.Spec == a.Volume {
+		folders := append([]string{kept.Kept.Spec.Path}, kept.Kept.Folders...)
+		if !kept.Kept.Replaced && kept.Kept.Spec.Size == a.Volume.Size && a.SetFolders(a.AllFolders(), folders) {
 			a.Reuses, a.Tenure = kept.Place, kept.Tenure // the id of the volume's place has that tenure
 			break
 		}

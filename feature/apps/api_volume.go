@@ -6,50 +6,106 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func volumeStatus(c *state.Catalog, a *state.App) *apitypes.AppVolume {
+func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 	if a.Volume.Path == "" {
 		return nil
 	}
-	v, out := c.VolumeOf(a), &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
-	out.Replaced = c.ReplacedVolume(a)
+	v, out := p.VolumeOf(a), &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
+	out.Replaced = p.ReplacedVolume(a)
 	if v.Job != nil {
 		out.Job = v.Job.ID
 	}
 	if v.Last.Job != "" {
 		out.Last = &v.Last
 	}
+	if use := p.VolumeUse(a); use.Size > 0 {
+		out.Used, out.Percent, out.NearlyFull = &use.Used, use.Percent, use.Percent >= state.NearlyFull
+		if use.Size < a.Volume.Size {
+			out.ActualSize = use.Size
+		}
+	}
+	out.DailyCopy, out.CopyOverdue = a.DailyCopy, v.Copies.Overdue(p.Now)
+	out.Copied, out.PreviousCopy = v.Copies.Newest.At, v.Copies.Previous.At
+	if v.Copies.Job != nil {
+		out.CopyJob = v.Copies.Job.ID
+	}
+	if v.Copies.Last.Job != "" {
+		out.LastCopyJob = &v.Copies.Last
+	}
 	return out
 }
 
-// changeVolume applies the field Volume of a request, after all others.
-func (s *service) changeVolume(a *state.App, asked *state.VolumeSpec) error {
-	if asked != nil {
-		next := state.VolumeSpec{Path: asked.Path, Size: cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))}
-		if a.Volume.Path != "" && next != a.Volume {
-			return httpapi.RefuseField("body.volume", asked.Path, "can't be changed; save it, and load it into a new app")
-		}
-		a.Volume = next
+// changeVolume applies the fields about the volume in a request, after all others.
+func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App, b *AppRequest) error {
+	before, asked := *a, cmp.Or(b.Volume, &state.VolumeSpec{})
+	if b.Volume != nil {
+		a.Volume.Path = cmp.Or(a.Volume.Path, asked.Path)
+		a.Volume.Size = cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))
 	}
-	largest := s.cfg.MaxImageBytes
-	if asked == nil {
-		largest = max(largest, a.Volume.Size) // the setting may have been lowered
+	if asked.Path != "" && !a.SetFolders(append([]string{asked.Path}, b.VolumeFolders...), a.AllFolders()) {
+		return httpapi.RefuseField("body.volume", asked.Path, "would lose data: name all folders that it has (%s), and any new ones",
+			strings.Join(a.AllFolders(), ", "))
 	}
-	if why := a.VolumeFault(largest); why != "" {
-		return httpapi.RefuseField("body.volume", a.Volume.Path, "%s", why)
+	a.DailyCopy = *cmp.Or(b.DailyCopy, &a.DailyCopy)
+	switch why := a.VolumeFault(max(s.cfg.MaxImageBytes, before.Volume.Size)); { // the setting may have been lowered
+	case asked.Path == "" && len(b.VolumeFolders) > 0:
+		return httpapi.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")
+	case a.DailyCopy && a.Volume.Path == "":
+		return httpapi.RefuseField("body.daily_copy", true, "is only for an app with a volume")
+	case why != "":
+		return httpapi.RefuseField("body.volume", nil, "%s", why)
+	case a.Volume.Size < before.Volume.Size:
+		return httpapi.RefuseField("body.volume", nil, "has %d MiB and can't shrink; save it, and load it into a new app", before.Volume.Size>>20)
+	case before.Volume.Path == "", a.Volume == before.Volume && slices.Equal(a.Folders, before.Folders):
+		return nil
+	}
+	return s.checkGrowth(ctx, view, a)
+}
+
+// checkGrowth refuses a new size or new folders that the volume's host can't provide, because no rollback takes them back.
+func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App) error {
+	if err := requireFormat(view, state.VolumeCareFormat); err != nil {
+		return err
+	}
+	c := state.ReadApps(view, a.ID)
+	v := c.VolumeOf(a)
+	place := c.Places[v.Place]
+	if place == nil || c.Hosts[place.Host] == nil {
+		return nil // its next host is chosen to fit
+	}
+	switch free := live.OfferLeft(c.Hosts[place.Host], state.ReadHost(view, place.Host).OnHost[place.Host]).Disk; {
+	case v.Job != nil:
+		return errVolumeBusy(a)
+	case s.contacts.Snapshot(ctx, c).Contacts[place.Host].LacksVolumeCare():
+		return errOldHost(a)
+	case a.Volume.Size-place.Volume > max(free, 0):
+		return httpapi.Refuse(wire.CodeConflict,
+			"the host of %s has no room for a volume of this size; ask for less, or save the volume and load it into a new app", a.ID)
 	}
 	return nil
+}
+
+func errVolumeBusy(a *state.App) error {
+	return httpapi.Refuse(wire.CodeConflict, "the volume of %s is being copied; try again afterwards", a.ID)
+}
+
+func errOldHost(a *state.App) error {
+	return httpapi.Refuse(wire.CodeConflict, "the host of %s runs an earlier version of Palisade, and must be upgraded for this", a.ID)
 }
 
 // idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
@@ -62,7 +118,7 @@ func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) 
 	case v.Place == "":
 		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no host for it yet", a.ID)
 	case v.Job != nil:
-		return nil, v, httpapi.Refuse(wire.CodeConflict, "the volume of %s is being copied; try again afterwards", a.ID)
+		return nil, v, errVolumeBusy(a)
 	default:
 		return a, v, nil
 	}
@@ -173,21 +229,31 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
-	if _, _, err := s.savedBy(ctx, f, host, in.Job); err != nil {
-		return err
-	}
-	archive, err := s.storeArchive(r.Body)
-	if err != nil {
-		return err
-	}
 	id, v, err := s.savedBy(ctx, f, host, in.Job)
 	if err != nil {
 		return err
 	}
 	a, _ := state.Apps.Get(f.View(), id)
+	var archive hostapi.Image
+	if v.Job == nil {
+		archive, err = s.storeCopy(r.Body, &a, &v)
+	} else {
+		archive, err = s.storeArchive(r.Body)
+	}
+	if err != nil {
+		return err
+	}
+	id, v, err = s.savedBy(ctx, f, host, in.Job)
+	if err != nil {
+		return err
+	}
 	s.noteSaved(ctx, cmp.Or(v.Kept.Account, a.Account), in.Job, archive.Size)
-	v.Job.Archive = archive
-	if !v.Job.Move {
+	switch {
+	case v.Job == nil:
+		v.Copies.Add(archive, s.roomForCopies(&v), s.node.Now())
+	case v.Job.Move:
+		v.Job.Archive = archive
+	default:
 		v.End(s.node.Now(), "")
 		v.Saved = archive
 	}
@@ -198,7 +264,7 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	return nil
 }
 
-// savedBy returns the volume that a host is to save in a job, and the id of its object.
+// savedBy returns the volume that a host is to save in a job, and the id of its object. Its Job is nil if the job is for a copy.
 func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (id string, v state.Volume, err error) {
 	var view *fsm.View
 	if view, err = f.ReadStrong(ctx); err != nil {
@@ -210,7 +276,10 @@ func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string
 		if p.Kept {
 			id, v = state.KeptID(p.ID), c.Kept[p.ID]
 		}
-		if v != nil && v.Place == p.ID && v.Job != nil && v.Job.ID == job && v.Job.Archive.Digest == "" {
+		if v == nil || v.Place != p.ID {
+			continue
+		}
+		if open := cmp.Or(v.Job, v.Copies.Job); open != nil && open.ID == job && open.Archive.Digest == "" {
 			return id, *v, nil
 		}
 	}

@@ -48,7 +48,7 @@ type service struct {
 
 // New returns the feature.
 func New() feature.Feature {
-	cfg := &Config{Network: defaultNetwork(), MaxImageBytes: defaultMaxImage}
+	cfg := &Config{Network: defaultNetwork(), MaxImageBytes: defaultMaxImage, MaxCopyBytes: defaultMaxCopies}
 	return feature.Feature{Name: "apps", Config: cfg, Commands: &cli.Commands{}, New: func(n feature.Node) feature.Parts {
 		s := newService(n, cfg)
 		if n.Metrics != nil {
@@ -71,6 +71,12 @@ func New() feature.Feature {
 				Code: "app_crashing", Severity: fsm.Warning, Advice: "Find the cause with palisade app logs. Fix the app, or return to an earlier version with palisade app rollback.",
 				Look: func(time.Time) string { return s.placer.CrashProblem() },
 			}, {
+				Code: "app_volume_full", Severity: fsm.Warning, Advice: "Enlarge the volume with palisade app update --volume-size, or ask its owner to delete files.",
+				Look: func(time.Time) string { return s.placer.FullVolumeProblem() },
+			}, {
+				Code: "app_copy_overdue", Severity: fsm.Warning, Advice: "Find the reason with palisade app show. Start or upgrade the host, or raise apps.max_copy_bytes. Then run palisade app volume copy.",
+				Look: func(time.Time) string { return s.placer.OverdueCopyProblem() },
+			}, {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "Read the error in palisade app show. Check that the domain resolves to the entry hosts, and that they are reachable from the internet.",
 				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
@@ -91,6 +97,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.wakeCleaner = s.catalogs.Subscribe()
 	s.images.Created = s.wakeCleaner
 	s.placer = placement.NewPlacer(n, cfg.Network, s.catalogs, s.contacts)
+	s.placer.MaxCopyBytes = cfg.MaxCopyBytes
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)
 	s.linker = vmlink.NewLinker(n, s.catalogs)

@@ -24,12 +24,17 @@ type Config struct {
 	Network netip.Prefix `toml:"network"`
 	// MaxImageBytes limits the size of a container image, both as uploaded and unpacked.
 	MaxImageBytes int64 `toml:"max_image_bytes"`
+	// MaxCopyBytes limits the daily copies of all volumes together, and so what they take on any one node.
+	MaxCopyBytes int64 `toml:"max_copy_bytes"`
 	// ReservedNames are names that only staff may give to a new app.
 	ReservedNames []string `toml:"reserved_names"`
 	webConfig
 }
 
-const defaultMaxImage = 4 << 30
+const (
+	defaultMaxImage  = 4 << 30
+	defaultMaxCopies = 20 << 30
+)
 
 func defaultNetwork() netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 64, 0, 0}), 12)
@@ -38,6 +43,7 @@ func defaultNetwork() netip.Prefix {
 // Validate implements feature.Config.
 func (c *Config) Validate() error {
 	c.MaxImageBytes = cmp.Or(c.MaxImageBytes, defaultMaxImage)
+	c.MaxCopyBytes = cmp.Or(c.MaxCopyBytes, defaultMaxCopies)
 	if !c.Network.IsValid() {
 		c.Network = defaultNetwork()
 	}
@@ -61,6 +67,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf(`network: %s is not a private IPv4 network, such as "10.64.0.0/12"`, n)
 	case n.Bits() > 22:
 		return fmt.Errorf("network: %s has no room for apps, which need a /24 each; give a /22 or a larger one", n)
+	case c.MaxCopyBytes < 1<<20:
+		return errors.New("max_copy_bytes: is less than 1 MiB")
 	case c.MaxImageBytes < 1<<20:
 		return errors.New("max_image_bytes: is less than 1 MiB")
 	}

@@ -59,11 +59,13 @@ func usedImages(c *state.Catalog) map[string]bool {
 		used[p.Image.Digest] = true
 	}
 	for _, v := range c.Volumes {
+		used[v.Copies.Newest.Archive.Digest], used[v.Copies.Previous.Archive.Digest] = true, true
 		if v.Job != nil {
 			used[v.Job.Archive.Digest] = true
 		}
 	}
 	for _, v := range c.Kept {
+		used[v.Copies.Newest.Archive.Digest], used[v.Copies.Previous.Archive.Digest] = true, true
 		used[v.Saved.Digest] = true
 	}
 	for _, r := range c.Releases {

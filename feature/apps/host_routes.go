@@ -54,7 +54,7 @@ func (s *service) hostRoutes() []httpapi.Route {
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
-			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
+			ReadTimeout: state.SaveTime, WriteTimeout: state.SaveTime + 10*time.Minute,
 		}, s.takeVolume),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: op(http.MethodPost, "join", "host-join", "Join the fleet with a machine that others own; the key is that of the join token"),

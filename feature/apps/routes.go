@@ -96,6 +96,10 @@ func (s *service) customerRoutes() []httpapi.Route {
 			wire.CodeNotFound, wire.CodeRevision), s.cancelTask),
 		httpapi.Handle(op(http.MethodPost, "/v1/apps/{name}/volume/save", "save-app-volume", "Begin to copy the volume of an app to a node",
 			operator, wire.CodeNotFound, wire.CodeConflict), s.saveVolume),
+		handleChange(op(http.MethodPost, "/v1/apps/{name}/volume/copy", "copy-app-volume", "Begin to make the daily copy of a volume now",
+			operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.copyVolume),
+		handleChange(op(http.MethodPost, "/v1/apps/{name}/volume/restore", "restore-app-volume",
+			"Begin to restore a volume from its copy, and keep its present data", operator, wire.CodeNotFound, wire.CodeConflict), s.restoreVolume),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: get("/v1/apps/{name}/volume/saved/{job}", "get-app-volume", "Get the copy of a volume, within an hour", operator,
 				wire.CodeNotFound, wire.CodeConflict),

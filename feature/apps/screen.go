@@ -99,7 +99,8 @@ func portTaken(view *fsm.View, a *state.App, before uint16) string {
 func sameContainer(a, b *state.App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
-		slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) && a.Volume == b.Volume && a.Restarts == b.Restarts &&
+		slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) &&
+		a.Volume == b.Volume && slices.Equal(a.Folders, b.Folders) && a.Restarts == b.Restarts &&
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 

@@ -53,7 +53,9 @@ type AppRequest struct {
 	Restart  bool  `json:"restart,omitempty" doc:"Replace all replicas, as in an update, even if nothing else changes"`
 	OwnHosts *bool `json:"own_hosts,omitempty" doc:"Run only on the hoster's own hosts. By default true for a new app with a private connection or a volume, if there are any"`
 
-	Volume *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one replica. It can't be changed or removed"`
+	Volume        *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one replica. It can grow; an empty path keeps its folders"`
+	VolumeFolders []string          `json:"volume_folders,omitempty" maxItems:"15" doc:"More folders in the volume. With its path, they must include all that it has"`
+	DailyCopy     *bool             `json:"daily_copy,omitempty" doc:"Copy the volume to the nodes every day. The app restarts for each copy"`
 }
 
 // LinkRequest adds a port of a VM to the links of an app.

@@ -49,6 +49,7 @@ type AppStatus struct {
 	Volume  *AppVolume      `json:"volume,omitempty"`
 
 	Args              []string `json:"args,omitempty" doc:"What replaces the image's CMD. The field command then begins with the image's ENTRYPOINT"`
+	VolumeFolders     []string `json:"volume_folders,omitempty" doc:"The folders of its volume besides volume.path"`
 	SkippedEntrypoint []string `json:"skipped_entrypoint,omitempty" doc:"The ENTRYPOINT that command replaces. Only in the response to a new image or command"`
 
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`

@@ -10,10 +10,27 @@ import (
 type AppVolume struct {
 	Path     string              `json:"path"`
 	Size     int64               `json:"size" doc:"Bytes"`
-	Job      string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now. The app is stopped meanwhile"`
+	Job      string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now"`
 	Last     *state.VolumeResult `json:"last,omitempty" doc:"The last job that has ended"`
 	Reused   bool                `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
-	Replaced string              `json:"replaced,omitempty" doc:"Id of the kept volume of a host that was lost. It may have data that this one lacks"`
+	Replaced string              `json:"replaced,omitempty" doc:"Id of the kept volume that an archive has replaced. It may have data that this one lacks"`
+
+	Used       *int64 `json:"used,omitempty" doc:"Bytes, as its host reports; missing if that is unknown"`
+	Percent    int    `json:"percent,omitempty" doc:"How full it is: its space or its inodes, whichever is higher"`
+	NearlyFull bool   `json:"nearly_full,omitempty"`
+	ActualSize int64  `json:"actual_size,omitempty" doc:"Bytes, while it has not grown to its size"`
+
+	DailyCopy    bool                `json:"daily_copy,omitempty"`
+	Copied       time.Time           `json:"copied,omitzero" doc:"Time of the newest copy on the nodes; missing if it has no copy"`
+	PreviousCopy time.Time           `json:"previous_copy,omitzero" doc:"Time of the copy before that one"`
+	CopyOverdue  bool                `json:"copy_overdue,omitempty"`
+	CopyJob      string              `json:"copy_job,omitempty" doc:"Id of the job that makes a copy now"`
+	LastCopyJob  *state.VolumeResult `json:"last_copy_job,omitempty" doc:"The last such job that has ended"`
+}
+
+// VolumeRestore is the body of POST /v1/apps/{name}/volume/restore.
+type VolumeRestore struct {
+	Previous bool `json:"previous,omitempty" doc:"Take the copy before the newest one"`
 }
 
 // KeptPath is the route of kept volumes.
@@ -31,9 +48,10 @@ type KeptVolumeStatus struct {
 	Account  string    `json:"account,omitempty"`
 	Path     string    `json:"path"`
 	Size     int64     `json:"size" doc:"Bytes"`
+	Folders  []string  `json:"folders,omitempty" doc:"Its folders besides path"`
 	Since    time.Time `json:"since"`
 	Until    time.Time `json:"until,omitzero" doc:"When it is deleted; missing until its host is heard from"`
-	Replaced bool      `json:"replaced,omitempty" doc:"Its host was lost, and the app has gone on with an archive. Otherwise the app was stopped"`
+	Replaced bool      `json:"replaced,omitempty" doc:"The app has gone on with an archive or a copy. Otherwise the app was stopped"`
 	Saved    bool      `json:"saved,omitempty" doc:"A node has a copy"`
 	Fault    string    `json:"fault,omitempty" doc:"Why the last save has failed"`
 	AtRisk   bool      `json:"at_risk,omitempty" doc:"The upgrade is not final, and a node with the earlier version would delete it"`

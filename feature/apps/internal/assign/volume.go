@@ -17,11 +17,24 @@ func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Bac
 	b.Version, b.Volume = p.Version, &hostapi.Volume{Path: a.Volume.Path, Size: p.Volume, Create: !v.Made}
 	b.Volume.Hold = p.ID != v.Place || v.Old != "" || v.Job != nil && v.Job.Move
 	switch {
-	case p.ID != v.Place || v.Job == nil:
+	case p.ID != v.Place:
+	case v.Job == nil:
+		if v.Copies.Job != nil {
+			b.Volume.Copy = v.Copies.Job.ID
+		}
 	case v.Loads():
 		b.Volume.Load, b.Volume.Archive = v.Job.ID, v.Job.Archive
 	case v.Job.Archive.Digest == "":
 		b.Volume.Save = v.Job.ID
+	}
+	assignFolders(p, b)
+}
+
+// assignFolders rewrites the finished assignment of a volume if it has several folders, see hostapi.VolumeFolders.
+func assignFolders(p *state.Place, b *hostapi.Back) {
+	if len(p.Folders) > 0 {
+		b.Folders = &hostapi.VolumeFolders{Paths: p.Folders, Volume: *b.Volume}
+		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Hold: true}
 	}
 }
 
@@ -36,5 +49,6 @@ func keptBack(p *state.Place, v *state.Volume) hostapi.Back {
 	if v.Job != nil {
 		b.Volume.Save = v.Job.ID
 	}
+	assignFolders(p, &b)
 	return b
 }

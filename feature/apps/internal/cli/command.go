@@ -37,7 +37,7 @@ type appCmd struct {
 	Domain   domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
 	Unlink   unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM."`
-	Volume   volumeCmd   `cmd:"" help:"Save and load the volume of an app, and list the volumes that are kept."`
+	Volume   volumeCmd   `cmd:"" help:"Copy, restore, save and load the volume of an app, and list the volumes that are kept."`
 	Usage    usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
 	Stop     stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
@@ -82,6 +82,7 @@ type showCmd struct {
 
 func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, appPath(c.Name), nil, func(a *apitypes.AppStatus) error {
+		defer warnOfSpace(t, a)
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
@@ -89,7 +90,8 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", apitypes.VersionList(a.Earlier)},
 			{"same replica for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
-			{"volume", volumeText(a.Volume)}, {"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
+			{"volume", volumeText(a)}, {"copy of the volume", copyText(a)},
+			{"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
 		}); err != nil {

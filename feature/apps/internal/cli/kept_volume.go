@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/host"
@@ -22,12 +23,16 @@ func (*volumeLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 		for _, v := range all.Items {
 			reason := "its app was stopped"
 			if v.Replaced {
-				reason = "its host was lost"
+				reason = "replaced by a copy or an archive"
 			}
-			rows = append(rows, []string{v.ID, v.App, v.Account, v.Path, host.Size(v.Size).String(), keptUntil(&v), reason})
+			rows = append(rows, []string{v.ID, v.App, v.Account, keptFolders(&v), host.Size(v.Size).String(), keptUntil(&v), reason})
 		}
 		return t.PrintTable([]string{"ID", "APP", "ACCOUNT", "PATH", "SIZE", "KEPT UNTIL", "REASON"}, rows)
 	})
+}
+
+func keptFolders(v *apitypes.KeptVolumeStatus) string {
+	return strings.Join(append([]string{v.Path}, v.Folders...), " ")
 }
 
 func keptUntil(v *apitypes.KeptVolumeStatus) string {

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -51,8 +50,9 @@ type runCmd struct {
 	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each replica; 0.5 by default."`
 	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each replica; 256MiB by default."`
 	Disk        host.Size     `placeholder:"SIZE" help:"What each replica can write; 1GiB by default."`
-	Volume      string        `placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica."`
-	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default."`
+	Volume      []string      `sep:"none" placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica. Repeat it for more folders in the same volume."`
+	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default. It can grow later."`
+	DailyCopy   *bool         `negatable:"" help:"Copy the volume to the nodes every day. The app restarts for each copy."`
 	Wait        time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 
 	KeepEntrypoint bool `help:"The words after -- replace only the image's CMD, as with docker run."`
@@ -92,8 +92,8 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
 		Sticky: c.Sticky, Worker: c.Worker, OwnHosts: c.OwnHosts, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
 	}
-	if c.Volume != "" || c.VolumeSize != 0 {
-		body.Volume = &state.VolumeSpec{Path: path.Clean(c.Volume), Size: int64(c.VolumeSize)}
+	if err := c.setVolume(&body); err != nil {
+		return err
 	}
 	if c.Account != "" {
 		body.Account = &c.Account
@@ -154,7 +154,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		noteKeptVolume(ctx, t, &status)
 	}
 	warnOfEntrypoint(t, &status)
-	warnOfVolumes(t, volumes, status.Volume)
+	warnOfVolumes(t, volumes, foldersOf(&status))
 	return await(ctx, t, &status, c.Wait)
 }
 

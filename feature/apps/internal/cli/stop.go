@@ -26,7 +26,8 @@ func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if v, err := findKept(ctx, t, c.Name); err == nil { // the app has ended in any case
 		t.Note("Its volume is kept until %[1]s.\n\"palisade app volume save %[2]s FILE\" copies it, and \"palisade app volume rm %[2]s\" "+
 			"deletes it.\n", keptUntil(v), v.ID)
-		t.Note("An app of the same name and account uses it again if its volume is %s with %s.\n", v.Path, text.Size(v.Size, text.Exact))
+		t.Note("An app of the same name and account uses it again if its volume is %s with %s.\n",
+			keptFolders(v), text.Size(v.Size, text.Exact))
 		if v.AtRisk {
 			t.Note("warning: the upgrade is not final, and a node with the earlier version would delete the volume. Save it now.\n")
 		}

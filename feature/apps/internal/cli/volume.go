@@ -7,20 +7,23 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
+	"time"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/host"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/text"
 )
 
 type volumeCmd struct {
-	Save volumeSaveCmd `cmd:"" help:"Copy the volume into a file. The app is stopped while its host sends it."`
-	Load volumeLoadCmd `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
-	Ls   volumeLsCmd   `cmd:"" aliases:"list" list:"since" help:"List the volumes of stopped apps and of hosts that were lost."`
-	Rm   volumeRmCmd   `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume permanently."`
+	Copy    volumeCopyCmd    `cmd:"" several:"" help:"Make the daily copy now. The app is stopped while its host makes a local copy."`
+	Restore volumeRestoreCmd `cmd:"" help:"Go back to the daily copy, also if the host is lost. The present data is kept for 7 days."`
+	Save    volumeSaveCmd    `cmd:"" help:"Copy the volume into a file. The app is stopped while its host makes a local copy."`
+	Load    volumeLoadCmd    `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
+	Ls      volumeLsCmd      `cmd:"" aliases:"list" list:"since" help:"List the volumes of stopped apps and those that were replaced."`
+	Rm      volumeRmCmd      `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume permanently."`
 }
 
 type volumeSaveCmd struct {
@@ -87,6 +90,54 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return nil
 }
 
+type volumeCopyCmd struct {
+	Name string `arg:"" help:"App."`
+}
+
+func (c *volumeCopyCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var v apitypes.AppVolume
+	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/copy", nil, &v); err != nil {
+		return err
+	}
+	if err := awaitJob(ctx, t, c.Name, v.CopyJob); err != nil {
+		return fmt.Errorf("copy the volume: %w", err)
+	}
+	return nil
+}
+
+type volumeRestoreCmd struct {
+	Name     string        `arg:"" help:"App."`
+	Previous bool          `help:"Take the copy before the newest one."`
+	Wait     time.Duration `default:"10m" help:"How long to wait until it answers, once the data is restored; 0 does not wait."`
+}
+
+func (c *volumeRestoreCmd) Run(ctx context.Context, t feature.Terminal) error {
+	var v apitypes.AppVolume
+	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/restore", apitypes.VolumeRestore{Previous: c.Previous}, &v); err != nil {
+		return err
+	}
+	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
+		return fmt.Errorf("restore the volume: %w", err)
+	}
+	copied := v.Copied
+	if c.Previous {
+		copied = v.PreviousCopy
+	}
+	t.Note("The volume has the data of %s. For the data that it replaces, see palisade app volume ls.\n", text.Time(copied))
+	var status apitypes.AppStatus
+	if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
+		return err
+	}
+	return await(ctx, t, &status, c.Wait)
+}
+
+func jobError(result *state.VolumeResult) error {
+	if result.Fault != "" {
+		return errors.New(result.Fault)
+	}
+	return nil
+}
+
 // awaitJob waits until a job for the volume of an app has ended. Meanwhile it prints what the app waits for.
 func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
 	for shown, seen := "", false; loop.Sleep(ctx, askEvery); {
@@ -95,37 +146,18 @@ func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
 			return err
 		}
 		switch v := status.Volume; {
-		case v != nil && v.Last != nil && v.Last.Job == job && v.Last.Fault != "":
-			return errors.New(v.Last.Fault)
 		case v != nil && v.Last != nil && v.Last.Job == job:
-			return nil
-		case v == nil || seen && v.Job != job:
+			return jobError(v.Last)
+		case v != nil && v.LastCopyJob != nil && v.LastCopyJob.Job == job:
+			return jobError(v.LastCopyJob)
+		case v == nil || seen && v.Job != job && v.CopyJob != job:
 			return errors.New("the app has changed meanwhile, so the outcome is unknown")
 		case status.Reason != shown && status.Reason != "":
 			shown = status.Reason
 			t.Note("%s\n", shown)
 		default:
-			seen = seen || v.Job == job
+			seen = seen || v.Job == job || v.CopyJob == job
 		}
 	}
 	return ctx.Err()
-}
-
-// warnOfVolumes warns of each folder that the image declares as a VOLUME but that is outside the app's volume.
-func warnOfVolumes(t feature.Terminal, declared []string, kept *apitypes.AppVolume) {
-	for _, path := range declared {
-		if kept == nil || !strings.HasPrefix(path+"/", kept.Path+"/") {
-			t.Note("Warning: the image declares VOLUME %q, but what the app writes there is lost with each update. See --volume.\n", path)
-		}
-	}
-}
-
-func volumeText(v *apitypes.AppVolume) string {
-	if v == nil {
-		return ""
-	}
-	if v.Replaced != "" {
-		return fmt.Sprintf("%s, %s; a lost host may have newer data: palisade app volume save %s FILE", v.Path, host.Size(v.Size), v.Replaced)
-	}
-	return fmt.Sprintf("%s, %s", v.Path, host.Size(v.Size))
 }

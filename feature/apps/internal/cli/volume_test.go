@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 
 func TestSavingAVolumeReplacesNoFileUnasked(t *testing.T) {
@@ -31,7 +30,7 @@ func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args..
 
 func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 	var n notes
-	warnOfVolumes(&n, []string{"/data/files", "/database"}, &apitypes.AppVolume{Path: "/data"})
+	warnOfVolumes(&n, []string{"/data/files", "/database"}, []string{"/logs", "/data"})
 	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
 		t.Errorf("the warning is %q", n.String())
 	}

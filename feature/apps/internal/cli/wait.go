@@ -122,7 +122,8 @@ func printRunning(t feature.Terminal, status *apitypes.AppStatus) error {
 			cmp.Or(status.Domains[0].Reason, "its certificate was not issued yet"))
 	}
 	if status.Volume != nil {
-		t.Note("Only %s stays through updates. It is on one host: keep copies with palisade app volume save.\n", status.Volume.Path)
+		t.Note("Only the volume stays through updates: %q. Its copy: %s.\n", foldersOf(status), copyText(status))
+		warnOfSpace(t, status)
 	} else {
 		t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
 	}

@@ -35,6 +35,9 @@ type Contact struct {
 // SupportsTasks reports whether the host's build can run tasks.
 func (c Contact) SupportsTasks() bool { return c.Level >= 1 }
 
+// LacksVolumeCare reports whether the host is known to have a build without several folders, growing volumes, their copies, and execs.
+func (c Contact) LacksVolumeCare() bool { return !c.Reported.IsZero() && c.Level < 2 }
+
 // Next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {
 	if places == nil {

@@ -45,6 +45,15 @@ func (p *Snapshot) LastReport(place *state.Place) hostapi.Place {
 	return report
 }
 
+// VolumeUse returns how full the volume of an app is, as its host says.
+func (p *Snapshot) VolumeUse(a *state.App) hostapi.VolumeUse {
+	place := p.Places[p.VolumeOf(a).Place]
+	if place == nil {
+		return hostapi.VolumeUse{}
+	}
+	return p.Contacts[place.Host].Places[place.ID].VolumeUse
+}
+
 // Runs reports whether a place serves, as its host says.
 func (p *Snapshot) Runs(place *state.Place) bool {
 	return place.Key != hostapi.Key{} && p.Hosts[place.Host] != nil && p.Heard(place.Host) && p.LastReport(place).State == hostapi.Running

@@ -23,7 +23,7 @@ func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
 func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.Trusts(h) && p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
+	return sameArch && a.Trusts(h) && p.knowsFolders(a, h.ID) && p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
 // reuseKept makes a kept volume that of a new app.
@@ -35,18 +35,19 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 		p.explain(a, "no replica yet, because its kept volume could not be loaded: "+v.Last.Fault)
 	case archived && p.lostPlace(place):
 		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
+		v.Copies = kept.Copies
 	case archived && !p.Heard(place.Host):
 		p.explain(a, "no replica yet, because the host with its kept volume is silent")
 	case !p.fitsAgain(a, place):
 		p.explain(a, "no replica yet, because its kept volume must move to another host first")
 	default:
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
-		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume}
+		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume, Folders: a.Folders}
 		if err := p.put(a, p.Hosts[place.Host], reused); err != nil {
 			p.explain(a, err.Error())
 			return
 		}
-		v.Place, v.Made = place.ID, kept.Made
+		v.Place, v.Made, v.Copies = place.ID, kept.Made, kept.Copies
 		p.ops[a.ID] = append(p.ops[a.ID], state.Volumes.Delete(state.KeptID(place.ID), kept.Stored.Revision))
 	}
 }

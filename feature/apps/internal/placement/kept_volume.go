@@ -15,6 +15,9 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 	awaited := a != nil && awaitedBy(p.Catalog, a) == stored
 	expired := !v.Kept.Until.IsZero() && p.Now.After(v.Kept.Until) && v.Job == nil && !awaited && !p.LegalHold[v.Kept.Account]
 	onHost, archived := place != nil && p.Hosts[place.Host] != nil, v.Saved.Digest != ""
+	if !onHost && !archived && !v.Copies.Newest.At.IsZero() { // the copy is all that is left
+		v.Saved, v.Job, archived = v.Copies.Newest.Archive, nil, true
+	}
 	if expired || !onHost && !archived {
 		p.ops[id] = p.DeleteKept(stored)
 		return
@@ -25,7 +28,7 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 	if onHost {
 		p.followKept(&v, place, p.Hosts[place.Host].State != state.Ready || awaited && !p.fitsAgain(a, place))
 	}
-	if v != *stored {
+	if !v.Equal(stored) {
 		p.ops[id] = append(p.ops[id], v.Put(id))
 	}
 }
@@ -37,7 +40,7 @@ func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
 	switch {
 	case v.Job != nil && report.Volume.Job == v.Job.ID && report.Volume.Fault != "":
 		v.End(p.Now, report.Volume.Fault)
-	case v.Job != nil && (p.Lost(place.Host) || p.Now.Sub(v.Job.Asked) > jobTime):
+	case v.Job != nil && (p.Lost(place.Host) || p.timedOut(v.Job)):
 		v.End(p.Now, "its host is lost, or has taken too long")
 	case v.Job != nil || !mustLeave:
 	case v.Saved.Digest != "" && p.Now.Sub(v.Last.At) < live.SilentAfter: // other nodes are still fetching the archive
@@ -48,7 +51,7 @@ func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
 	}
 }
 
-// keepReplaced keeps the volume on a lost host after another host has loaded an archive in its stead. It may have newer data.
+// keepReplaced keeps a volume after another place has loaded an archive in its stead. It may have newer data.
 func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	old := p.Places[before.Old]
 	if old == nil || old.Kept || !p.KeepsVolumes {
@@ -58,7 +61,7 @@ func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 		return
 	}
 	kept := before.Keep(a, p.Now)
-	kept.Kept.Replaced = true
+	kept.Kept.Replaced, kept.Copies = true, state.VolumeCopies{} // the copies stay with the app
 	p.ops[a.ID] = append(p.ops[a.ID], kept.Put(state.KeptID(old.ID)))
 	p.OfApp[a.ID] = without(p.OfApp[a.ID], old)
 }

@@ -14,6 +14,8 @@ import (
 type summary struct {
 	apps    []appFigures
 	crashes map[string]string // see plan
+
+	fullVolumes, overdueCopies []string // names of apps, each with a detail
 }
 
 type appFigures struct {
@@ -30,7 +32,10 @@ func (p *plan) summary() *summary {
 			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Place) bool { return !p.Works(place) }))
 		}
 		s.apps = append(s.apps, figures)
+		p.summarizeVolume(a, s)
 	}
+	slices.Sort(s.fullVolumes)
+	slices.Sort(s.overdueCopies)
 	return s
 }
 

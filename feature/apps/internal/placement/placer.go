@@ -37,6 +37,9 @@ type Query struct {
 
 // Placer puts apps on hosts while this node leads.
 type Placer struct {
+	// MaxCopyBytes bounds the copies of all volumes together. It must be set before Run.
+	MaxCopyBytes int64
+
 	node     feature.Node
 	network  netip.Prefix
 	changes  <-chan struct{}
@@ -117,6 +120,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 	}
 	next := plan{
 		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: p.network,
+		maxCopyBytes: p.MaxCopyBytes,
 		seal: func(a *state.App, h *state.Host, place string) ([]byte, error) {
 			e, err := a.OpenEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {

@@ -38,9 +38,13 @@ type plan struct {
 	reasons map[string]string   // why an app has fewer places than it should
 	noRoom  map[string]string   // why the new version of an app can't take the place of the old one
 	crashes map[string]string   // why an app keeps crashing
+
+	maxCopyBytes int64           // see Placer
+	copying      map[string]bool // the hosts on which this plan starts a daily copy
 }
 
 func (p *plan) run() {
+	p.copying = map[string]bool{}
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
 	for _, id := range slices.Sorted(maps.Keys(p.OfApp)) {
 		if p.Apps[id] == nil && !p.stillEnding(id) {

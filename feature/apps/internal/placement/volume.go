@@ -9,8 +9,15 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
-// jobTime is how long a volume may take to be saved, loaded or moved.
+// jobTime is how long a volume may take to be loaded.
 const jobTime = 2 * time.Hour
+
+func (p *plan) timedOut(job *state.VolumeJob) bool {
+	if job.Move || job.Archive.Digest == "" {
+		return p.Now.Sub(job.Asked) > state.SaveTime
+	}
+	return p.Now.Sub(job.Asked) > jobTime
+}
 
 // reconcileVolume is used instead of plan.reconcile for the back of an app with a volume. That back stays on its host, whatever
 // happens there, until its data has arrived on another host.
@@ -18,12 +25,16 @@ func (p *plan) reconcileVolume(a *state.App) {
 	v := p.VolumeOf(a)
 	before, place, kept := v, p.Places[v.Place], awaitedBy(p.Catalog, a)
 	switch lost := p.lostPlace(place); {
-	case v.Job != nil && p.Now.Sub(v.Job.Asked) > jobTime:
+	case v.Job != nil && p.timedOut(v.Job):
 		v.End(p.Now, "it has taken too long")
 	case kept != nil && (v.Place == "" || v.Job == nil):
 		p.reuseKept(a, &v, kept)
 	case kept != nil && v.Loads() && v.Job.Archive == kept.Saved:
 		p.loadKept(a, &v, kept)
+	case v.Job != nil && v.Job.Restore && v.Old == "":
+		if !p.placeVolume(a, &v) && !lost && p.Contacts[place.Host].Heard.After(v.Job.Asked) {
+			v.End(p.Now, "no host has room for the restored volume beside the present one")
+		}
 	case v.Place == "", lost && v.Loads() && v.Old == "":
 		p.placeVolume(a, &v)
 	case lost && v.Job != nil:
@@ -41,7 +52,8 @@ func (p *plan) reconcileVolume(a *state.App) {
 		}
 		p.beginMove(a, &v, place)
 	}
-	if v != before {
+	p.reconcileCopies(a, &v)
+	if !v.Equal(&before) {
 		p.ops[a.ID] = append(p.ops[a.ID], v.Put(a.ID))
 	}
 	if v.Place != "" {
@@ -52,20 +64,44 @@ func (p *plan) reconcileVolume(a *state.App) {
 }
 
 // VolumeLost is the only reason for a missing copy that customers see, because they can act on it.
-const VolumeLost = `no copy, because the host with its volume is lost. It waits for that host, or for "palisade app volume load"`
+const VolumeLost = `no replica, because the host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
 }
 
+func (p *plan) knowsFolders(a *state.App, host string) bool {
+	return len(a.Folders) == 0 || !p.Contacts[host].LacksVolumeCare()
+}
+
+// chooseForVolume is choose for the next place of a volume. It prefers a host that can make the daily copy.
+func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, string) {
+	unfit := func(h *state.Host) string {
+		if old := p.Places[v.Place]; old != nil && old.Host == h.ID && v.Job != nil && !p.Contacts[h.ID].Heard.After(v.Job.Asked) {
+			return "silent" // it may have failed only seconds before a restore
+		}
+		return p.unfit(a, h, nil)
+	}
+	h, why := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
+		if a.DailyCopy && p.Contacts[h.ID].LacksVolumeCare() {
+			return tooOld
+		}
+		return unfit(h)
+	})
+	if h == nil && a.DailyCopy {
+		return p.chooseAmong(a, false, p.Left, unfit)
+	}
+	return h, why
+}
+
 // placeVolume gives a volume a new place, if a host has room.
 func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
-	h, why := p.choose(a, false, nil, p.Left)
+	h, why := p.chooseForVolume(a, v)
 	if h == nil {
 		p.explain(a, "no host for its volume: "+why)
 		return false
 	}
-	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size}
+	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size, Folders: a.Folders}
 	if err := p.put(a, h, place); err != nil {
 		p.explain(a, err.Error())
 		return false
@@ -89,6 +125,9 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host])
 	switch {
+	case len(place.Folders) > 0 && !p.knowsFolders(a, place.Host):
+		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know several folders")
+	case stays && (v.Copies.Job != nil || p.Now.Sub(v.Copies.Last.At) < live.SilentAfter): // the app pauses for a copy
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, "no replica, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
 	case stays:
@@ -128,10 +167,14 @@ func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 // updateInPlace gives the place of a volume the present version. Its host ends the old container before it starts the new one.
 func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 	h := p.Hosts[place.Host]
-	if place.Version == a.Version || !a.Trusts(h) { // then only the next host gets the new variables
+	sameVolume := place.Volume >= a.Volume.Size && slices.Equal(place.Folders, a.Folders)
+	if place.Version == a.Version && sameVolume || !a.Trusts(h) { // then only the next host gets the new variables
 		return
 	}
-	why := p.lacks(h, p.leftWithout(a)(h), a)
+	why := p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
+	if !sameVolume && p.Contacts[h.ID].LacksVolumeCare() {
+		why = tooOld
+	}
 	if a.Arch != "" && h.Arch != a.Arch {
 		why = "with another processor than " + a.Arch
 	}
@@ -141,6 +184,12 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		return
 	}
 	changed := *place
+	if why == "" {
+		changed.Volume, changed.Folders = max(place.Volume, a.Volume.Size), a.Folders
+	} else if place.Version == a.Version {
+		p.explain(a, "a volume with its old size and folders, because it is on a host "+why)
+		return
+	}
 	changed.Made, changed.Command = p.Now, a.Command
 	if err := p.setVersion(a, h, &changed); err != nil {
 		p.explain(a, err.Error())

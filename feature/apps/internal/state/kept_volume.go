@@ -16,9 +16,10 @@ type KeptVolume struct {
 	App     string     `json:"app"`
 	Account string     `json:"account,omitempty"`
 	Spec    VolumeSpec `json:"spec"`
+	Folders []string   `json:"folders,omitempty"`
 	Since   time.Time  `json:"since"`
 	Until   time.Time  `json:"until,omitzero"` // zero until its host is heard from
-	// Replaced is true if the app has gone on with an archive while the host of this volume was lost.
+	// Replaced is true if the app has gone on with an archive: after a restore, or while the host of this volume was lost.
 	Replaced    bool `json:"replaced,omitempty"`
 	StopTimeout int  `json:"stop_timeout,omitempty"` // of the app, which may still be ending
 }
@@ -30,8 +31,8 @@ func (v *Volume) isKept() bool { return v.Kept.App != "" }
 
 // Keep returns the record that keeps the data of an app's volume where it is now.
 func (v *Volume) Keep(a *App, now time.Time) *Volume {
-	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
-		Kept: KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Since: now, StopTimeout: a.StopTimeout}}
+	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made, Copies: VolumeCopies{Newest: v.Copies.Newest, Previous: v.Copies.Previous},
+		Kept: KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Folders: a.Folders, Since: now, StopTimeout: a.StopTimeout}}
 	if v.Job != nil && v.Job.Move && v.Job.Archive.Digest != "" { // the app has not run since, and its host may be off by now
 		kept.Saved, kept.Last.At = v.Job.Archive, now
 	}

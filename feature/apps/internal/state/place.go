@@ -39,8 +39,9 @@ type Place struct {
 	// Trial is true while a copy of a new version gets no requests, because it has not shown yet that it works.
 	Trial   bool     `json:"trial,omitempty"`
 	Command []string `json:"command,omitempty"`
-	Once    bool     `json:"once,omitempty"`   // it is the place of an AppTask, and no copy
-	Volume  int64    `json:"volume,omitempty"` // bytes
+	Once    bool     `json:"once,omitempty"`    // it is the place of an AppTask, and no copy
+	Volume  int64    `json:"volume,omitempty"`  // bytes
+	Folders []string `json:"folders,omitempty"` // see App
 }
 
 // PlacePrefix returns how the ids of an app's places begin.

@@ -3,7 +3,9 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -12,16 +14,51 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// VolumeSpec is the volume that an app is to have. It never changes.
+// VolumeSpec is the volume that an app is to have. Its path never changes, and its size only grows.
 type VolumeSpec struct {
 	Path string `json:"path" maxLength:"255" doc:"Folder in the container"`
 	Size int64  `json:"size,omitempty" doc:"Bytes; 1 GiB by default"`
 }
 
-func (v VolumeSpec) validPath() bool {
-	top, _, _ := strings.Cut(strings.TrimPrefix(v.Path, "/"), "/")
-	return path.IsAbs(v.Path) && path.Clean(v.Path) == v.Path && v.Path != "/etc" && !strings.ContainsRune(v.Path, 0) &&
+const maxFolders = 16
+
+func validFolder(folder string) bool {
+	top, _, _ := strings.Cut(strings.TrimPrefix(folder, "/"), "/")
+	return path.IsAbs(folder) && path.Clean(folder) == folder && folder != "/etc" && !strings.ContainsRune(folder, 0) &&
 		!slices.Contains([]string{"", "proc", "sys", "dev"}, top)
+}
+
+// FoldersFault says why a volume can't have these folders, "" if it can.
+func FoldersFault(folders []string) string {
+	if len(folders) > maxFolders {
+		return fmt.Sprintf("can have at most %d folders", maxFolders)
+	}
+	for i, folder := range folders {
+		const maxFileName = 255 // on a host, the escaped path is the name of each folder but the first
+		if !validFolder(folder) || i > 0 && len(url.PathEscape(folder)) > maxFileName {
+			return fmt.Sprintf(`has %.80q, which is not a folder that an app can have, such as "/data"`, folder)
+		}
+		for j, outer := range folders {
+			if i != j && strings.HasPrefix(folder+"/", outer+"/") {
+				return fmt.Sprintf("has %q, which is a part of %q; give only one of them", folder, outer)
+			}
+		}
+	}
+	return ""
+}
+
+// AllFolders returns the paths of the app's volume.
+func (a *App) AllFolders() []string { return append([]string{a.Volume.Path}, a.Folders...) }
+
+// SetFolders gives the app's volume these paths, and reports whether they include all that its data has so far. The first of those
+// stays the first, because hosts and archives know it by its position.
+func (a *App) SetFolders(paths, existing []string) bool {
+	if slices.ContainsFunc(existing, func(folder string) bool { return !slices.Contains(paths, folder) }) {
+		return false
+	}
+	a.Volume.Path = existing[0]
+	a.Folders = slices.DeleteFunc(slices.Sorted(slices.Values(paths)), func(folder string) bool { return folder == a.Volume.Path })
+	return true
 }
 
 // VolumeFault says why an app can't have its volume, "" if it can.
@@ -29,8 +66,8 @@ func (a *App) VolumeFault(largest int64) string {
 	switch v := a.Volume; {
 	case v == VolumeSpec{}:
 		return ""
-	case !v.validPath():
-		return `is not a folder that an app can have, such as "/data"`
+	case FoldersFault(a.AllFolders()) != "":
+		return FoldersFault(a.AllFolders())
 	case v.Size < 16<<20 || v.Size > largest:
 		return fmt.Sprintf("must have from 16 to %d MiB, so that nodes can pass it from host to host", largest>>20)
 	case a.Backs != 1:
@@ -55,7 +92,11 @@ type Volume struct {
 	Saved      hostapi.Image `json:"saved,omitzero"`        // the archive of the job Last, if that has saved the volume
 	MoveFailed bool          `json:"move_failed,omitempty"` // the job Last was a move, and has failed
 	Kept       KeptVolume    `json:"kept,omitzero"`
+	Copies     VolumeCopies  `json:"copies,omitzero"`
 }
+
+// Equal reports whether two records have the same content.
+func (v *Volume) Equal(other *Volume) bool { return reflect.DeepEqual(v, other) }
 
 // VolumeJob saves a volume if Archive is not set, and otherwise loads Archive into it. A move first saves and then loads.
 type VolumeJob struct {
@@ -63,6 +104,8 @@ type VolumeJob struct {
 	Asked   time.Time     `json:"asked"`
 	Move    bool          `json:"move,omitempty"`
 	Archive hostapi.Image `json:"archive,omitzero"`
+	// Restore is true if Archive is loaded into a new place, so that the present data can be kept.
+	Restore bool `json:"restore,omitempty"`
 }
 
 // VolumeResult is how a job has ended.
@@ -86,7 +129,7 @@ func (v *Volume) End(now time.Time, fault string) {
 
 // Loads reports whether the host of Place is to load the archive of the job now.
 func (v *Volume) Loads() bool {
-	return v.Job != nil && v.Job.Archive.Digest != "" && (!v.Job.Move || v.Old != "")
+	return v.Job != nil && v.Job.Archive.Digest != "" && (!v.Job.Move && !v.Job.Restore || v.Old != "")
 }
 
 // VolumeOf returns a copy of the volume of an app. Its Place is "" if it has none yet.

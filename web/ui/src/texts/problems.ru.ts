@@ -1,6 +1,8 @@
 /** Problems of nodes, by their codes: what is wrong, and what to do. The page also shows the server's text, which has names and numbers. */
 export const problems: Record<string, string> = {
   app_certificate: 'Приложению не выдают сертификат. См. palisade app show.',
+  app_copy_overdue: 'Ежедневная копия тома просрочена. Причину показывает palisade app show; palisade app volume copy делает копию сейчас.',
+  app_volume_full: 'Том приложения почти заполнен. Увеличьте его: palisade app update --volume-size.',
   app_crashing: 'Приложение падает снова и снова. См. palisade app logs; palisade app rollback возвращает прежнюю версию.',
   app_short: 'Приложение работает на меньшем числе хостов, чем нужно. См. palisade app show и palisade host ls.',
   audit_failing: 'Аудит не пишется на диск. Пока изменения хранят другие узлы. Проверьте диск с data_dir/audit.',

@@ -1,0 +1,114 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/live"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// maxReplaced is how many replaced volumes a customer's restores may leave on working hosts. They do not count against the quota.
+const maxReplaced = 3
+
+type volumeOutput = feature.Output[*apitypes.AppVolume]
+
+func (s *service) roomForCopies(v *state.Volume) int64 {
+	return s.catalogs.Now().RoomForCopies(v, s.cfg.MaxCopyBytes)
+}
+
+// copyVolume has a copy of a volume made now. It replaces a job that is under way, whose data would be older than the request.
+func (s *service) copyVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*volumeOutput, error) {
+	a, v, err := s.idleVolume(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	if err := requireFormat(f.View(), state.VolumeCareFormat); err != nil {
+		return nil, err
+	}
+	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
+	if place := p.Places[v.Place]; place != nil && p.Contacts[place.Host].LacksVolumeCare() {
+		return nil, errOldHost(a)
+	}
+	v.Copies.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now()}
+	if f.Customer(ctx) != "" { // a copy that was replaced stays on a node for up to an hour
+		done, err := s.admitUpload(f.View(), a.Account, true)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		if err := s.noteUpload(ctx, f, hostapi.Image{Digest: v.Copies.Job.ID, Size: a.Volume.Size}, true); err != nil {
+			return nil, err
+		}
+	}
+	return s.commitVolume(ctx, f, a, &v)
+}
+
+// storeCopy stores the archive for a copy. A host can send no more than the volume could hold, and than the bound on all copies leaves.
+func (s *service) storeCopy(body io.ReadCloser, a *state.App, v *state.Volume) (hostapi.Image, error) {
+	limit, fault := a.Volume.Size, "the archive is larger than the volume"
+	if room := s.roomForCopies(v); room < limit {
+		limit, fault = room, state.NoRoomForCopy
+	}
+	limited := http.MaxBytesReader(nil, body, limit)
+	archive, err := s.storeArchive(limited)
+	if _, stopped := limited.Read(nil); errors.As(stopped, new(*http.MaxBytesError)) { // the reader repeats its error
+		return archive, httpapi.Refuse(wire.CodeConflict, "%s", fault)
+	}
+	return archive, err
+}
+
+type restoreInput struct {
+	Name string `path:"name" maxLength:"255"`
+	Body apitypes.VolumeRestore
+}
+
+// restoreVolume has a copy loaded into a new volume. The present one becomes a kept volume, whether or not its host works.
+func (s *service) restoreVolume(ctx context.Context, f httpapi.Fleet, in *restoreInput) (*volumeOutput, error) {
+	a, v, err := s.idleVolume(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	chosen, name := v.Copies.Newest, "copy"
+	if in.Body.Previous {
+		chosen, name = v.Copies.Previous, "previous copy"
+	}
+	if chosen.At.IsZero() {
+		return nil, httpapi.Refuse(wire.CodeConflict, `the volume of %s has no %s; "palisade app volume load" takes an archive`, a.ID, name)
+	}
+	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
+	place := p.Places[v.Place]
+	hostWorks := place != nil && p.Heard(place.Host)
+	if hostWorks && f.Customer(ctx) != "" && countReplaced(state.ReadAccount(f.View(), a.Account), a.Account) >= maxReplaced {
+		return nil, httpapi.Refuse(wire.CodeConflict,
+			`the account keeps %d volumes from earlier restores; delete one first, see "palisade app volume ls"`, maxReplaced)
+	}
+	v.Job, v.Made = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now(), Archive: chosen.Archive, Restore: true}, true
+	return s.commitVolume(ctx, f, a, &v)
+}
+
+func countReplaced(c *state.Catalog, account string) (n int) {
+	for _, v := range c.Kept {
+		if v.Kept.Replaced && v.Kept.Account == account {
+			n++
+		}
+	}
+	return n
+}
+
+// commitVolume stores a changed volume, and returns its status.
+func (s *service) commitVolume(ctx context.Context, f httpapi.Fleet, a *state.App, v *state.Volume) (*volumeOutput, error) {
+	if _, err := s.node.Commit(ctx, f.Caller(ctx), v.Put(a.ID)); err != nil {
+		return nil, problem(err)
+	}
+	p := &live.Snapshot{Catalog: state.ReadApps(f.View(), a.ID), Now: s.node.Now()}
+	p.Volumes[a.ID] = v // the job may have ended already
+	return &volumeOutput{Body: volumeStatus(p, a)}, nil
+}

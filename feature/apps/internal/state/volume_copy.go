@@ -1,0 +1,78 @@
+package state
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+)
+
+const (
+	copyEvery = 24 * time.Hour
+	// SaveTime is how long a host may take to send a volume. Its owner may have set a low upload limit.
+	SaveTime = 12 * time.Hour
+	// NearlyFull is the percentage from which people are warned of a volume.
+	NearlyFull = 80
+)
+
+// NoRoomForCopy is the fault of a copy that would exceed the bound on all copies.
+const NoRoomForCopy = "the nodes have no room for it; the hoster can raise apps.max_copy_bytes"
+
+// VolumeCopy is an archive of a volume that the nodes keep.
+type VolumeCopy struct {
+	At      time.Time     `json:"at"` // when it was asked for; its data is at least that new
+	Archive hostapi.Image `json:"archive"`
+}
+
+// VolumeCopies has the copies of a volume. There are two, because the newest may be on only one node yet, or have damaged data.
+type VolumeCopies struct {
+	Newest   VolumeCopy `json:"newest,omitzero"`
+	Previous VolumeCopy `json:"previous,omitzero"`
+	Since    time.Time  `json:"since,omitzero"` // when App.DailyCopy was turned on; zero while it is off
+	// Job makes the next copy. Unlike Volume.Job, it delays nothing: updates go on, and any other job cancels it.
+	Job  *VolumeJob   `json:"job,omitempty"`
+	Last VolumeResult `json:"last,omitzero"`
+}
+
+// Due returns when the next daily copy is to be made.
+func (c *VolumeCopies) Due() time.Time {
+	if next := c.Newest.At.Add(copyEvery); next.After(c.Since) {
+		return next
+	}
+	return c.Since
+}
+
+// Overdue reports whether the daily copy should have arrived by now.
+func (c *VolumeCopies) Overdue(now time.Time) bool {
+	return !c.Since.IsZero() && now.Sub(c.Due()) > SaveTime
+}
+
+// End ends the job.
+func (c *VolumeCopies) End(now time.Time, fault string) {
+	c.Last, c.Job = VolumeResult{Job: c.Job.ID, At: now, Fault: fault}, nil
+}
+
+// Add ends the job with its archive. The copies may take room bytes together: the older one gives way, but never to an archive that does
+// not fit.
+func (c *VolumeCopies) Add(archive hostapi.Image, room int64, now time.Time) {
+	if archive.Size > room {
+		c.End(now, NoRoomForCopy)
+		return
+	}
+	c.Newest, c.Previous = VolumeCopy{At: c.Job.Asked, Archive: archive}, c.Newest
+	if archive.Size+c.Previous.Archive.Size > room {
+		c.Previous = VolumeCopy{}
+	}
+	c.End(now, "")
+}
+
+// RoomForCopies returns how many of limit bytes the copies of other volumes leave for v. It needs the catalog of the whole fleet.
+func (c *Catalog) RoomForCopies(v *Volume, limit int64) int64 {
+	for _, volumes := range []map[string]*Volume{c.Volumes, c.Kept} {
+		for _, other := range volumes {
+			if other.Place != v.Place {
+				limit -= other.Copies.Newest.Archive.Size + other.Copies.Previous.Archive.Size
+			}
+		}
+	}
+	return max(limit, 0)
+}
