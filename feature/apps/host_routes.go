@@ -50,12 +50,17 @@ func (s *service) hostRoutes() []httpapi.Route {
 		}
 	}
 	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
-	volume.MaxBody = s.cfg.MaxImageBytes
+	exec := op(http.MethodPut, "execs/{id}", "host-exec", "Send the output and the result of a command that this host is to run")
+	volume.MaxBody, exec.MaxBody = s.cfg.MaxImageBytes, s.cfg.MaxImageBytes
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
 			ReadTimeout: state.SaveTime, WriteTimeout: state.SaveTime + 10*time.Minute,
 		}, s.takeVolume),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: exec, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
+			ReadTimeout: state.ExecTime + time.Minute, WriteTimeout: state.ExecTime + 10*time.Minute,
+		}, s.takeExec),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: op(http.MethodPost, "join", "host-join", "Join the fleet with a machine that others own; the key is that of the join token"),
 			Request:   jsonOf(hostapi.JoinRequest{}), Response: jsonOf(hostapi.JoinAnswer{}),

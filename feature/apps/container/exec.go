@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 )
 
@@ -30,25 +32,115 @@ func (c *Container) Exec(ctx context.Context, args []string) error {
 		}
 	}
 	_ = os.Remove(pidFile) // there is none before the first command
-	cmd := exec.CommandContext(ctx, c.runtime.program, "--root", c.runtime.state,
-		"exec", "--process", processFile, "--pid-file", pidFile, c.o.ID)
+	cmd, output := c.runtime.exec(ctx, c.o.ID, processFile, pidFile), &tail{}
+	cmd.Stdout, cmd.Stderr = output, output
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(output.last)))
+	}
+	return nil
+}
+
+// exec returns the command that starts another process in a container.
+func (r runtime) exec(ctx context.Context, id, processFile, pidFile string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, r.program, "--root", r.state, "exec", "--process", processFile, "--pid-file", pidFile, id)
 	// The command is killed, and not the runtime: if nobody waited for the command, the container could never end.
 	cmd.Cancel = func() error {
 		for range 100 {
 			text, _ := os.ReadFile(pidFile)
 			if pid, err := strconv.Atoi(string(text)); err == nil && pid > 1 {
+				_ = unix.Kill(-pid, unix.SIGKILL) // its children, if it leads a process group
 				return unix.Kill(pid, unix.SIGKILL)
 			}
 			time.Sleep(10 * time.Millisecond) // the runtime is still starting it
 		}
 		return nil
 	}
-	output := &tail{}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, 5*time.Second
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(output.last)))
+	cmd.WaitDelay = 5 * time.Second
+	return cmd
+}
+
+// Command is a command for a running container, which another process may have created. It has the app's user, variables and limits.
+type Command struct {
+	ID, Dir        string // as in Options
+	Args           []string
+	Stdout, Stderr io.Writer // are written concurrently
+}
+
+// Run returns the exit code once all output is written. The command is killed when ctx ends, or a write fails.
+func (c Command) Run(ctx context.Context) (int, error) {
+	r, err := findRuntime(c.Dir)
+	if err != nil {
+		return 0, err
 	}
-	return nil
+	scratch, err := os.MkdirTemp(c.Dir, "exec-")
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	processFile := filepath.Join(scratch, "process.json")
+	user, err := c.writeProcess(processFile)
+	if err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stdout, awaitStdout, err := outputPipe(ctx, user, c.Stdout, cancel)
+	if err != nil {
+		return 0, err
+	}
+	stderr, awaitStderr, err := outputPipe(ctx, user, c.Stderr, cancel)
+	if err != nil {
+		awaitStdout()
+		return 0, err
+	}
+	cmd := r.exec(ctx, c.ID, processFile, filepath.Join(scratch, "pid"))
+	cmd.Stdout, cmd.Stderr = stdout, stderr
+	err = cmd.Run()
+	awaitStdout()
+	awaitStderr()
+	if code := cmd.ProcessState.ExitCode(); code >= 0 {
+		return code, context.Cause(ctx)
+	}
+	return 0, err
+}
+
+// writeProcess describes the command for the runtime, and returns the id that its user has on this machine.
+func (c Command) writeProcess(file string) (user int, _ error) {
+	text, err := os.ReadFile(filepath.Join(c.Dir, "config.json"))
+	if err != nil {
+		return 0, err
+	}
+	config := specs.Spec{Process: &specs.Process{}}
+	if err := json.Unmarshal(text, &config); err != nil {
+		return 0, err
+	}
+	config.Process.Args = c.Args
+	if text, err = json.Marshal(config.Process); err != nil {
+		return 0, err
+	}
+	return int(config.Process.User.UID) + Shift, os.WriteFile(file, text, 0o600)
+}
+
+// outputPipe returns a pipe that is copied to w until ctx ends, and a function that closes it and waits for the rest. The pipes of
+// exec.Cmd would drop what a slow w has not taken within WaitDelay.
+func outputPipe(ctx context.Context, user int, w io.Writer, failed func(error)) (_ *os.File, await func(), _ error) {
+	out, in, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	_ = in.Chown(user, -1) // only needed to open /dev/stdout by name
+	context.AfterFunc(ctx, func() { _ = out.Close() })
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if _, err := io.Copy(w, out); err != nil {
+			failed(err)
+		}
+	}()
+	return in, func() {
+		_ = in.Close()
+		<-done
+	}, nil
 }
 
 // tail keeps the end of what is written to it.

@@ -39,7 +39,8 @@ type Service struct {
 	old     map[string]bool  // places that are being removed, or were
 	ended   sync.WaitGroup
 	uploads uploads
-	unsaved bool // the files do not have the present assignments
+	execs   map[string]func() // kills a command, by its id
+	unsaved bool              // the files do not have the present assignments
 
 	lock sync.Mutex // for jobs, and for units and want, which only Run's own goroutine changes
 	want hostapi.Assignments
@@ -65,6 +66,7 @@ func (s *Service) Run(ctx context.Context) error {
 	s.images = &images{dir: s.dir, client: s.client}
 	s.state = newState(s.dir, s.member)
 	s.units, s.old, s.jobs = map[string]*unit{}, map[string]bool{}, map[string]*volumeJob{}
+	s.execs = map[string]func(){}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if b, err := os.ReadFile(s.dir.file("assignments.json")); err == nil { // apps run also while the fleet can't be reached
@@ -203,6 +205,7 @@ func (s *Service) apply(ctx context.Context) {
 			s.ended.Go(func() { s.remove(ctx, id, u) })
 		}
 	}
+	s.syncExecs(ctx)
 	s.state.setAssignments(s.want)
 }
 

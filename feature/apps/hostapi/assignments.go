@@ -5,6 +5,7 @@
 //	GET  /v1/host/images/DIGEST              -> the image's file; a request with Range continues it
 //	POST /v1/host/report                     Report -> 204
 //	PUT  /v1/host/volumes/JOB                the files of a volume, see Volume.Save -> 204
+//	PUT  /v1/host/execs/ID                   the output and the result of an Exec -> 204
 //	GET  /v1/host/usage                      -> HostUsage
 //	POST /v1/host/leave                      -> 204; the host goes on until its assignments say that it has left
 //
@@ -37,6 +38,7 @@ type Assignments struct {
 	Left   bool    `json:"left,omitempty"`
 	Backs  []Back  `json:"backs,omitempty"`
 	Fronts []Front `json:"fronts,omitempty"`
+	Execs  []Exec  `json:"execs,omitempty"`
 	// Certificates for the Domains of Fronts. Those that the fleet does not have yet are missing.
 	Certificates []SiteCertificate `json:"certificates,omitempty"`
 	// Thumbprint is that of the fleet's account key at its certificate authority. Fronts use it to answer http-01 challenges (RFC 8555): the

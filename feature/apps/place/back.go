@@ -177,6 +177,9 @@ func Remove(ctx context.Context, id, dir string) error {
 	return errors.Join(container.Remove(ctx, id, filepath.Join(dir, box)), container.Volume(dir).Unmount(), os.RemoveAll(dir))
 }
 
+// ContainerDir returns container.Options.Dir for the back with this folder.
+func ContainerDir(dir string) string { return filepath.Join(dir, box) }
+
 // End kills the container that a crashed unit with this folder has left.
 func End(ctx context.Context, id, dir string) { container.End(ctx, id, filepath.Join(dir, box)) }
 

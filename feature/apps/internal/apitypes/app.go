@@ -86,6 +86,12 @@ type TaskRequest struct {
 	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments, in place of the image's ENTRYPOINT and CMD"`
 }
 
+// ExecRequest is the body of POST /v1/apps/{name}/execs.
+type ExecRequest struct {
+	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments"`
+	Replica string   `json:"replica,omitempty" maxLength:"64" doc:"Id of one of the app's places; by default any replica that runs"`
+}
+
 // ErrNoApp is also the answer about the app of another account.
 func ErrNoApp(name string) error {
 	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))

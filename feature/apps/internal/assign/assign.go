@@ -38,6 +38,7 @@ func ForHost(c *state.Catalog, host string) hostapi.Assignments {
 				a.Thumbprint = c.Web.Thumbprint
 			} else {
 				a.Backs = append(a.Backs, backOf(c, app, p))
+				a.Execs = append(a.Execs, execsOf(c, p)...)
 			}
 		}
 		for _, p := range c.OnHost[host] { // last, because a host gives its room to backs in this order
@@ -69,6 +70,15 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 		b.Ending, b.Suspended = true, true
 	}
 	return b
+}
+
+func execsOf(c *state.Catalog, p *state.Place) (running []hostapi.Exec) {
+	for _, e := range c.Execs[p.ID] {
+		if e.Runs() {
+			running = append(running, hostapi.Exec{ID: e.ID, Place: p.ID, Command: e.Command})
+		}
+	}
+	return running
 }
 
 // FrontPeers returns the fronts of an app whose keys are known.

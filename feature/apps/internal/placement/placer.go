@@ -113,7 +113,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 		return reconcile.Idle, ctx.Err() // this node has stopped leading, so reports may be missing
 	}
 	c := state.ReadAll(p.node.View())
-	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept) == 0 {
+	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept)+len(c.Execs) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return reconcile.Idle, nil

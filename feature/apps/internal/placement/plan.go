@@ -62,6 +62,7 @@ func (p *plan) run() {
 	p.forgetEnded()
 	p.forgetLinkKeys()
 	p.forgetTasks()
+	p.reconcileExecs()
 	for id := range p.Volumes {
 		if a := p.Apps[id]; a == nil || a.Volume.Path == "" {
 			p.ops[id] = append(p.ops[id], state.Volumes.Delete(id, 0))

@@ -68,7 +68,7 @@ func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Place) bool {
 	if p.Now.Before(c.Due()) || failedLately || !p.Heard(place.Host) || p.pausedByOwner(place) {
 		return false
 	}
-	appBusy := p.Now.Sub(place.Made) < copyAfterStart
+	appBusy := p.Now.Sub(place.Made) < copyAfterStart || slices.ContainsFunc(p.Execs[place.ID], (*state.Exec).Runs)
 	if appBusy && p.Now.Sub(c.Due()) < retryCopyAfter {
 		return false
 	}

@@ -31,6 +31,7 @@ type Catalog struct {
 
 	Tasks      map[string][]*AppTask // by app, oldest first
 	Volumes    map[string]*Volume    // by app
+	Execs      map[string][]*Exec    // by place; only from ReadAll
 	TaskPlaces map[string][]*Place   // by app
 
 	Ended        map[string]*App    // stopped apps, by name

@@ -35,6 +35,8 @@ var (
 	Versions = objects.Declare(objects.Spec[Release]{Name: "app_version", Limit: (KeptVersions + 1) * MaxApps})
 	// Tasks have the same ids as the places in which they run.
 	Tasks = objects.Declare(objects.Spec[AppTask]{Name: "app_task", Limit: (KeptTasks + 2) * MaxApps})
+	// Execs have random ids.
+	Execs = objects.Declare(objects.Spec[Exec]{Name: "app_exec"})
 	// LinkKeys have the ids of LinkID.
 	LinkKeys = objects.Declare(objects.Spec[LinkKey]{Name: "app_link_key"})
 	// Certificates have the host names that they are for as ids.
@@ -58,6 +60,7 @@ var (
 	hostsByRole   = Hosts.Index(func(_ string, h *Host) []string { return []string{h.Role} })
 	appsByPort    = Apps.Index(func(_ string, a *App) []string { return []string{strconv.Itoa(int(a.Listen))} })
 
+	execsByAccount   = Execs.Index(func(_ string, e *Exec) []string { return []string{e.Account} })
 	ledgersByApp     = &ledgerIndex{all: Ledgers.Index(ledgerKeys(func(e Entry) string { return e.App }))}
 	ledgersByAccount = &ledgerIndex{all: Ledgers.Index(ledgerKeys(func(e Entry) string { return e.Account }))}
 )

@@ -17,6 +17,7 @@ func ReadAll(v *fsm.View) *Catalog {
 	c.readApps(v, func(kind *objects.Info, _ *objects.Index) iter.Seq[*fsm.Object] { return kind.Objects(v) })
 	c.addHosts(Hosts.Objects(v))
 	c.addCertificates(Certificates.Objects(v))
+	c.readExecs(v)
 	c.readLinks(v)
 	return c
 }
