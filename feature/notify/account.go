@@ -67,6 +67,7 @@ func confineRules(view *fsm.View, rules []Rule) (confined []Rule) {
 func customerEventTypes() []string {
 	return []string{
 		incidentBegun, incidentOver, blockSet, blockStarted, blockLifted, blockEnded, exemptionGranted, exemptionEnding, exemptionEnded,
+		volumeFull,
 	}
 }
 

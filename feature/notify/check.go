@@ -161,9 +161,9 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 	for _, e := range r.Events {
 		kind := unknownIncident(e)
 		switch {
-		case !eventForm.MatchString(e) && e != hourly && e != daily:
+		case !eventForm.MatchString(e) && e != hourly && e != daily && e != volumeFull:
 			return "", httpapi.RefuseField("body.events", e,
-				"want incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, exemption_granted, exemption_ending, exemption_ended, problem or problem_over, each also with a kind as in incident:mail; hourly; or daily")
+				"want incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, exemption_granted, exemption_ending, exemption_ended, problem or problem_over, each also with a kind as in incident:mail; volume_full; hourly; or daily")
 		case kind != "":
 			return "", httpapi.RefuseField("body.events", e, "there are no incidents of the kind %s; want one of %s", kind, incidentKinds())
 		}

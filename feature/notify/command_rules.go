@@ -118,7 +118,7 @@ func (*ruleLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type ruleSetCmd struct {
 	Name   string   `arg:"" help:"Name of your choice."`
-	Events []string `required:"" scope:"" help:"incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, exemption_granted, exemption_ending, exemption_ended, problem, problem_over, each also with a kind (incident:mail); hourly or daily for the state of the fleet."`
+	Events []string `required:"" scope:"" help:"incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, exemption_granted, exemption_ending, exemption_ended, problem, problem_over, each also with a kind (incident:mail); volume_full; hourly or daily for the state of the fleet."`
 	To     []string `required:"" sets:"recipients" placeholder:"RECIPIENT" scope:"" help:"Recipient of the notifications."`
 	By     []string `scope:"" help:"Only blocks that these callers have set or lifted: one (token:billing), or all of a kind (user, token, unix, node)."`
 	Owners []string `scope:"" help:"Only events about VMs of these accounts."`

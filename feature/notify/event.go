@@ -20,19 +20,19 @@ import (
 
 // Occurrence is an event that people or programs get messages about.
 type Occurrence struct {
-	Type string    `json:"type" enum:"incident,incident_over,incident_fixed,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test,exemption_granted,exemption_ending,exemption_ended"`
+	Type string    `json:"type" enum:"incident,incident_over,incident_fixed,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test,exemption_granted,exemption_ending,exemption_ended,volume_full"`
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind,omitempty" doc:"Kind of the incident, reason of the block, or code of the problem"`
 
 	VM    string `json:"vm,omitempty" doc:"Id of the VM"`
-	Name  string `json:"name,omitempty" doc:"Name of the VM"`
+	Name  string `json:"name,omitempty" doc:"Name of the VM, or of the app"`
 	Owner string `json:"owner,omitempty" doc:"Account that owns the VM, or that is blocked"`
 	// Former is set if the owner no longer has the VM: then rules for single accounts do not match.
 	Former bool   `json:"former,omitempty" doc:"The account owned the VM when the event happened, and no longer does"`
 	Node   string `json:"node,omitempty"`
 
 	Incident string      `json:"incident,omitempty" doc:"Id of the incident"`
-	Peak     float64     `json:"peak,omitempty" doc:"Highest value of the incident so far"`
+	Peak     float64     `json:"peak,omitempty" doc:"Highest value of the incident so far, or how full a volume is in percent"`
 	Block    string      `json:"block,omitempty" doc:"Id of the block"`
 	Index    uint64      `json:"index,omitempty" doc:"Log index at which the block changed, as in GET /v1/events"`
 	Target   string      `json:"target,omitempty" doc:"Target of the block: VM, address, account or list. For an incident: the account, if it is about all VMs of the account together"`
@@ -83,6 +83,7 @@ const (
 	blockEnded    = "block_ended" // at the agreed time, or because nobody confirmed it
 	problem       = "problem"
 	problemOver   = "problem_over"
+	volumeFull    = "volume_full" // the volume of an app is nearly full
 	hourly        = "hourly"
 	daily         = "daily"
 	test          = "test"
@@ -319,6 +320,18 @@ func fixedOf(view *fsm.View, o *fsm.Object) *Occurrence {
 	return e
 }
 
+// fullVolumeOf returns an event if the object says that the volume of an app is nearly full, otherwise nil.
+func fullVolumeOf(o *fsm.Object) *Occurrence {
+	if o.Kind != customers.KindFullVolume.Name() {
+		return nil
+	}
+	full, _ := customers.KindFullVolume.Decode(o)
+	return &Occurrence{
+		Type: volumeFull, At: o.ChangedAt, Name: o.ID, Owner: line(full.Account, maxName), Peak: float64(full.Percent),
+		key: volumeFull + " " + o.ID + " " + strconv.FormatUint(o.Revision, 10),
+	}
+}
+
 // changes returns what people may be told of, from events of the change feed.
 func (f *finder) changes(view *fsm.View, feed []*fsm.Event) (out []*Occurrence) {
 	for _, c := range feed {
@@ -327,7 +340,7 @@ func (f *finder) changes(view *fsm.View, feed []*fsm.Event) (out []*Occurrence) 
 			out = append(out, f.blockOccurrences(view, c.Block, c.Type)...)
 		case c.Type == fsm.EventObjectChanged:
 			out = append(out, f.incidentOccurrences(view, c.Object)...)
-			if e := cmp.Or(decisionOf(view, c.Object), fixedOf(view, c.Object)); e != nil {
+			if e := cmp.Or(decisionOf(view, c.Object), fixedOf(view, c.Object), fullVolumeOf(c.Object)); e != nil {
 				out = append(out, e)
 			}
 		}
@@ -358,9 +371,9 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 			out = append(out, f.incidentOccurrences(view, o)...)
 		}
 	}
-	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed.Name()} {
+	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed.Name(), customers.KindFullVolume.Name()} {
 		for o := range view.Objects(kind) {
-			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o)); e != nil && o.Revision > index {
+			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o), fullVolumeOf(o)); e != nil && o.Revision > index {
 				out = append(out, e)
 			}
 		}

@@ -32,7 +32,7 @@ type Recipient struct {
 
 // Rule selects events, and the recipients who get messages about them.
 type Rule struct {
-	Events     []string `json:"events" minItems:"1" maxItems:"50" nullable:"false" example:"[\"incident\"]" doc:"incident, incident_over, decision, problem and problem_over, also of one kind (incident:mail, problem:disk_full); block_set, block_lifted, block_started, block_ended, exemption_granted, exemption_ending, exemption_ended, also of one reason (block_set:abuse); hourly and daily for the state of the fleet"`
+	Events     []string `json:"events" minItems:"1" maxItems:"50" nullable:"false" example:"[\"incident\"]" doc:"incident, incident_over, decision, problem and problem_over, also of one kind (incident:mail, problem:disk_full); block_set, block_lifted, block_started, block_ended, exemption_granted, exemption_ending, exemption_ended, also of one reason (block_set:abuse); volume_full; hourly and daily for the state of the fleet"`
 	Recipients []string `json:"recipients" minItems:"1" maxItems:"50" nullable:"false" example:"[\"ann\"]"`
 	By         []string `json:"by,omitempty" minItems:"1" maxItems:"50" example:"[\"user\",\"unix\"]" doc:"Only blocks that these callers have set or lifted: one (token:billing), or all of a kind (user, token, unix, node)"`
 	Owners     []string `json:"owners,omitempty" minItems:"1" maxItems:"50" doc:"Only events about VMs of these accounts"`
@@ -107,7 +107,7 @@ func (m *Message) dueSince() time.Time {
 type Message struct {
 	Recipient string       `json:"recipient"`
 	State     string       `json:"state" enum:"waiting,sent,failed"`
-	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption"`
+	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption,volume"`
 	Created   time.Time    `json:"created" doc:"When the notification was made"`
 	After     time.Time    `json:"after,omitzero" doc:"Until when further events are added to the notification before it is sent; or when somebody had a notification sent again that was given up"`
 	Count     int          `json:"count" doc:"Number of events that the notification is about"`

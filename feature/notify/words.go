@@ -67,6 +67,8 @@ func english() words {
 		"restriction applies":     "A restriction applies now.",
 		"nothing applies":         "This does not bring back any restriction.",
 		"its effect":              "Its effect: {effect}",
+		volumeFull:                "The volume of the app {target} is {peak} % full. Enlarge it, or delete files.",
+		"many volume":             "{count} volumes are nearly full, first: {first}",
 		"many exemption":          "{count} notices about exemptions, first: {first}",
 
 		"details":    ". {text}", // the text of a node or a policy, which is in English
@@ -173,6 +175,8 @@ func russian() words {
 		"restriction applies":     "Теперь действует ограничение.",
 		"nothing applies":         "Никакие ограничения из-за этого не возвращаются.",
 		"its effect":              "Что оно означает: {effect}",
+		volumeFull:                "Том приложения {target} заполнен на {peak} %. Увеличьте его или удалите файлы.",
+		"many volume":             "почти заполненных томов: {count}, первый: {first}",
 		"many exemption":          "уведомлений об исключениях: {count}, первое: {first}",
 
 		"details":    ". Подробности: palisade status",

@@ -21,3 +21,13 @@ var KindFixed = objects.Declare(objects.Spec[Fixed]{
 
 // KindPages has the ids of cases. It is private, because strangers have written the URLs.
 var KindPages = objects.Declare(objects.Spec[Pages]{Name: "case-pages", Access: objects.Access{Private: true}})
+
+// FullVolume says that the volume of an app is nearly full. It is written once, and each write notifies the account.
+type FullVolume struct {
+	Account string `json:"account,omitempty"`
+	Tenure  string `json:"tenure,omitempty"` // tells the app from a later one with its name
+	Percent int    `json:"percent"`
+}
+
+// KindFullVolume has the names of apps as ids.
+var KindFullVolume = objects.Declare(objects.Spec[FullVolume]{Name: "app_volume_full"})

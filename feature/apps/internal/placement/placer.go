@@ -130,6 +130,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 		},
 	}
 	next.run()
+	next.warnOwners(p.node.View())
 	p.set(next.reasons)
 	p.last.Store(next.summary())
 	var failed []error

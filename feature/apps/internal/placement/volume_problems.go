@@ -3,8 +3,11 @@ package placement
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -31,4 +34,31 @@ func (p *Placer) OverdueCopyProblem() string {
 		return "the daily copies of these apps are overdue: " + text.FirstFew(s.overdueCopies, 3, ", ")
 	}
 	return ""
+}
+
+// warnOwners records which volumes are nearly full, so that their accounts are notified. A record stays for at least an hour, so a host
+// can fill neither the log nor a mailbox.
+func (p *plan) warnOwners(view *fsm.View) {
+	const hysteresis = 5 // percent
+	if view.Writes() < state.VolumeCareFormat {
+		return
+	}
+	kind := customers.KindFullVolume
+	for o, warning := range kind.All(view) {
+		a := p.Apps[o.ID]
+		obsolete := a == nil || a.Tenure != warning.Tenure
+		if !obsolete && p.Now.Sub(o.ChangedAt) > time.Hour {
+			use := p.VolumeUse(a)
+			obsolete = use.Size > 0 && use.Percent < state.NearlyFull-hysteresis
+		}
+		if obsolete {
+			p.ops[o.ID] = append(p.ops[o.ID], kind.Delete(o.ID, 0))
+		}
+	}
+	for _, a := range p.Apps {
+		percent := p.VolumeUse(a).Percent
+		if _, warned := kind.Object(view, a.ID); percent >= state.NearlyFull && !warned {
+			p.ops[a.ID] = append(p.ops[a.ID], kind.Put(a.ID, customers.FullVolume{Account: a.Account, Tenure: a.Tenure, Percent: percent}, nil))
+		}
+	}
 }

@@ -116,6 +116,7 @@ export const kinds: Record<string, Text> = {
   app_quota: ['app quota', 'квоты приложений'],
   app_release: ['app release', 'выпуска приложения'],
   app_exec: ['command in an app', 'команды в приложении'],
+  app_volume_full: ['warning of a full volume', 'предупреждения о заполненном томе'],
   app_task: ['app task', 'задачи приложения'],
   app_usage: ['app usage record', 'учёта ресурсов приложений'],
   app_version: ['app version', 'версии приложения'],

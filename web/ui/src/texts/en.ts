@@ -337,7 +337,7 @@ export const en = {
     special: 'Events of one kind', specialHint: 'A kind of incident, the reason of a block or the code of a problem after the event: problem:disk_full.', by: 'Blocks that were set or lifted by',
     events: {
       incident: 'Attack or abuse', incident_over: 'Attack or abuse ended', incident_fixed: 'Customer reports a fix', decision: 'Approval required', problem: 'Fleet problem', problem_over: 'Problem resolved', block_set: 'Block set', block_lifted: 'Block lifted', block_started: 'Scheduled block starts',
-      exemption_granted: 'Exemption granted', exemption_ending: 'Exemption ends soon', exemption_ended: 'Exemption ended',
+      exemption_granted: 'Exemption granted', exemption_ending: 'Exemption ends soon', exemption_ended: 'Exemption ended', volume_full: 'Volume nearly full',
       block_ended: 'Block expired', hourly: 'Fleet status, hourly', daily: 'Fleet status, daily',
     } as Record<string, string>,
     chat: {
