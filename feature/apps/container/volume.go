@@ -75,12 +75,7 @@ func (v Volume) Replace(ctx context.Context, size int64, fill func(folder string
 	}); err != nil {
 		return err
 	}
-	return v.switchToNext()
-}
-
-// switchToNext atomically makes the finished file system in next the volume.
-func (v Volume) switchToNext() error {
-	if err := errors.Join(v.disk().unmount(), os.Rename(v.next().file(), v.disk().file())); err != nil {
+	if err := errors.Join(v.disk().unmount(), os.Rename(next.file(), v.disk().file())); err != nil {
 		return err
 	}
 	return syncPath(v.disk().dir, func(f *os.File) error { return f.Sync() })

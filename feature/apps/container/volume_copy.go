@@ -41,36 +41,23 @@ func (v Volume) RemoveSnapshot() error {
 	return os.RemoveAll(string(v.snapshot()))
 }
 
-// Grow enlarges the volume to size bytes, unless it has them. The caller must hold the lock. An interrupted resize2fs can destroy a file
-// system, so it works on a copy, and the old volume stays unless everything succeeds.
+// Grow enlarges the volume to size bytes, unless it has them. The caller must hold the lock. The old volume stays unless everything
+// succeeds. It makes a new file system: a resized one could have more inodes or smaller blocks than the one that a restore makes.
 func (v Volume) Grow(ctx context.Context, size int64) error {
 	if use, _ := v.Usage(); !v.Exists() || use.Size >= size {
 		return nil
 	}
-	if err := v.RoomForSnapshot(); err != nil {
-		return err
-	}
-	next := v.next()
-	defer func() { _ = os.RemoveAll(next.dir) }() // the next call tries again
-	if err := v.clone(ctx, next); err != nil {
-		return err
-	}
-	if err := os.Truncate(next.file(), size); err != nil {
-		return err
-	}
-	const repaired = 1 // an exit code of e2fsck
-	check := exec.CommandContext(ctx, "e2fsck", "-f", "-p", next.file())
-	if out, err := check.CombinedOutput(); err != nil && check.ProcessState.ExitCode() != repaired {
-		return fmt.Errorf("e2fsck: %w: %s", err, strings.TrimSpace(string(out)))
-	}
-	if out, err := exec.CommandContext(ctx, "resize2fs", next.file()).CombinedOutput(); err != nil {
-		return fmt.Errorf("resize2fs: %w: %s", err, strings.TrimSpace(string(out)))
-	}
-	// resize2fs cuts the file to the blocks that it uses.
-	if err := errors.Join(os.Truncate(next.file(), size), reserve(next.file(), size), syncPath(next.file(), (*os.File).Sync)); err != nil {
-		return err
-	}
-	return v.switchToNext()
+	return v.Replace(ctx, size, func(to string) error {
+		return v.Use(ctx, func(from string) error {
+			// Unlike an archive, cp keeps extended attributes and special files.
+			cp, output := exec.CommandContext(ctx, "cp", "-a", filepath.Dir(from)+"/.", filepath.Dir(to)), &tail{}
+			cp.Stderr = output
+			if err := cp.Run(); err != nil {
+				return fmt.Errorf("copy its files: %w: %s", err, strings.TrimSpace(string(output.last)))
+			}
+			return nil
+		})
+	})
 }
 
 // clone copies the file system of the volume.
