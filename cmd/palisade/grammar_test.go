@@ -48,7 +48,7 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 		"it defines one object": "list source, policy set, notify channels set, notify recipients set, notify rules set, app connect, " +
 			"report assign, policy edit, notify recipients edit, notify rules edit",
 		"an optional argument follows":                 "vm home, app rollback, incident export, list edit, notify channels edit, quota edit",
-		"a stray word must not delete customers' data": "app stop, app rm, app transfer, host rm",
+		"a stray word must not delete customers' data": "app stop, app rm, app transfer, app volume restore, host rm",
 		"the quorum must be checked between nodes":     "node retire",
 		"the output does not say whose it is":          "block receipts, quota changes, quota history, account token ls, app quota, app logs",
 		"without the argument it shows all":            "traffic, health, cores",

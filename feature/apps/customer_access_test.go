@@ -70,6 +70,7 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		state.Ledger{Name: "m", Entries: []state.Entry{{App: "shop", Account: "ann"}}}, nil))
 	bobs := b.admit("bob", state.AppQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: bobs}, 200)
+	b.Apply(state.Execs.Put("x1", state.Exec{AppExec: state.AppExec{ID: "x1", App: "shop"}, Account: "ann"}, nil))
 	before := b.View().Index()
 	for _, q := range []struct {
 		method, path string
@@ -81,6 +82,9 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		{"POST", "/transfer", apitypes.AppTransfer{Account: "bob"}},
 		{"POST", "/tasks", apitypes.TaskRequest{Command: []string{"env"}}}, {"DELETE", "/tasks", nil},
 		{"POST", "/volume/save", nil}, {"POST", "/volume/load", nil}, {"GET", "/volume/saved/j1", nil},
+		{"POST", "/volume/copy", nil}, {"POST", "/volume/restore", apitypes.VolumeRestore{}},
+		{"POST", "/execs", apitypes.ExecRequest{Command: []string{"env"}}},
+		{"GET", "/execs/x1", nil}, {"DELETE", "/execs/x1", nil}, {"GET", "/execs/x1/output", nil},
 	} {
 		foreign, missing := b.as("bob", q.method, "/v1/apps/shop"+q.path, q.body, 404), b.as("bob", q.method, "/v1/apps/none"+q.path, q.body, 404)
 		if strings.ReplaceAll(foreign, "shop", "none") != missing {

@@ -87,7 +87,8 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 		"PUT apps/shop": AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": apitypes.AppRollback{},
 		"PUT apps/shop/domains/example.org": nil, "DELETE apps/shop/domains/example.org": nil, "POST apps/shop/volume/load": nil,
 		"POST apps/shop/tasks": apitypes.TaskRequest{Command: []string{"rm"}}, "DELETE apps/shop/tasks": nil, "POST app-images": nil,
-		"DELETE app-volumes/p": nil,
+		"DELETE app-volumes/p": nil, "POST apps/shop/volume/copy": nil, "POST apps/shop/volume/restore": apitypes.VolumeRestore{},
+		"POST apps/shop/execs": apitypes.ExecRequest{Command: []string{"rm"}}, "DELETE apps/shop/execs/x1": nil,
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		b.as("ann", method, "/v1/"+path, body, 403)

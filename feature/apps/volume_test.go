@@ -1,12 +1,16 @@
 package apps
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/feature/internal/customers"
 )
 
 func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
@@ -51,4 +55,78 @@ func TestSavesNeverLockACustomerOutOfHisRestore(t *testing.T) {
 	}
 	b.as("ann", "POST", "/v1/apps/shop/volume/save", nil, 409)
 	b.as("ann", "POST", "/v1/apps/shop/volume/load", strings.NewReader("little"), 200)
+}
+
+func TestAVolumeOnlyGainsFoldersAndSize(t *testing.T) {
+	b, m, request := annsVolume(t)
+	put := func(status int, size int64, first string, more ...string) {
+		t.Helper()
+		call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: first, Size: size}, VolumeFolders: more}, status)
+	}
+	put(200, 0, "/logs", "/data")
+	put(422, 0, "/data")
+	put(422, 0, "/data", "/logs", "/data/inner")
+	put(422, 1<<29, "")
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Size: 3 << 30}}, 409) // her quota
+	b.cfg.MaxImageBytes = 1 << 40
+	put(409, 11<<30, "") // the host's offer
+	put(200, 3<<29, "")
+	b.plan1(m)
+	back := m.want.Backs[0]
+	if f := back.Folders; f.Volume.Path != "/data" || f.Volume.Size != 3<<29 || f.Volume.Hold || !slices.Equal(f.Paths, []string{"/logs"}) {
+		t.Errorf("the host is assigned %+v", f)
+	}
+
+	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
+	request.Volume, request.VolumeFolders = &state.VolumeSpec{Path: "/logs", Size: 3 << 29}, []string{"/data"}
+	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
+	if v := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Volume; !v.Reused || v.Path != "/data" {
+		t.Errorf("with its folders in another order, the app has the volume %+v", v)
+	}
+}
+
+func TestCopiesStayWithinTheirBound(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	b.cfg.MaxCopyBytes = 10
+	b.as("ann", "POST", "/v1/apps/shop/volume/restore", apitypes.VolumeRestore{}, 409)
+	for _, step := range []struct{ size, newest, previous int64 }{{3, 3, 0}, {4, 4, 3}, {11, 4, 3}, {8, 8, 0}} {
+		job := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/copy", nil, 200).CopyJob
+		err := m.SaveVolume(t.Context(), job, strings.NewReader(strings.Repeat("x", int(step.size))))
+		if refused := err != nil && strings.Contains(err.Error(), "max_copy_bytes"); refused != (step.size > 10) {
+			t.Errorf("a copy of %d bytes: %v", step.size, err)
+		}
+		c := state.ReadAll(b.View())
+		newest, previous := c.Volumes["shop"].Copies.Newest.Archive, c.Volumes["shop"].Copies.Previous.Archive
+		if used := usedImages(c); newest.Size != step.newest || previous.Size != step.previous || !used[newest.Digest] || !used[previous.Digest] {
+			t.Errorf("after a copy of %d bytes, the nodes keep %v of %v and %v", step.size, used, newest, previous)
+		}
+		if room := c.RoomForCopies(&state.Volume{Place: "other"}, 10); room != 10-step.newest-step.previous {
+			t.Errorf("another volume has room for %d bytes", room)
+		}
+	}
+}
+
+func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	warningAt := func(percent int) uint64 {
+		m.says = func(_ hostapi.Back, p *hostapi.Place) {
+			p.VolumeUse = hostapi.VolumeUse{Size: 1 << 30, Percent: percent}
+		}
+		m.tell()
+		b.plan1()
+		if problem := b.placer.FullVolumeProblem(); (problem != "") != (percent >= 80) {
+			t.Errorf("at %d %%, the problem is %q", percent, problem)
+		}
+		if o, exists := customers.KindFullVolume.Object(b.View(), "shop"); exists {
+			return o.Revision
+		}
+		return 0
+	}
+	if before, first := warningAt(79), warningAt(80); before != 0 || first == 0 || warningAt(10) != first || warningAt(99) != first {
+		t.Error("the warning is early, missing or repeated")
+	}
+	b.later(2 * time.Hour)
+	if warningAt(10) != 0 {
+		t.Error("the warning stays, so there would be none the next time")
+	}
 }

@@ -146,3 +146,16 @@ func TestARecipientKeepsItsAccountWhileAWiderRuleNamesIt(t *testing.T) {
 		t.Error("the address must be a contact of its own account, and of no other")
 	}
 }
+
+func TestAnAccountIsWarnedOfItsFullVolume(t *testing.T) {
+	b := newAccountBed(t, "bob")
+	for app, account := range map[string]string{"wiki": "alice", "shop": "bob"} {
+		b.Apply(customers.KindFullVolume.Put(app, customers.FullVolume{Account: account, Percent: 83}, nil))
+	}
+	b.arrives(volumeFull)
+	for _, m := range b.messages() {
+		if subject, _ := write(&m.Message, &Recipient{}); !strings.Contains(subject, "app shop (bob) is 83 % full") {
+			t.Errorf("the subject is %q", subject)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -12,13 +13,14 @@ import (
 )
 
 // Archive returns an image as "docker save" makes it, with one file.
-func Archive(t testing.TB, content string) *bytes.Buffer {
+func Archive(t testing.TB, content string, entrypoint ...string) *bytes.Buffer {
 	t.Helper()
+	words, _ := json.Marshal(entrypoint) // strings can always be encoded
 	layer := pack(t, "index.html", content)
 	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}},
-		"Volumes":{"/data/files":{},"/database":{}}},
+		"Volumes":{"/data/files":{},"/database":{}},"Entrypoint":%s},
 		"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`,
-		sha256.Sum256(layer.Bytes()))
+		words, sha256.Sum256(layer.Bytes()))
 	return pack(t, "layer.tar", layer.String(), "config.json", config, "manifest.json",
 		`[{"Config":"config.json","RepoTags":["shop:latest"],"Layers":["layer.tar"]}]`)
 }

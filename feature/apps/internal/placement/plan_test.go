@@ -24,7 +24,7 @@ type world struct {
 	now      time.Time
 	contacts map[string]live.Contact
 	off      map[string]bool
-	earlier  map[string]bool                // hosts whose build has no hostapi.Level
+	earlier  map[string]bool                // hosts whose build has earlierLevel
 	broken   map[int]bool                   // versions of the app that do not start
 	states   map[string]hostapi.State       // by host, what it reports about all of its apps; without a state, they run
 	crashes  bool                           // containers of version 3 run for 2 of 4 seconds
@@ -33,6 +33,8 @@ type world struct {
 	busy     bool                           // copies that are told to end go on running
 	sick     map[string]bool                // by host
 	last     *plan
+
+	earlierLevel int
 }
 
 func newWorld(t *testing.T) *world {
@@ -75,7 +77,7 @@ func (w *world) pass(d time.Duration) {
 			}
 			reports, last := map[string]hostapi.Place{}, w.contacts[id]
 			if last.Level = hostapi.Level; w.earlier[id] {
-				last.Level = 0
+				last.Level = w.earlierLevel
 			}
 			for _, p := range c.OnHost[id] {
 				if p.Key == (hostapi.Key{}) {
@@ -106,7 +108,7 @@ func (w *world) pass(d time.Duration) {
 			}
 			w.contacts[id] = last.Next(last.From, w.now, reports)
 		}
-		w.last = &plan{Snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"),
+		w.last = &plan{Snapshot: w.snapshot(), network: netip.MustParsePrefix("10.64.0.0/12"), maxCopyBytes: 100,
 			seal: func(*state.App, *state.Host, string) ([]byte, error) { return nil, nil }}
 		w.last.run()
 		for _, group := range slices.Sorted(maps.Keys(w.last.ops)) {

@@ -1,0 +1,42 @@
+package container_test
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature/apps/container"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/testutil/wait"
+)
+
+func TestACommandRunsInALiveContainer(t *testing.T) {
+	testenv.NeedRoot(t)
+	var stdout, stderr bytes.Buffer
+	c := container.Command{Stdout: &stdout, Stderr: &stderr}
+	run(t, image(t), "sleep 999", func(o *container.Options) { c.ID, c.Dir, o.User, o.Limits.Processes = o.ID, o.Dir, "web", 64 })
+	c.Args = []string{"/bin/sh", "-c", "head -c 300000 /dev/zero; echo $GREETING $(id -u) >/dev/stderr; exit 7"}
+	if code, err := c.Run(t.Context()); code != 7 || err != nil || stdout.Len() != 300000 || stderr.String() != "hello 33\n" {
+		t.Errorf("exit code %d (%v), %d bytes, and %q", code, err, stdout.Len(), &stderr)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() {
+		_, _ = r.Read(make([]byte, 100))
+		cancel()
+	}()
+	c.Args, c.Stdout = []string{"/bin/sh", "-c", "sleep 777 & echo started; wait"}, w
+	if _, err := c.Run(ctx); err == nil {
+		t.Error("a cancelled command has succeeded")
+	}
+	c.Args, c.Stdout = []string{"/bin/sh", "-c", "ps"}, &stdout
+	wait.Until(t, "its child is killed, too", func() bool {
+		stdout.Reset()
+		code, err := c.Run(t.Context())
+		return code == 0 && err == nil && !strings.Contains(stdout.String(), "sleep 777")
+	})
+}

@@ -1,0 +1,55 @@
+package apps
+
+import (
+	"bytes"
+	"crypto/rand"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/execstream"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+func TestAnExecIsStartedOnceAndBounded(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	const path = "/v1/apps/shop/execs"
+	request := apitypes.ExecRequest{Command: []string{"dump"}}
+	start := func() string {
+		return call[state.AppExec](b, "POST", path, request, 200, "Idempotency-Key", "the-same-key").ID
+	}
+	id := start()
+	if start() != id {
+		t.Error("a repeated request starts the command again")
+	}
+	for range maxRunningExecs - 1 {
+		b.as("ann", "POST", path, request, 200)
+	}
+	b.as("ann", "POST", path, request, 409)
+
+	var body bytes.Buffer
+	if err := execstream.Write(&body, id, func(stdout, _ io.Writer) execstream.Result {
+		_, _ = io.CopyN(stdout, rand.Reader, 2000)
+		return execstream.Result{Exit: new(0)}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.join(Invitation{Role: state.Back}).SendExec(t.Context(), id, strings.NewReader("")); code(err) != wire.CodeNotFound {
+		t.Errorf("another host sends the result: %v", err)
+	}
+	b.cfg.MaxImageBytes = 1000
+	err := m.SendExec(t.Context(), id, &body)
+	if e := call[state.AppExec](b, "GET", path+"/"+id, nil, 200); err != nil || e.Exit != nil || !strings.Contains(e.Reason, "exceeds") {
+		t.Errorf("with too much output: %+v, %v", e, err)
+	}
+
+	for range 2 { // the others time out, and are deleted
+		b.later(2 * state.ExecTime)
+		b.plan1()
+	}
+	if n := state.Execs.Count(b.View()); n > 0 {
+		t.Errorf("%d old commands are kept", n)
+	}
+}

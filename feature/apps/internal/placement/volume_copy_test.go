@@ -1,0 +1,120 @@
+package placement
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+)
+
+// withCopy is withVolume after the first daily copy.
+func withCopy(t *testing.T) *world {
+	w := withVolume(t)
+	w.app(func(a *state.App) { a.DailyCopy = true })
+	w.skip(time.Minute)
+	w.wantCopyJob("just after the start", false)
+	w.skip(copyAfterStart)
+	w.wantCopyJob("the first copy", true)
+	v := w.last.Volumes["shop"]
+	v.Copies.Add(hostapi.Image{Digest: "sha256:1", Size: 10}, 100, w.now)
+	w.Apply(v.Put("shop"))
+	w.skip(0)
+	return w
+}
+
+func (w *world) wantCopyJob(when string, want bool) {
+	w.t.Helper()
+	if got := w.volumeOn("a"); (got.Copy != "") != want || got.Save != "" {
+		w.t.Fatalf("%s: the host is assigned %+v", when, got)
+	}
+}
+
+func (w *world) wantOverdue(reason string) {
+	w.t.Helper()
+	if got := fmt.Sprint(w.last.summary().overdueCopies); !strings.Contains(got, reason) {
+		w.t.Errorf("the overdue copies are %s, want %s", got, reason)
+	}
+}
+
+func TestACopyIsMadeDailyAndDelaysNoUpdate(t *testing.T) {
+	w := withCopy(t)
+	w.skip(23 * time.Hour)
+	w.wantCopyJob("before a day is over", false)
+	w.skip(time.Hour)
+	w.app(func(a *state.App) { a.Version = 2 })
+	w.skip(0)
+	w.want("an update during the upload", "a:2", "")
+	w.wantCopyJob("after a day", true)
+	w.volumes["a"] = hostapi.VolumeState{Job: w.volumeOn("a").Copy, Fault: "disk full"}
+	w.skip(0)
+	w.wantCopyJob("after a failure", false)
+	w.wantOverdue("[]")
+	w.skip(state.SaveTime)
+	w.wantCopyJob("the next attempt", true)
+	w.wantOverdue("disk full")
+}
+
+func TestAHostOfLevel1GetsNothingThatItWouldMisunderstand(t *testing.T) {
+	w := withCopy(t)
+	w.earlier["a"], w.earlierLevel = true, 1
+	w.skip(48 * time.Hour)
+	w.wantCopyJob("on an old host", false)
+	w.wantOverdue("earlier version")
+	w.want("its app goes on", "a:1", "")
+	w.app(func(a *state.App) { a.Folders = []string{"/logs"} })
+	w.skip(0)
+	w.want("a second folder", "a:1", "old size and folders")
+
+	w.earlier["a"] = false
+	w.skip(0)
+	w.want("after its upgrade", "a:1", "")
+	w.earlier["a"] = true
+	v := w.last.Volumes["shop"]
+	v.Job = &state.VolumeJob{ID: "j1", Asked: w.now}
+	w.Apply(v.Put("shop"))
+	if got := w.volumeOn("a"); !got.Hold || got.Save != "" {
+		t.Errorf("after a downgrade, the host would run or save only the first folder: %+v", got)
+	}
+}
+
+func TestARestoreKeepsThePresentData(t *testing.T) {
+	for _, fault := range []string{"", "disk full"} {
+		w := withCopy(t)
+		w.off["a"] = true
+		v := w.last.Volumes["shop"]
+		v.Job = &state.VolumeJob{ID: "j1", Asked: w.now, Archive: v.Copies.Newest.Archive, Restore: true}
+		w.Apply(v.Put("shop"))
+		if w.volumeOn("a").Load != "" {
+			t.Fatal("the host would overwrite its data if it came back")
+		}
+		w.skip(0)
+		if w.volumeOn("b").Load != "j1" || !w.volumeOn("a").Hold {
+			t.Fatal("the restore waits for the silent host")
+		}
+		w.volumes["b"] = hostapi.VolumeState{Job: "j1", Fault: fault}
+		w.skip(0)
+		now, kept := w.last.Volumes["shop"], w.last.Kept[v.Place] != nil
+		if w.last.Places[v.Place] == nil || kept != (fault == "") || kept == (now.Place == v.Place) || now.Copies.Newest.At.IsZero() {
+			t.Errorf("with the fault %q: the volume is %+v; the old one is kept: %v", fault, now, kept)
+		}
+	}
+}
+
+func TestTheCopyOutlivesItsHostAndAStop(t *testing.T) {
+	w := withCopy(t)
+	place := w.last.Volumes["shop"].Place
+	w.off["a"] = true
+	w.app(func(a *state.App) { a.DailyCopy = false })
+	w.skip(2 * state.KeepVolumeFor)
+	for _, op := range EndOps(w.snapshot(), w.last.Apps["shop"], EndOptions{}) {
+		w.Apply(op)
+	}
+	w.Apply(state.Hosts.Delete("a", 0))
+	w.skip(0)
+	if kept := w.last.Kept[place]; kept == nil || kept.Saved.Digest != "sha256:1" {
+		t.Errorf("the kept volume is %+v", kept)
+	}
+}
