@@ -95,7 +95,11 @@ func (c Command) Run(ctx context.Context) (int, error) {
 	}
 	cmd := r.exec(ctx, c.ID, processFile, filepath.Join(scratch, "pid"))
 	cmd.Stdout, cmd.Stderr = stdout, stderr
+	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
 	err = cmd.Run()
+	if ctx.Err() != nil && cmd.Process != nil { // with crun, the command's children are in the runtime's process group
+		_ = unix.Kill(-cmd.Process.Pid, unix.SIGKILL)
+	}
 	awaitStdout()
 	awaitStderr()
 	if code := cmd.ProcessState.ExitCode(); code >= 0 {
