@@ -152,10 +152,11 @@ func TestAnAccountIsWarnedOfItsFullVolume(t *testing.T) {
 	for app, account := range map[string]string{"wiki": "alice", "shop": "bob"} {
 		b.Apply(customers.KindFullVolume.Put(app, customers.FullVolume{Account: account, Percent: 83}, nil))
 	}
-	b.arrives(volumeFull)
+	b.term.run(3 * time.Second)
 	for _, m := range b.messages() {
 		if subject, _ := write(&m.Message, &Recipient{}); !strings.Contains(subject, "app shop (bob) is 83 % full") {
 			t.Errorf("the subject is %q", subject)
 		}
 	}
+	b.arrives(volumeFull)
 }
