@@ -97,7 +97,8 @@ func TestCopiesStayWithinTheirBound(t *testing.T) {
 		}
 		c := state.ReadAll(b.View())
 		newest, previous := c.Volumes["shop"].Copies.Newest.Archive, c.Volumes["shop"].Copies.Previous.Archive
-		if used := usedImages(c); newest.Size != step.newest || previous.Size != step.previous || !used[newest.Digest] || !used[previous.Digest] {
+		used := usedImages(c)
+		if newest.Size != step.newest || previous.Size != step.previous || !used[newest.Digest] || !used[previous.Digest] {
 			t.Errorf("after a copy of %d bytes, the nodes keep %v of %v and %v", step.size, used, newest, previous)
 		}
 		if room := c.RoomForCopies(&state.Volume{Place: "other"}, 10); room != 10-step.newest-step.previous {

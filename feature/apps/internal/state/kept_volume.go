@@ -31,8 +31,9 @@ func (v *Volume) isKept() bool { return v.Kept.App != "" }
 
 // Keep returns the record that keeps the data of an app's volume where it is now.
 func (v *Volume) Keep(a *App, now time.Time) *Volume {
-	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made, Copies: VolumeCopies{Newest: v.Copies.Newest, Previous: v.Copies.Previous},
-		Kept: KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Folders: a.Folders, Since: now, StopTimeout: a.StopTimeout}}
+	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
+		Copies: VolumeCopies{Newest: v.Copies.Newest, Previous: v.Copies.Previous},
+		Kept:   KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Folders: a.Folders, Since: now, StopTimeout: a.StopTimeout}}
 	if v.Job != nil && v.Job.Move && v.Job.Archive.Digest != "" { // the app has not run since, and its host may be off by now
 		kept.Saved, kept.Last.At = v.Job.Archive, now
 	}
