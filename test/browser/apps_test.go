@@ -84,6 +84,7 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("that is a new version", says("[data-versions] strong", "Version 4"))
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
 	b.linksTasksAndVolume(t, l, source)
+	b.lookAfterVolume()
 	b.click("Stop")
 	b.until("it warns of the volume", says("dialog", "Its volume is kept"))
 	b.click("Stop")
@@ -145,6 +146,21 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	b.until("it asks", says("dialog", "Disconnect db1?"))
 	b.click("Disconnect")
 	b.until("the link is gone", `!document.querySelector('[data-links]') && !document.querySelector('dialog[open]')`)
+}
+
+// lookAfterVolume uses each button for the volume of the app whose page is open.
+func (b *tab) lookAfterVolume() {
+	const panel = "[data-volume]"
+	b.until("the volume is in use, and has no copy", says(panel, "Used")+" && "+says(panel, "has no copy"))
+	for _, step := range [][2]string{
+		{"Turn on the daily copy", "Turn off"}, {"Copy now", "Restore"}, {"Restore", "The replaced volume"}, {"Enlarge", "/data, 32 MiB"},
+	} {
+		b.click(step[0])
+		b.until("it asks", says("dialog", step[0]))
+		b.click(step[0])
+		b.until("the panel says "+step[1], says(panel, step[1])+` && !document.querySelector('dialog[open]')`)
+	}
+	b.shoot("app-volume")
 }
 
 // phone checks that the page is not wider than a phone's screen, and saves a screenshot if PALISADE_SCREENSHOTS is set.

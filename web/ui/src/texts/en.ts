@@ -325,7 +325,7 @@ export const en = {
   notify: {
     first: { title: 'Set up notifications in three steps', whom: 'Who is notified of incidents and problems?', server: 'Which mail server sends it?', test: 'See whether it arrives.', go: 'Save and send a test', missing: 'The address or the mail server is missing.' },
     forgetTitle: (to: string) => `Forget the notification to ${to}?`, forgetAsk: 'It is not sent any more, and is no longer listed.', message: 'Notification', messages: 'Delivery log', state: 'Status', states: { waiting: 'queued', sent: 'sent', failed: 'not sent' } as Record<string, string>, to: 'To', subject: 'Subject', when: 'Time', answer: 'Response', again: 'Next attempt', retry: 'Resend',
-    topics: { incident: 'Incidents', decision: 'Decisions', block: 'Blocks', problem: 'Problems', report: 'Fleet status', test: 'Test' } as Record<string, string>, count: (n: string) => `${n} events`,
+    topics: { incident: 'Incidents', decision: 'Decisions', block: 'Blocks', problem: 'Problems', report: 'Fleet status', test: 'Test', volume: 'Volumes' } as Record<string, string>, count: (n: string) => `${n} events`,
     none: 'No notifications yet', noneMore: 'What is sent to people and programs is listed here, with the channel’s response.', noneSuch: 'No results',
     recipients: 'Recipients', addRecipient: 'Add a recipient', noRecipients: 'No recipients yet', noRecipientsMore: 'A recipient is a person with an e-mail address or a phone, a chat, or a program that gets webhooks.',
     address: 'Address', channel: 'Type', channels: { email: 'E-mail', sms: 'SMS', chat: 'Chat', webhook: 'Webhook' }, email: 'E-mail address', number: 'Phone number, with + and the country code',

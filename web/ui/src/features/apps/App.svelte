@@ -24,6 +24,7 @@
   import Tasks from './Tasks.svelte';
   import Variables from './Variables.svelte';
   import Versions from './Versions.svelte';
+  import Volume from './Volume.svelte';
   import Ways from './Ways.svelte';
   let { id: name }: { id: string } = $props();
   const texts = $derived(own(en));
@@ -80,7 +81,6 @@
           <dt>{texts.port}</dt>{#if a.worker}<dd>{texts.worker}</dd>{:else}<dd class="num">{a.port}</dd>{/if}
           {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={a.command.join(' ')} max={200} /></dd>{/if}
           {#if a.backs > 1 && !a.worker}<dt>{texts.visitors}</dt><dd>{a.sticky ? texts.sticky : texts.inTurn}</dd>{/if}
-          {#if a.volume}<dt>{texts.volume}</dt><dd data-volume><span class="mono"><Name text={a.volume.path} max={60} /></span>, {size(a.volume.size)}{#if a.volume.replaced}<br />{texts.replaced} <span class="mono">palisade app volume save {a.volume.replaced} FILE</span>{/if}</dd>{/if}
           {#if a.own_hosts}<dt>{texts.hosts}</dt><dd>{texts.ownHosts}</dd>{/if}
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
@@ -105,6 +105,7 @@
         {/each}</tbody>
       </table></div>
     </section>
+    {#if a.volume && !stopped}<Volume app={a} volume={a.volume} />{/if}
     {#if a.links?.length && !stopped}<Links app={a} />{/if}
     {#if a.tasks?.length && !stopped}<Tasks app={a} />{/if}
     {#if fleet.sees('operator') && !stopped}<Lines app={a} />{/if}

@@ -17,6 +17,9 @@
   let name = $state(untrack(() => fixed));
   let account = $state('');
   let backs = $state<number | null>(1);
+  let folders = $state('');
+  let volumeSize = $state<number | null>(null);
+  let dailyCopy = $state(true);
   let env = $state('');
   let health = $state('');
   let tag = $state('');
@@ -28,7 +31,7 @@
   const stop = new AbortController(); // closing the dialog cancels the upload
   $effect(() => () => stop.abort());
   const { variables, bad: badLine } = $derived(readVariables(env));
-  const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : badLine !== undefined ? texts.badLine(visible(badLine, 40)) : '');
+  const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : folders.trim() && (backs ?? 1) > 1 ? texts.oneReplica : badLine !== undefined ? texts.badLine(visible(badLine, 40)) : '');
 
   function choose(f: File | undefined) {
     file = f ?? null;
@@ -46,6 +49,12 @@
       if (!fixed) body.backs = backs ?? 1;
       if (account.trim()) body.account = account.trim();
       if (env.trim()) body.set_variables = variables;
+      const [first, ...more] = folders.split('\n').map((line) => line.trim()).filter(Boolean);
+      if (first) {
+        body.volume = { path: first, size: (volumeSize ?? 0) * 2 ** 20 };
+        body.volume_folders = more;
+        body.daily_copy = dailyCopy;
+      }
       if (port) body.port = port;
       if (memory) body.memory = memory * 2 ** 20;
       if (cpu) body.cpu = cpu;
@@ -68,6 +77,17 @@
       <div class="field"><label for="a-name">{texts.name}</label><input id="a-name" type="text" maxlength="63" autocapitalize="none" spellcheck="false" bind:value={name} /></div>
       <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" bind:value={backs} /><span class="hint">{texts.scaleMore} {texts.readable}</span></div>
       <div class="field"><label for="a-account">{texts.account}</label><input id="a-account" type="text" maxlength="255" bind:value={account} /><span class="hint">{texts.accountHint}</span></div>
+      <div class="field">
+        <label for="a-folders">{texts.foldersToKeep}</label>
+        <textarea id="a-folders" class="mono" rows="2" spellcheck="false" placeholder="/data" bind:value={folders}></textarea>
+      </div>
+      {#if folders.trim()}
+        <div class="field">
+          <label for="a-volume">{texts.volumeSize}</label>
+          <input id="a-volume" type="number" min="16" placeholder="1024" bind:value={volumeSize} />
+        </div>
+        <label class="check"><input type="checkbox" bind:checked={dailyCopy} />{texts.dailyMore}</label>
+      {/if}
     {/if}
     <details><summary>{texts.more}</summary>
       <div class="stack inner">

@@ -1,0 +1,93 @@
+<script lang="ts">
+  // The volume of an app: how full it is, and its copies.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
+  import Icon from '../../components/Icon.svelte';
+  import Meter from '../../components/Meter.svelte';
+  import Name from '../../components/Name.svelte';
+  import Said from '../../components/Said.svelte';
+  import Time from '../../components/Time.svelte';
+  import { path, send } from '../../lib/api';
+  import { own } from '../../lib/i18n.svelte';
+  import type { AppRequest, AppStatus, AppVolume } from '../../lib/types';
+  import { en } from './en';
+  import { size } from './shown';
+  let { app, volume }: { app: AppStatus; volume: AppVolume } = $props();
+  const texts = $derived(own(en));
+  const MiB = 2 ** 20;
+  let dialog = $state<'' | 'grow' | 'dailyOn' | 'dailyOff' | 'copyNow' | 'restore'>('');
+  let mebibytes = $state<number | null>(null);
+  let previous = $state(false);
+  const toggle = $derived(volume.daily_copy ? 'dailyOff' : 'dailyOn');
+  const warnings = $derived(
+    [
+      volume.nearly_full && texts.nearlyFull,
+      volume.actual_size && texts.notGrown,
+      !volume.copied && texts.noCopy,
+      volume.copy_overdue && texts.overdue,
+    ].filter(Boolean),
+  );
+
+  function open(which: typeof dialog) {
+    mebibytes = Math.ceil((2 * volume.size) / MiB);
+    previous = false;
+    dialog = which;
+  }
+  function run(key: string) {
+    if (dialog === 'copyNow') return send('POST', path('apps', app.name, 'volume', 'copy'), undefined, { key });
+    if (dialog === 'restore') return send('POST', path('apps', app.name, 'volume', 'restore'), { previous }, { key });
+    const body: AppRequest =
+      dialog === 'grow' ? { volume: { path: '', size: (mebibytes ?? 0) * MiB } } : { daily_copy: dialog === 'dailyOn' };
+    return send('PUT', path('apps', app.name), body, { key });
+  }
+</script>
+
+<section class="panel" data-volume>
+  <header><h2>{texts.volume}</h2></header>
+  <div class="body stack">
+    {#each warnings as warning (warning)}<p class="notice warn"><Icon name="warn" />{warning}</p>{/each}
+    <dl class="facts">
+      <dt>{texts.folders}</dt>
+      <dd>
+        <span class="mono"><Name text={[volume.path, ...(app.volume_folders ?? [])].join(' ')} max={400} /></span>, {size(volume.size)}
+      </dd>
+      {#if volume.used !== undefined}
+        <dt>{texts.filled}</dt>
+        <dd>{size(volume.used)}, {volume.percent ?? 0} %<Meter value={volume.percent ?? 0} label={texts.filled} /></dd>
+      {/if}
+      <dt>{texts.daily}</dt>
+      <dd>{volume.daily_copy ? texts.on : texts.off}</dd>
+      <dt>{texts.newestCopy}</dt>
+      <dd><Time at={volume.copied} /></dd>
+    </dl>
+    {#if volume.copy_job || volume.job}<p role="status">{texts.copying}</p>{/if}
+    {#if volume.last_copy_job?.fault}<p>{texts.copyFailed} <Said text={volume.last_copy_job.fault} max={300} /></p>{/if}
+    {#if volume.last?.fault}<p>{texts.jobFailed} <Said text={volume.last.fault} max={300} /></p>{/if}
+    {#if volume.replaced}<p>{texts.replaced} <span class="mono">palisade app volume save {volume.replaced} FILE</span></p>{/if}
+    <div class="row">
+      <Do look={volume.daily_copy ? '' : 'main'} onclick={() => open(toggle)}>{texts[toggle]}</Do>
+      <Do onclick={() => open('copyNow')}>{texts.copyNow}</Do>
+      {#if volume.copied}<Do onclick={() => open('restore')}>{texts.restore}</Do>{/if}
+      <Do onclick={() => open('grow')}>{texts.grow}</Do>
+    </div>
+  </div>
+</section>
+{#if dialog}
+  <Ask title={texts[dialog]} word={texts[dialog]} scope="operator" danger={dialog === 'restore'} {run} onclose={() => (dialog = '')}>
+    {#if dialog === 'grow'}
+      <p>{texts.growMore}</p>
+      <div class="field">
+        <label for="volume-size">{texts.volumeSize}</label>
+        <input id="volume-size" type="number" required min={Math.ceil(volume.size / MiB)} bind:value={mebibytes} />
+      </div>
+    {:else if dialog === 'restore'}
+      <p>{texts.restoreMore}</p>
+      {#if volume.previous_copy}
+        <label class="check"><input type="checkbox" bind:checked={previous} />{texts.previousCopy} <Time at={volume.previous_copy} /></label
+        >
+      {/if}
+    {:else}
+      <p>{{ dailyOn: texts.dailyMore, dailyOff: texts.dailyOffMore, copyNow: texts.copyMore }[dialog]}</p>
+    {/if}
+  </Ask>
+{/if}
