@@ -131,6 +131,16 @@ export interface components {
             /** @enum {string} */
             state: "waiting" | "ready";
         };
+        AppExec: {
+            app: string;
+            asked: string;
+            command: string[];
+            ended?: string;
+            exit_code?: number;
+            id: string;
+            place: string;
+            reason?: string;
+        };
         AppLine: {
             number?: number;
             place: string;
@@ -180,10 +190,12 @@ export interface components {
         };
         AppRequest: {
             account?: string;
+            args?: string[] | null;
             backs?: number;
             before?: string[] | null;
             command?: string[];
             cpu?: number;
+            daily_copy?: boolean;
             disk?: number;
             environment?: {
                 [key: string]: string;
@@ -207,6 +219,7 @@ export interface components {
             unlink?: string[] | null;
             unset_variables?: string[] | null;
             volume?: components["schemas"]["VolumeSpec"];
+            volume_folders?: string[] | null;
             worker?: boolean;
         };
         AppRollback: {
@@ -216,6 +229,7 @@ export interface components {
         AppStatus: {
             account?: string;
             addresses: string[];
+            args?: string[] | null;
             backs: number;
             command?: string[] | null;
             domains?: components["schemas"]["AppDomain"][] | null;
@@ -232,6 +246,7 @@ export interface components {
             port: number;
             reason?: string;
             serving: number[];
+            skipped_entrypoint?: string[] | null;
             /** @enum {string} */
             state: "starting" | "running" | "failed" | "blocked";
             sticky?: boolean;
@@ -242,6 +257,7 @@ export interface components {
             variables?: string[] | null;
             version: number;
             volume?: components["schemas"]["AppVolume"];
+            volume_folders?: string[] | null;
             worker?: boolean;
         };
         AppTask: {
@@ -273,12 +289,22 @@ export interface components {
             version: number;
         };
         AppVolume: {
+            actual_size?: number;
+            copied?: string;
+            copy_job?: string;
+            copy_overdue?: boolean;
+            daily_copy?: boolean;
             job?: string;
             last?: components["schemas"]["VolumeResult"];
+            last_copy_job?: components["schemas"]["VolumeResult"];
+            nearly_full?: boolean;
             path: string;
+            percent?: number;
+            previous_copy?: string;
             replaced?: string;
             reused?: boolean;
             size: number;
+            used?: number;
         };
         AssignedAddress: {
             address: string;
@@ -294,6 +320,7 @@ export interface components {
         Assignments: {
             backs?: components["schemas"]["Back"][] | null;
             certificates?: components["schemas"]["SiteCertificate"][] | null;
+            execs?: components["schemas"]["Exec"][] | null;
             fronts?: components["schemas"]["Front"][] | null;
             left?: boolean;
             nodes: string[] | null;
@@ -358,6 +385,7 @@ export interface components {
             dns: string;
             ending?: boolean;
             environment?: string;
+            folders?: components["schemas"]["VolumeFolders"];
             fronts: components["schemas"]["FrontPeer"][] | null;
             health?: string;
             health_origins?: string[] | null;
@@ -941,6 +969,15 @@ export interface components {
             remote?: string;
             vm?: string;
         };
+        Exec: {
+            command: string[] | null;
+            id: string;
+            place: string;
+        };
+        ExecRequest: {
+            command: string[];
+            replica?: string;
+        };
         Exemption: {
             actor: string;
             blocks?: string[];
@@ -1390,6 +1427,7 @@ export interface components {
             app: string;
             at_risk?: boolean;
             fault?: string;
+            folders?: string[] | null;
             id: string;
             path: string;
             replaced?: boolean;
@@ -1598,7 +1636,7 @@ export interface components {
             state: "waiting" | "sent" | "failed";
             subject?: string;
             /** @enum {string} */
-            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption";
+            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption" | "volume";
         };
         ListedNetwork: {
             actor: string;
@@ -2055,7 +2093,7 @@ export interface components {
             text?: string;
             to_owner?: boolean;
             /** @enum {string} */
-            type: "incident" | "incident_over" | "incident_fixed" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test" | "exemption_granted" | "exemption_ending" | "exemption_ended";
+            type: "incident" | "incident_over" | "incident_fixed" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test" | "exemption_granted" | "exemption_ending" | "exemption_ended" | "volume_full";
             vm?: string;
         };
         Offer: {
@@ -2222,6 +2260,7 @@ export interface components {
             used: components["schemas"]["Used"];
             version?: number;
             volume?: components["schemas"]["VolumeState"];
+            volume_use?: components["schemas"]["VolumeUse"];
         };
         Policies: {
             items: components["schemas"]["NamedPolicy"][];
@@ -3248,12 +3287,20 @@ export interface components {
         };
         Volume: {
             archive?: components["schemas"]["Image"];
+            copy?: string;
             create?: boolean;
             hold?: boolean;
             load?: string;
             path: string;
             save?: string;
             size: number;
+        };
+        VolumeFolders: {
+            paths: string[] | null;
+            volume: components["schemas"]["Volume"];
+        };
+        VolumeRestore: {
+            previous?: boolean;
         };
         VolumeResult: {
             at: string;
@@ -3268,6 +3315,11 @@ export interface components {
             exists?: boolean;
             fault?: string;
             job?: string;
+        };
+        VolumeUse: {
+            percent: number;
+            size: number;
+            used: number;
         };
         WatchOnly: {
             bypassed: string[];
@@ -3405,7 +3457,7 @@ export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
 export const listedMessageStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["state"]> = ["waiting", "sent", "failed"];
-export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption"];
+export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume"];
 export const listedRecipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["direction"]> = ["both", "in", "out"];
 export const listedRecipeKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
@@ -3427,7 +3479,7 @@ export const nodeExplanationVerdictValues: ReadonlyArray<FlattenedDeepRequired<c
 export const nodeProblemSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeProblem"]["severity"]> = ["critical", "warning"];
 export const notCutOffWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NotCutOff"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
 export const occurrenceCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
-export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "incident_fixed", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test", "exemption_granted", "exemption_ending", "exemption_ended"];
+export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "incident_fixed", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test", "exemption_granted", "exemption_ending", "exemption_ended", "volume_full"];
 export const policyRequestModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["PolicyRequest"]["mode"]> = ["tell", "propose", "act"];
 export const problemCauseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Problem"]["cause"]> = ["vm_not_found"];
 export const quotaTermsCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["counts"]> = ["out", "in", "both", "larger"];
@@ -3499,6 +3551,7 @@ export type AllowedMACs = components["schemas"]["AllowedMACs"];
 export type Answers = components["schemas"]["Answers"];
 export type AntiSpoofing = components["schemas"]["AntiSpoofing"];
 export type AppDomain = components["schemas"]["AppDomain"];
+export type AppExec = components["schemas"]["AppExec"];
 export type AppLine = components["schemas"]["AppLine"];
 export type AppLines = components["schemas"]["AppLines"];
 export type AppLink = components["schemas"]["AppLink"];
@@ -3591,6 +3644,8 @@ export type Event = components["schemas"]["Event"];
 export type Exception = components["schemas"]["Exception"];
 export type ExceptionList = components["schemas"]["ExceptionList"];
 export type ExceptionRequest = components["schemas"]["ExceptionRequest"];
+export type Exec = components["schemas"]["Exec"];
+export type ExecRequest = components["schemas"]["ExecRequest"];
 export type Exemption = components["schemas"]["Exemption"];
 export type ExemptionCause = components["schemas"]["ExemptionCause"];
 export type ExemptionChange = components["schemas"]["ExemptionChange"];
@@ -3868,9 +3923,12 @@ export type VmBilling = components["schemas"]["VmBilling"];
 export type VmQuotas = components["schemas"]["VmQuotas"];
 export type VmService = components["schemas"]["VmService"];
 export type Volume = components["schemas"]["Volume"];
+export type VolumeFolders = components["schemas"]["VolumeFolders"];
+export type VolumeRestore = components["schemas"]["VolumeRestore"];
 export type VolumeResult = components["schemas"]["VolumeResult"];
 export type VolumeSpec = components["schemas"]["VolumeSpec"];
 export type VolumeState = components["schemas"]["VolumeState"];
+export type VolumeUse = components["schemas"]["VolumeUse"];
 export type WatchOnly = components["schemas"]["WatchOnly"];
 export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];
