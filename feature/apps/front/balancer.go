@@ -63,11 +63,12 @@ type Balancer struct {
 	turn     uint64
 	requests uint64    // answered
 	noted    time.Time // when Note was called last
+	held     holdQueue
 }
 
 // New returns a balancer without backs.
 func New() *Balancer {
-	b := &Balancer{Changed: func() {}, Note: func(string) {}}
+	b := &Balancer{Changed: func() {}, Note: func(string) {}, held: holdQueue{retry: make(chan struct{})}}
 	b.transports.Store(newTransports(hostapi.DefaultTimeout, idleTimeout))
 	b.Handler = proxy(&retrier{b})
 	return b
@@ -116,6 +117,7 @@ func (b *Balancer) Set(backs []Back) {
 		}
 	}
 	b.backs = next
+	b.held.release()
 }
 
 // States returns the state of each back, and how many requests were answered.
@@ -186,7 +188,7 @@ func (b *Balancer) answered(k *back, ok bool) {
 	defer b.lock.Unlock()
 	k.failed = time.Now()
 	if ok {
-		k.failed = time.Time{}
+		k.failed, b.held.downSince = time.Time{}, time.Time{}
 		b.requests++
 	}
 }
@@ -205,7 +207,7 @@ func (b *Balancer) unreachable(k *back) {
 		reached := false
 		for begin := time.Now(); !reached && time.Since(begin) < avoidFor; {
 			time.Sleep(probeEvery)
-			c, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(context.Background(), "tcp", k.Address.String())
+			c, err := dialBack(context.Background(), &net.Dialer{}, k.Address.String())
 			if reached = err == nil; reached {
 				_ = c.Close()
 			}
@@ -213,6 +215,7 @@ func (b *Balancer) unreachable(k *back) {
 		b.lock.Lock()
 		defer b.lock.Unlock()
 		k.probed = false
+		b.held.release() // if the back is still down, a held request starts the next probe
 		if reached {
 			k.failed = time.Time{}
 			b.Changed()

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature/apps/front"
 )
@@ -25,10 +26,18 @@ type app struct {
 func newApp(t *testing.T, id string, h http.HandlerFunc) *app {
 	t.Helper()
 	a := &app{}
-	a.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	a.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a.got.Add(1)
 		h(w, r)
 	}))
+	_ = a.Listener.Close()
+	var plainTCP net.ListenConfig
+	plainTCP.SetMultipathTCP(false) // for dropPackets
+	var err error
+	if a.Listener, err = plainTCP.Listen(t.Context(), "tcp", "127.0.0.1:0"); err != nil {
+		t.Fatal(err)
+	}
+	a.Start()
 	t.Cleanup(a.Close)
 	a.Back = front.Back{ID: id, Address: netip.MustParseAddrPort(a.Listener.Addr().String())}
 	return a
@@ -103,6 +112,7 @@ func TestBacksGetEqualShares(t *testing.T) {
 		t.Errorf("with the first one drained and the third one removed, they got %d and %d", a, b)
 	}
 	b.Set([]front.Back{drained})
+	b.SetTimeout(time.Millisecond) // for which the request is held
 	if status, _ := send(t, "GET", s.URL, ""); status != http.StatusServiceUnavailable {
 		t.Error("without a back:", status)
 	}

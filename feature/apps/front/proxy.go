@@ -1,7 +1,6 @@
 package front
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,24 +13,20 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 const (
-	connectTimeout = time.Second
 	// ackTimeout is how long a back may leave packets unacknowledged. Without it, only the app's timeout would notice that a host went
-	// silent.
-	ackTimeout = 2 * time.Second
+	// silent. It allows for three retransmissions at a round trip of 400 ms, and for five keepalive probes.
+	ackTimeout = 10 * time.Second
 	// idleTimeout is how long an unused connection to a back is kept. A POST that crosses the app's close can't be repeated, so the front
 	// must close first. Common servers wait 2 seconds or more.
 	idleTimeout = time.Second
 	// noteEvery is the shortest time between two lines about timeouts in an app's log.
 	noteEvery = time.Second
-	// A request that has taken longer than retryFor is not sent to another back.
-	retryFor = 10 * time.Second
 	// smallBody is the size in bytes up to which the body of a request is read before a back is chosen. The transport's buffer is as large.
 	smallBody = 4 << 10
 )
@@ -44,7 +39,9 @@ type transports struct {
 }
 
 func newTransports(timeout, idle time.Duration) *transports {
-	return &transports{timeout: timeout, idle: idle, quick: transport(ackTimeout, timeout, idle), patient: transport(timeout, timeout, idle)}
+	return &transports{
+		timeout: timeout, idle: idle, quick: transport(ackTimeout, timeout, idle), patient: transport(max(ackTimeout, timeout), timeout, idle),
+	}
 }
 
 // idleTimeoutFor returns idleTimeout, or half of the time in the header Keep-Alive of an answer if that is shorter.
@@ -69,13 +66,14 @@ func (t *transports) of(r *http.Request) *http.Transport {
 }
 
 func transport(ackTimeout, answerTimeout, idle time.Duration) *http.Transport {
+	dialer := &net.Dialer{
+		// While a back works on an answer, it has nothing to acknowledge. Keepalive probes notice then that its host is gone. Linux
+		// sends them until TCP_USER_TIMEOUT has passed since the last packet.
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second},
+		Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())}),
+	}
 	return &http.Transport{
-		DialContext: (&net.Dialer{
-			Timeout: connectTimeout,
-			// While a back works on an answer, it has nothing to acknowledge. Keepalive probes notice then that its host is gone.
-			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 2},
-			Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())}),
-		}).DialContext,
+		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return dialBack(ctx, dialer, address) },
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: idle, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
 		DisableCompression: true, // answers are passed on as they are
 	}
@@ -90,6 +88,7 @@ func proxy(t http.RoundTripper) http.Handler {
 			if ip, _, err := net.SplitHostPort(p.In.RemoteAddr); err == nil {
 				p.Out.Header.Set("X-Real-Ip", ip) // many frameworks prefer it to X-Forwarded-For
 			}
+			preventReplay(p.Out.Header)
 			p.Out.URL.Scheme = "http"
 			p.Out.URL.RawQuery = p.In.URL.RawQuery // as it came: whether it is well-formed is the app's business
 		},
@@ -110,62 +109,6 @@ type buffers struct{ pool *sync.Pool }
 
 func (b buffers) Get() []byte  { return b.pool.Get().(*[32 << 10]byte)[:] } //nolint:forcetypeassert // nothing else is in the pool
 func (b buffers) Put(s []byte) { b.pool.Put((*[32 << 10]byte)(s)) }
-
-// retrier sends a request to one back after the other until one answers, as long as the request can't take effect twice.
-type retrier struct{ *Balancer }
-
-var errTimeout = errors.New("the app has not answered in time")
-
-func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
-	small, err := readSmall(r)
-	if err != nil {
-		return nil, err
-	}
-	begin, transports := time.Now(), t.transports.Load()
-	err = errNoBack
-	var tried []*back
-	body := &onceBody{ReadCloser: r.Body}
-	visitor := t.affinityOf(r)
-	for k := t.begin(tried, visitor.back); k != nil; k = t.begin(tried, visitor.back) {
-		tried = append(tried, k)
-		q, to := r.WithContext(r.Context()), *r.URL // the rest is shared, because the transport does not change it
-		q.URL, to.Host = &to, k.Address.String()
-		if small != nil {
-			q.Body = io.NopCloser(bytes.NewReader(small))
-		} else if r.Body != nil && r.Body != http.NoBody {
-			q.Body = body
-		}
-		var answer *http.Response
-		sent := time.Now()
-		if answer, err = transports.of(r).RoundTrip(q); err == nil {
-			t.answered(k, true)
-			if idle := idleTimeoutFor(answer); idle < transports.idle {
-				t.replaceTransports(transports, newTransports(transports.timeout, idle))
-			}
-			k.sent.Add(headerBytes(answer.Header))
-			visitor.remember(answer, k, r.TLS != nil)
-			answer.Body = t.follow(r.Context(), answer.Body, k)
-			return answer, nil
-		}
-		t.end(k)
-		if r.Context().Err() != nil { // the visitor has hung up
-			return nil, err
-		}
-		if time.Since(sent) >= transports.timeout && !unsent(err) && isTimeout(err) {
-			t.noteTimeout(r, k, transports.timeout)
-			return nil, errTimeout
-		}
-		if unsent(err) || errors.Is(err, syscall.ETIMEDOUT) {
-			t.unreachable(k) //nolint:contextcheck // it goes on after the request
-		} else {
-			t.answered(k, false)
-		}
-		if body.used.Load() || !repeatable(r.Method) && !unsent(err) || time.Since(begin) > retryFor {
-			return nil, err
-		}
-	}
-	return nil, err
-}
 
 func isTimeout(err error) bool {
 	e, ok := errors.AsType[net.Error](err)

@@ -65,6 +65,8 @@ func (b *Balancer) setUnready(k *back, unready bool) {
 	}
 	if k.unready = unready; !unready {
 		k.failed = time.Time{} // earlier failures were from before the app's start or restart
+		b.held.downSince = time.Time{}
+		b.held.release()
 	}
 	b.Changed()
 }

@@ -399,7 +399,7 @@ func TestSlowAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	if program, err := os.Readlink("/proc/" + string(app) + "/exe"); err == nil {
 		t.Errorf("the app of a paused machine still runs: %s", program)
 	}
-	if now := get(t, backNS, site); strings.HasPrefix(now, "hello") {
+	if now := getWithin(t, backNS, site, time.Second); strings.HasPrefix(now, "hello") { // real time: the front holds the request
 		t.Errorf("a paused machine answers %q", now)
 	}
 	if err := owner.Resume.Run(t.Context(), nil); err != nil {
@@ -439,7 +439,12 @@ func leave(t *testing.T, machines ...*machine) {
 // get returns the answer to a visitor in a namespace, or "".
 func get(t *testing.T, from nstest.NS, url string) string {
 	t.Helper()
-	c := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context,
+	return getWithin(t, from, url, wait.Patience)
+}
+
+func getWithin(t *testing.T, from nstest.NS, url string, limit time.Duration) string {
+	t.Helper()
+	c := &http.Client{Timeout: limit, Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context,
 		network, address string) (c net.Conn, err error) {
 		err = from.Do(func() error {
 			c, err = (&net.Dialer{FallbackDelay: -1}).DialContext(ctx, network, address)
