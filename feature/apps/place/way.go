@@ -18,7 +18,7 @@ import (
 const (
 	pingEvery = time.Second
 	pingWait  = 700 * time.Millisecond
-	maxMissed = 2                // pings
+	maxMissed = 5                // pings in a row; a line with 1 % loss misses two several times an hour
 	setupTime = 10 * time.Second // until the first handshake with a front
 	// maxHandshakeAge is how old the last handshake can be in a tunnel that works: handshakes are 2 minutes apart.
 	maxHandshakeAge = 200 * time.Second
