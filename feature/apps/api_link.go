@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -35,30 +36,51 @@ func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 			return httpapi.RefuseField("body.link", r.VM, "%s", err)
 		}
 	}
-	return nil
+	return checkWorkerLinks(v, a, b)
+}
+
+// linkTarget returns the link that a request asks for, without ports. old is the app's link with that host name, if it has one. A name
+// means a VM rather than a worker, unless old leads to that worker.
+func linkTarget(v *fsm.View, a *state.App, r apitypes.LinkRequest, old state.VMLink) (state.VMLink, error) {
+	vm, err := ownVM(v, a.Account, r.VM)
+	if errors.Is(err, errNotOwnVM) || old.Worker == r.VM {
+		return workerLink(v, a, r)
+	}
+	if err != nil {
+		return state.VMLink{}, err
+	}
+	l := state.VMLink{Name: r.HostName(), VM: vm.ID, Address: cmp.Or(r.Address, old.Address)}
+	if vm.State == fsm.VMGone && old.VM == vm.ID { // an absent VM has no addresses, but keeps its links
+		return l, nil
+	}
+	l.Address, err = addressIn(vm, l.Address)
+	return l, err
+}
+
+// targetOf identifies where a link leads, in words for people.
+func targetOf(l state.VMLink) string {
+	if l.Worker != "" {
+		return "the worker " + l.Worker
+	}
+	return fmt.Sprintf("%s at %s", l.VM, l.Address)
 }
 
 func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
-	vm, err := ownVM(v, a.Account, r.VM)
+	var old state.VMLink
+	i := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.Name == r.HostName() })
+	if i >= 0 {
+		old = a.Links[i]
+	}
+	l, err := linkTarget(v, a, r, old)
 	if err != nil {
 		return err
 	}
-	l := state.VMLink{Name: r.HostName(), VM: vm.ID}
-	i := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.Name == l.Name })
-	if i >= 0 {
-		r.Address = cmp.Or(r.Address, a.Links[i].Address)
-	}
-	if vm.State == fsm.VMGone && i >= 0 && a.Links[i].VM == vm.ID { // an absent VM has no addresses, but keeps its links
-		l.Address = r.Address
-	} else if l.Address, err = addressIn(vm, r.Address); err != nil {
-		return err
-	}
-	same := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.VM == l.VM && other.Address == l.Address })
+	same := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return targetOf(other) == targetOf(l) })
 	switch {
 	case !linkName.MatchString(l.Name) || l.Name == "localhost":
-		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", vm.ID, r.Port)
+		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", cmp.Or(l.VM, l.Worker), r.Port)
 	case i != same && i >= 0:
-		return fmt.Errorf("can't have the name %s, which leads to %s at %s; disconnect that first", l.Name, a.Links[i].VM, a.Links[i].Address)
+		return fmt.Errorf("can't have the name %s, which leads to %s; disconnect that first", l.Name, targetOf(old))
 	case i != same:
 		return fmt.Errorf("is connected as %s already; use that name", a.Links[same].Name)
 	case i < 0 && len(a.Links) == state.MaxLinks,
@@ -74,6 +96,8 @@ func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
 	return nil
 }
 
+var errNotOwnVM = errors.New("is not a VM of the app's account")
+
 // ownVM finds a VM among those of an account. What other accounts have changes neither the result nor the error.
 func ownVM(v *fsm.View, account, name string) (*fsm.VM, error) {
 	found := slices.Collect(v.VMsNamed(name))
@@ -88,7 +112,7 @@ func ownVM(v *fsm.View, account, name string) (*fsm.VM, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("is not a VM of the app's account (%s)", cmp.Or(account, "it has none"))
+		return nil, errNotOwnVM
 	case 1:
 		return found[0], nil
 	}
@@ -111,10 +135,16 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 	return chosen, fmt.Errorf("has the IPv4 addresses %v; choose one of them, as in VM@%s:PORT", all, all[0].Addr())
 }
 
-// linksOf returns the links of an app, with what the nodes of their VMs say.
+const outdatedHost = "a host of the app runs an earlier version of Palisade"
+
+// linksOf returns the links of an app, with what the nodes of their VMs say. p must have the linked workers, too.
 func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App) (all []apitypes.AppLink) {
 	v := f.View()
 	for _, l := range a.Links {
+		if l.Worker != "" {
+			all = append(all, workerLinkStatus(p, a, l))
+			continue
+		}
 		vm := state.LinkedVM(v, a, l)
 		if vm == nil {
 			continue
@@ -127,7 +157,7 @@ func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot
 		case vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating:
 			shown.Reason = "the VM is " + string(vm.State)
 		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
-			shown.Reason = "a host of the app runs an earlier version of Palisade"
+			shown.Reason = outdatedHost
 		default:
 			if shown.Reason = vmlink.Fault(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {
 				shown.State = "ready"

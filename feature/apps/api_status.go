@@ -35,7 +35,9 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 }
 
 func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
-	c := state.ReadApps(f.View(), in.Name)
+	v := f.View()
+	stored, _ := state.Apps.Get(v, in.Name)
+	c := state.ReadApps(v, append(stored.LinkedWorkers(), in.Name)...)
 	a := c.Apps[in.Name]
 	if a == nil || !mayUse(ctx, f, a.Account) {
 		return nil, apitypes.ErrNoApp(in.Name)

@@ -236,6 +236,7 @@ func (m *machine) tell() {
 	}
 	for _, f := range m.want.Fronts {
 		p := m.place(f.ID)
+		p.Workers = f.Workers
 		for _, b := range f.Backs {
 			p.Backs = append(p.Backs, hostapi.BackState{ID: b.ID, Up: true, Sent: m.sent})
 		}

@@ -24,7 +24,8 @@ import (
 type Way struct {
 	Device string // must begin with DevicePrefix
 	hostapi.Egress
-	Links []hostapi.LinkPeer
+	Links   []hostapi.LinkPeer
+	Workers []hostapi.WorkerRoute
 }
 
 // SetWays lets containers reach the internet, and nothing else, and makes this machine forward their packets. listen are the addresses of

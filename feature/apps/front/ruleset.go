@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
 const (
@@ -38,6 +40,11 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 	for _, w := range ways {
 		line("iifname %q %s daddr %s meta l4proto { tcp, udp } th dport 53 dnat %s to %s", w.Device, family(w.DNS), w.DNS,
 			family(w.Resolver), w.Resolver)
+		for _, r := range w.Workers {
+			for _, port := range r.Ports {
+				line("iifname %q ip daddr %s tcp dport %d dnat ip to %s", w.Device, r.Alias, port, r.Address)
+			}
+		}
 	}
 	line("}\nchain addresses { type nat hook postrouting priority 100; iifname %s masquerade; }", apps)
 
@@ -77,7 +84,10 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 	}
 	for _, w := range ways {
 		links(line, w)
+		workerRoutes(line, w)
 	}
+	// This connection was to a worker that has moved, or whose link has ended. Without a reset, the app would wait for minutes.
+	line("iifname %[1]s oifname %[1]s meta l4proto tcp ct status dnat reject with tcp reset", apps)
 	line("oifname %s ct state != { established, related } drop", apps)
 	for _, w := range ways {
 		line("iifname %q jump %s", w.Device, chain(w))
@@ -101,6 +111,27 @@ func links(line func(string, ...any), w Way) {
 		for _, port := range l.Ports {
 			line("%s ip daddr %s tcp dport %d accept", within, l.Address, port)
 			line("%s ip saddr %s tcp sport %d ct state established accept", within, l.Address, port)
+		}
+	}
+}
+
+// workerRoutes writes the rules for packets between an app's tunnel and those of its linked workers. The rules name both devices, so no
+// other app matches them, whatever addresses it uses. A worker can only answer.
+func workerRoutes(line func(string, ...any), w Way) {
+	if w.Blocked {
+		return
+	}
+	limit := func(match string, l hostapi.RouteLimit) {
+		line("%s limit rate over %d bytes/second burst %d bytes drop", match, max(l.Bits/8, 1), 64<<10)
+		line("%s limit rate over %d/second burst %d packets drop", match, l.Packets, max(l.Packets/5, 5))
+	}
+	for _, r := range w.Workers {
+		in := fmt.Sprintf("iifname %q oifname %q ip daddr %s ct status dnat ct direction original", w.Device, Device(r.Front), r.Address)
+		out := fmt.Sprintf("iifname %q oifname %q ip saddr %s ct status dnat ct direction reply", Device(r.Front), w.Device, r.Address)
+		limit(in, r.In)
+		limit(out, r.Out)
+		for _, port := range r.Ports {
+			line("%s tcp dport %d accept\n%s tcp sport %d accept", in, port, out, port)
 		}
 	}
 }

@@ -85,7 +85,7 @@ type Back struct {
 	// Folders is set if the volume has several folders.
 	Folders *VolumeFolders `json:"folders,omitempty"`
 
-	// Names are host names that the container resolves besides those of DNS: the VMs to which the app is linked.
+	// Names are host names that the container resolves besides those of DNS: the VMs and workers to which the app is linked.
 	Names map[string]netip.Addr `json:"names,omitempty"`
 
 	// Health says how the host finds out whether the app works: HealthAuto, HealthPort, or a path to request. Empty: HealthPort.
@@ -171,6 +171,7 @@ type Front struct {
 	Timeout   int            `json:"timeout,omitempty"` // as in Back
 	Worker    bool           `json:"worker,omitempty"`  // the app has no visitors and its backs no port; the front is only their way out
 	Links     []LinkPeer     `json:"links,omitempty"`
+	Workers   []WorkerRoute  `json:"workers,omitempty"`
 	// Cookie is the name of the cookie that keeps a visitor with one back. Empty: requests go to all backs in turn.
 	Cookie string `json:"cookie,omitempty"`
 	// Suspended is set while the app's account is blocked.
@@ -209,4 +210,20 @@ type LinkPeer struct {
 	Key     Key        `json:"key"`
 	Address netip.Addr `json:"address"` // in the tunnel, IPv4
 	Ports   []uint16   `json:"ports"`   // TCP ports at Address that the backs may reach
+}
+
+// WorkerRoute passes TCP connections from an app's tunnel into that of a linked worker, which ends on the same host.
+type WorkerRoute struct {
+	Alias   netip.Addr `json:"alias"` // at which the app reaches the worker, IPv4
+	Ports   []uint16   `json:"ports"`
+	Front   string     `json:"front"`   // id of the worker's front on this host
+	Address netip.Addr `json:"address"` // of the worker's replica in its own tunnel, IPv4
+	In      RouteLimit `json:"in"`      // to the worker
+	Out     RouteLimit `json:"out"`
+}
+
+// RouteLimit is how much may pass in a second. Both figures must be set.
+type RouteLimit struct {
+	Bits    uint64 `json:"bits"`
+	Packets uint64 `json:"packets"`
 }

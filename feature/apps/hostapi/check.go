@@ -35,6 +35,11 @@ func (f *Front) Check() error {
 			return errors.New("the assignment has a private connection without an address or a port")
 		}
 	}
+	for _, r := range f.Workers {
+		if !r.Alias.Is4() || !r.Address.Is4() || min(r.In.Bits, r.In.Packets, r.Out.Bits, r.Out.Packets) == 0 {
+			return errors.New("the assignment has a private connection to a worker without an address or a limit")
+		}
+	}
 	for _, b := range f.Backs {
 		if b.Port == 0 && !f.Worker || !reachable(b.Addresses) {
 			return fmt.Errorf("the assignment does not say where the app host %s is", b.ID)

@@ -23,7 +23,7 @@ const (
 // older than level 1 report no level.
 //
 //	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
-//	2: Folders of Back; Copy and a growing Size of Volume; Execs
+//	2: Folders of Back; Copy and a growing Size of Volume; Execs; Workers of Front
 const Level = 2
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
@@ -60,6 +60,8 @@ type Place struct {
 	Used Used   `json:"used"`
 	// Backs is what a front sees of its backs.
 	Backs []BackState `json:"backs,omitempty"`
+	// Workers are the routes that a front has in its kernel.
+	Workers []WorkerRoute `json:"workers,omitempty"`
 	// Domains are the host names that a front answers now.
 	Domains []DomainState `json:"domains,omitempty"`
 	// Sick is true for a running back that fails its health check now; Reason says how.

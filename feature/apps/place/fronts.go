@@ -86,6 +86,7 @@ func (f *fronts) places(after uint64) []hostapi.Place {
 			p.State, p.Reason, p.Domains, p.Log = o.state, o.reason, o.domains, o.lines.after(after)
 			p.Backs, p.Used.Requests = o.balancer.States()
 			if o.link != nil {
+				p.Workers = o.want.Workers // a tunnel is open only while its rules are set
 				o.count(&p)
 			}
 		}
@@ -141,7 +142,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	var ways []front.Way
 	var listen []string
 	for _, w := range want {
-		ways = append(ways, front.Way{Device: front.Device(w.ID), Egress: w.Egress, Links: w.Links})
+		ways = append(ways, front.Way{Device: front.Device(w.ID), Egress: w.Egress, Links: w.Links, Workers: w.Workers})
 		if w.Worker {
 			continue
 		}
@@ -240,7 +241,7 @@ func (f *fronts) states() map[string]string {
 		for _, b := range backs {
 			all[id] += fmt.Sprint(b.ID, b.Up, b.Drain, " ")
 		}
-		all[id] += fmt.Sprint(p.state, p.reason, p.domains)
+		all[id] += fmt.Sprint(p.state, p.reason, p.domains, p.want.Workers)
 	}
 	return all
 }

@@ -42,7 +42,7 @@ type AppRequest struct {
 	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a replica and its being killed; 30 by default"`
 
 	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one replica; true by default"`
-	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs that the app is to reach. Its other private connections stay"`
+	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs and workers that the app is to reach. Its other private connections stay"`
 	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of private connections to remove"`
 
 	Worker  bool      `json:"worker,omitempty" doc:"The app has no port and no visitors. Only for a new app"`
@@ -58,16 +58,21 @@ type AppRequest struct {
 	DailyCopy     *bool             `json:"daily_copy,omitempty" doc:"Copy the volume to the nodes every day. The app restarts for each copy"`
 }
 
-// LinkRequest adds a port of a VM to the links of an app.
+// LinkRequest adds a port of a VM or a worker to the links of an app.
 type LinkRequest struct {
-	VM      string     `json:"vm" maxLength:"255" doc:"Id or name of a VM of the app's account"`
+	VM      string     `json:"vm" maxLength:"255" doc:"Id or name of a VM of the app's account, or else the name of one of its workers. worker/NAME chooses a worker that has the name of a VM"`
 	Port    uint16     `json:"port" minimum:"1" doc:"TCP"`
 	Address netip.Addr `json:"address,omitzero" doc:"IPv4 address of the VM; needed if it has several"`
 	Name    string     `json:"name,omitempty" maxLength:"255" doc:"Host name at which the app reaches the VM; by default the value of vm"`
 }
 
-// HostName returns the name at which the app reaches the VM.
-func (r *LinkRequest) HostName() string { return strings.ToLower(cmp.Or(r.Name, r.VM)) }
+// WorkerPrefix marks LinkRequest.VM as the name of a worker.
+const WorkerPrefix = "worker/"
+
+// HostName returns the name at which the app reaches the VM or worker.
+func (r *LinkRequest) HostName() string {
+	return strings.ToLower(cmp.Or(r.Name, strings.TrimPrefix(r.VM, WorkerPrefix)))
+}
 
 // AppTransfer is the body of POST /v1/apps/{name}/transfer.
 type AppTransfer struct {

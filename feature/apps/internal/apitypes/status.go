@@ -41,7 +41,7 @@ type AppStatus struct {
 	Health  string       `json:"health" doc:"auto, port, or a path"`
 	Timeout int          `json:"timeout" doc:"Seconds that it may take to begin a response"`
 	Sticky  bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one replica"`
-	Links   []AppLink    `json:"links,omitempty" doc:"VMs that it reaches. Only in the response of GET /v1/apps/{name}"`
+	Links   []AppLink    `json:"links,omitempty" doc:"VMs and workers that it reaches. Only in the response of GET /v1/apps/{name}"`
 
 	Worker  bool            `json:"worker,omitempty" doc:"It has no port and no visitors"`
 	Command []string        `json:"command,omitempty" doc:"What it runs in place of the image's ENTRYPOINT and CMD"`
@@ -97,13 +97,14 @@ type AppDomain struct {
 	Record string `json:"record,omitempty" doc:"The DNS record that its owner must set, while it is not there"`
 }
 
-// AppLink is a VM that an app reaches.
+// AppLink is a VM or a worker that an app reaches.
 type AppLink struct {
 	Name    string       `json:"name" doc:"Host name in the app's containers"`
-	VM      string       `json:"vm"`
-	Address netip.Addr   `json:"address" doc:"Of the VM"`
+	VM      string       `json:"vm" doc:"Empty for a worker"`
+	Worker  string       `json:"worker,omitempty" doc:"Name of the app, if it leads to a worker"`
+	Address netip.Addr   `json:"address" doc:"Of the VM. For a worker, the address of the host name in the app's containers"`
 	Ports   []uint16     `json:"ports" nullable:"false"`
-	From    netip.Prefix `json:"from,omitzero" doc:"Where the app's connections come from, as the VM sees them. No other app has these addresses"`
+	From    netip.Prefix `json:"from,omitzero" doc:"Where the app's connections come from, as the VM or worker sees them. For a VM, no other app has these addresses"`
 	State   string       `json:"state" enum:"waiting,ready,blocked"`
 	Reason  string       `json:"reason,omitempty"`
 }

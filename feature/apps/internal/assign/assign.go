@@ -118,15 +118,28 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
 		return f
 	}
 	f.Links = linkPeers(c, a)
-	for _, b := range backs {
-		if b.Front || b.Key == (hostapi.Key{}) || c.Hosts[b.Host] == nil || a.Disowns(b) { // no packet goes to a host that was removed
-			continue
+	for _, l := range a.Links {
+		if route, ok := WorkerRoute(c, a, l, p.Host); ok {
+			f.Workers = append(f.Workers, route)
 		}
-		lacksData := b.Volume > 0 && b.ID != c.VolumeOf(a).Place
-		f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.Addresses(), Port: b.Port,
-			Drain: !b.Drain.IsZero() || b.Trial || b.Once || lacksData})
+	}
+	for _, b := range backs {
+		if isPeer(c, a, b) {
+			f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.Addresses(), Port: b.Port, Drain: drains(c, a, b)})
+		}
 	}
 	return f
+}
+
+// isPeer reports whether a place is a back in the tunnels of an app's fronts. No packet goes to a host that was removed.
+func isPeer(c *state.Catalog, a *state.App, p *state.Place) bool {
+	return !p.Front && p.Key != (hostapi.Key{}) && c.Hosts[p.Host] != nil && !a.Disowns(p)
+}
+
+// drains reports whether a back must get no new requests or connections.
+func drains(c *state.Catalog, a *state.App, p *state.Place) bool {
+	lacksData := p.Volume > 0 && p.ID != c.VolumeOf(a).Place
+	return !p.Drain.IsZero() || p.Trial || p.Once || lacksData
 }
 
 // healthOrigins returns the value of hostapi.Back.HealthOrigins for a copy: the customer's names, the fleet's name, the fronts' addresses.
@@ -148,7 +161,7 @@ func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []st
 // linkPeers returns the links of an app as its fronts see them.
 func linkPeers(c *state.Catalog, a *state.App) (peers []hostapi.LinkPeer) {
 	for _, l := range a.Links {
-		if key, known := c.LinkKeys[state.LinkID(a, l)]; known {
+		if key, known := c.LinkKeys[state.LinkID(a, l)]; known && l.Worker == "" {
 			peers = append(peers, hostapi.LinkPeer{Key: key, Address: a.Alias(l), Ports: l.Ports})
 		}
 	}

@@ -36,8 +36,8 @@ type appCmd struct {
 	Exec     execCmd     `cmd:"" help:"Run a command in a live replica, and print its output when it has ended. Ends with its exit code."`
 	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
-	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM of its account, privately."`
-	Unlink   unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM."`
+	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM or a worker of its account, privately."`
+	Unlink   unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM or a worker."`
 	Volume   volumeCmd   `cmd:"" help:"Copy, restore, save and load the volume of an app, and list the volumes that are kept."`
 	Usage    usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
 	Quota    quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`

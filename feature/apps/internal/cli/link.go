@@ -20,7 +20,7 @@ var linkForm = regexp.MustCompile(`^(?:([^=]+)=)?([^=@]+)(?:@([0-9.]+))?:([0-9]+
 // parseLinks reads arguments of the form [NAME=]VM[@ADDRESS]:PORT.
 func parseLinks(given ...string) (all []apitypes.LinkRequest, _ error) {
 	for _, text := range given {
-		wrong := fmt.Errorf("%q is not a port of a VM; write db1:5432, or db=db1@192.168.0.20:5432 with a host name and an address", text)
+		wrong := fmt.Errorf("%q is not a port of a VM or a worker; write db1:5432, or db=db1@192.168.0.20:5432 with a host name and an address", text)
 		parts := linkForm.FindStringSubmatch(text)
 		if parts == nil {
 			return nil, wrong
@@ -37,7 +37,7 @@ func parseLinks(given ...string) (all []apitypes.LinkRequest, _ error) {
 
 type linkCmd struct {
 	Name string        `arg:"" help:"App."`
-	Port string        `arg:"" name:"vm-port" help:"Such as db1:5432. In full: NAME=VM@ADDRESS:PORT, with the host name for the app and one of the VM's addresses."`
+	Port string        `arg:"" name:"vm-port" help:"A port of a VM or a worker, such as db1:5432. In full: NAME=VM@ADDRESS:PORT, with the host name for the app and one of the VM's addresses."`
 	Wait time.Duration `default:"1m" help:"How long to wait until the private connection works; 0 does not wait."`
 }
 
@@ -61,6 +61,8 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 		switch {
 		case l.State == "ready" && t.JSON():
 			return t.PrintJSON(l)
+		case l.State == "ready" && l.Worker != "":
+			return t.PrintText(fmt.Sprintf("%s reaches the worker %s at %s:%d.\n", c.Name, l.Worker, l.Name, asked[0].Port))
 		case l.State == "ready":
 			return t.PrintText(fmt.Sprintf("%s reaches %s:%d. The VM sees it come from %s.\n", c.Name, l.Name, asked[0].Port, l.From))
 		case l.State == "blocked" || time.Now().After(end):
@@ -85,8 +87,14 @@ func showLinks(t feature.Terminal, links []apitypes.AppLink) error {
 	}
 	var rows [][]string
 	for _, l := range links {
-		rows = append(rows, []string{l.Name, l.VM, l.Address.String(), strings.Trim(fmt.Sprint(l.Ports), "[]"),
-			l.From.String(), l.State, l.Reason})
+		target, from := l.VM, ""
+		if l.Worker != "" {
+			target = apitypes.WorkerPrefix + l.Worker
+		}
+		if l.From.IsValid() {
+			from = l.From.String()
+		}
+		rows = append(rows, []string{l.Name, target, l.Address.String(), strings.Trim(fmt.Sprint(l.Ports), "[]"), from, l.State, l.Reason})
 	}
 	if err := t.PrintText("\n"); err != nil {
 		return err

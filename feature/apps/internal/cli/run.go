@@ -37,7 +37,7 @@ type runCmd struct {
 	Listen      uint16        `help:"Port for visitors; chosen by the fleet by default."`
 	Env         []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
 	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
-	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM that the app may reach, as with app connect."`
+	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM or a worker that the app may reach, as with app connect."`
 	Worker      bool          `help:"The new app has no port and no visitors."`
 	NoCommand   bool          `help:"Run the image's own command again."`
 	Before      string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`

@@ -41,11 +41,14 @@ type plan struct {
 
 	maxCopyBytes int64           // see Placer
 	copying      map[string]bool // the hosts on which this plan starts a daily copy
+
+	clients map[string][]*state.App // see clientsByWorker
 }
 
 func (p *plan) run() {
 	p.copying = map[string]bool{}
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
+	p.clients = clientsByWorker(p.Catalog)
 	for _, id := range slices.Sorted(maps.Keys(p.OfApp)) {
 		if p.Apps[id] == nil && !p.stillEnding(id) {
 			p.remove(id, p.OfApp[id]...)

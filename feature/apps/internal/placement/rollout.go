@@ -14,10 +14,12 @@ import (
 // reconcile brings the fronts or the backs of an app closer to what is wanted.
 func (p *plan) reconcile(a *state.App, front bool) {
 	want := a.Backs
+	var needed []*state.Place
 	if front {
-		want = p.FrontsOf(a)
+		needed = p.followClients(a)
+		want = max(p.FrontsOf(a), len(needed))
 	}
-	good, old := p.sort(a, front, want)
+	good, old := p.sort(a, front, want, needed)
 	if !front {
 		p.noteCrashes(a, good)
 		p.markSickAlone(good)
@@ -52,8 +54,8 @@ func (p *plan) reconcile(a *state.App, front bool) {
 	}
 }
 
-// sort divides the fronts or backs of an app into at most want that stay, and those that are to be replaced.
-func (p *plan) sort(a *state.App, front bool, want int) (good, old []*state.Place) {
+// sort divides the fronts or backs of an app into at most want that stay, and those that are to be replaced. It prefers the needed ones.
+func (p *plan) sort(a *state.App, front bool, want int, needed []*state.Place) (good, old []*state.Place) {
 	for _, place := range p.OfApp[a.ID] {
 		if place.Front != front {
 			continue
@@ -74,7 +76,8 @@ func (p *plan) sort(a *state.App, front bool, want int) (good, old []*state.Plac
 		}
 	}
 	slices.SortFunc(good, func(x, y *state.Place) int {
-		return cmp.Or(-compareBool(p.Runs(x), p.Runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
+		byNeed := -compareBool(slices.Contains(needed, x), slices.Contains(needed, y))
+		return cmp.Or(byNeed, -compareBool(p.Runs(x), p.Runs(y)), x.Made.Compare(y.Made), cmp.Compare(x.ID, y.ID))
 	})
 	if len(good) > want {
 		good, old = good[:want], append(old, good[want:]...)

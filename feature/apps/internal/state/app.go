@@ -82,6 +82,9 @@ type App struct {
 
 // Level returns the hostapi.Level that the fronts or the backs of an app must have.
 func (a *App) Level(front bool) int {
+	if front && len(a.LinkedWorkers()) > 0 {
+		return 2
+	}
 	if len(a.Links) > 0 || a.Worker || !front && (len(a.Command) > 0 || a.Volume.Path != "") {
 		return 1
 	}

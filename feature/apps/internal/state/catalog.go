@@ -41,7 +41,9 @@ type Catalog struct {
 
 	LinkKeys   map[string]hostapi.Key // by LinkID
 	LinkedVMs  map[string]bool        // by id
-	EndedLinks map[string]bool        // has every link by LinkID; true if its VM was sold or deleted
+	EndedLinks map[string]bool        // has every link to a VM by LinkID; true if the VM was sold or deleted
+
+	blocks map[string][]*fsm.Block // the active ones, by account
 
 	Nodes     []string       // host:port that hosts can call
 	Pins      []hostapi.Hash // of the fleet's authorities, by which hosts recognize nodes

@@ -14,13 +14,18 @@ const (
 	FirstLinkAt  = 240 // in the app's network
 )
 
-// VMLink lets an app reach TCP ports of a VM of its account.
+// WorkerLinksFormat is the command format of the first release that knows links to workers.
+const WorkerLinksFormat = 15
+
+// VMLink lets an app reach TCP ports of a VM or a worker of its account.
 type VMLink struct {
 	Name    string     `json:"name"` // the host name in the app's containers
 	VM      string     `json:"vm"`
 	Address netip.Addr `json:"address"` // of the VM
 	Ports   []uint16   `json:"ports"`
 	Slot    int        `json:"slot"` // unique in the app; see App.Alias
+	// Worker is the name of an app, in place of VM and Address. Only with WorkerLinksFormat.
+	Worker string `json:"worker,omitempty"`
 }
 
 // LinkKey is the public key of a link's tunnel on the VM's node.
@@ -31,13 +36,50 @@ type LinkKey struct {
 // LinkID identifies a link in the whole fleet.
 func LinkID(a *App, l VMLink) string { return a.ID + "." + l.Name }
 
-// Alias returns the address at which the app's containers reach a linked VM.
+// Alias returns the address at which the app's containers reach a linked VM or worker.
 func (a *App) Alias(l VMLink) netip.Addr { return HostIn(a.Network, FirstLinkAt+l.Slot) }
 
 // LinkedVM returns the VM of a link, or nil unless it certainly belongs to the app's account.
 func LinkedVM(v *fsm.View, a *App, l VMLink) *fsm.VM {
-	if vm, known := v.VM(l.VM); known && a.Account != "" && vm.ConfirmedOwner() == a.Account {
+	if vm, known := v.VM(l.VM); known && l.Worker == "" && a.Account != "" && vm.ConfirmedOwner() == a.Account {
 		return vm
+	}
+	return nil
+}
+
+// LinkedWorkers returns the names of the workers to which an app is linked.
+func (a *App) LinkedWorkers() (names []string) {
+	for _, l := range a.Links {
+		if l.Worker != "" {
+			names = append(names, l.Worker)
+		}
+	}
+	return names
+}
+
+// LinkedWorker returns the worker of a link, or nil unless the app's account has a worker with that name now.
+func (c *Catalog) LinkedWorker(a *App, l VMLink) *App {
+	if worker := c.Apps[l.Worker]; worker != nil && worker.Worker && a.Account != "" && worker.Account == a.Account {
+		return worker
+	}
+	return nil
+}
+
+// WorkerPolicy returns what the blocks on an app's account let pass its link to a worker.
+func (c *Catalog) WorkerPolicy(a *App, l VMLink) LinkPolicy {
+	policy := NewLinkPolicy(l.Ports)
+	for _, b := range c.blocks[a.Account] {
+		policy.Apply(b)
+	}
+	return policy
+}
+
+// FrontOn returns an app's front on a host, or nil.
+func (c *Catalog) FrontOn(a *App, host string) *Place {
+	for _, p := range c.OfApp[a.ID] {
+		if p.Front && p.Host == host && !a.Disowns(p) {
+			return p
+		}
 	}
 	return nil
 }
@@ -50,6 +92,9 @@ func (c *Catalog) readLinks(v *fsm.View) {
 	}
 	for _, a := range c.AppsWithTunnels() {
 		for _, l := range a.Links {
+			if l.Worker != "" { // it waits for a worker that was stopped, which may come back with its volume
+				continue
+			}
 			vm, known := v.VM(l.VM)
 			c.LinkedVMs[l.VM], c.EndedLinks[LinkID(a, l)] = true, !known || a.Account == "" || vm.Owner != a.Account
 		}

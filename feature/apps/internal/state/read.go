@@ -81,7 +81,7 @@ func newCatalog(v *fsm.View) *Catalog {
 	c := &Catalog{
 		Hosts: map[string]*Host{}, Apps: map[string]*App{}, Ended: map[string]*App{}, OfAccount: map[string][]*App{},
 		Places: map[string]*Place{}, OnHost: map[string][]*Place{}, OfApp: map[string][]*Place{}, Holder: map[hostapi.Key]string{},
-		Stopped: map[string]*fsm.Block{}, Silenced: map[string]*fsm.Block{},
+		Stopped: map[string]*fsm.Block{}, Silenced: map[string]*fsm.Block{}, blocks: map[string][]*fsm.Block{},
 		Releases: map[string]*Release{}, Versions: map[string][]*Release{},
 		Domains: map[string]*Domain{}, DomainsOf: map[string][]*Domain{}, Certificates: map[string]*Certificate{},
 		Tasks: map[string][]*AppTask{}, TaskPlaces: map[string][]*Place{},
@@ -169,13 +169,13 @@ func (c *Catalog) addCertificates(stored iter.Seq[*fsm.Object]) {
 	}
 }
 
-// readBlocks finds out what the blocks on an account mean for its apps. Only blocks that cut off matter. The others apply to addresses of
-// VMs, which apps do not have.
+// readBlocks finds out what the blocks on an account mean for its apps. Blocks that do not cut off apply only to their links.
 func (c *Catalog) readBlocks(v *fsm.View, account string) {
 	if account == "" || v.WatchOnly() {
 		return
 	}
-	for b := range v.ActiveOn(fsm.Target{Account: account}) {
+	c.blocks[account] = slices.Collect(v.ActiveOn(fsm.Target{Account: account}))
+	for _, b := range c.blocks[account] {
 		switch {
 		case !b.Kind.CutsOff():
 		case b.Direction == fsm.Out:

@@ -26,7 +26,7 @@ type linkEnd struct {
 
 	lock    sync.Mutex
 	view    *fsm.View // the state from which allowed was computed
-	allowed vmport.Policy
+	allowed state.LinkPolicy
 	until   time.Time
 }
 
@@ -53,7 +53,7 @@ func (e *linkEnd) policy() vmport.Policy {
 		e.view = v
 		e.allowed, e.until = Policy(v, e.spec.app, e.spec.link, e.node.Now())
 	}
-	return e.allowed
+	return vmport.Policy(e.allowed)
 }
 
 // call makes the fronts the peers of the tunnel. It returns an error unless each of them has answered lately.

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // The VMs that an app reaches privately, each with a button that ends the link.
+  // The VMs and workers that an app reaches privately, each with a button that ends the link.
   import Ask from '../../components/Ask.svelte';
   import Do from '../../components/Do.svelte';
   import Icon from '../../components/Icon.svelte';
@@ -26,7 +26,7 @@
     <tbody>{#each app.links ?? [] as l (l.name)}
       <tr>
         <td data-label={texts.linkName}><strong><Name text={l.name} /></strong></td>
-        <td data-label={texts.vm}><span><a href={href('vms', l.vm)}><Name text={l.vm} /></a> <span class="small muted"><Unbroken text={l.address} /></span></span></td>
+        <td data-label={texts.vm}><span>{#if l.worker}<a href={href('apps', l.worker)}><Name text={l.worker} /></a>{:else}<a href={href('vms', l.vm)}><Name text={l.vm} /></a> <span class="small muted"><Unbroken text={l.address} /></span>{/if}</span></td>
         <td data-label={texts.ports} class="num">{l.ports.join(', ')}</td>
         <td data-label={texts.comesFrom} class="num"><Unbroken text={l.from ?? '–'} /></td>
         <td data-label={texts.state}><span><span class="badge {look(l.state)}">{texts.linkStates[l.state]}</span>{#if l.reason}<br /><span class="small"><Said text={l.reason} max={300} /></span>{/if}</span></td>

@@ -54,8 +54,8 @@ export const en = {
   previousCopy: 'Take the previous copy:',
   deleteVolume: 'Delete the volume now', replaced: 'The replaced volume may have newer data. To get it:', ownHost: 'your own', ownHosts: 'Only your own',
   restart: 'Restart', restartAsk: 'New replicas replace the current ones, as in an update. What they have written outside a volume is lost.',
-  links: 'Private connections to VMs', linkName: 'Host name', vm: 'VM', ports: 'Ports', comesFrom: 'Source address', linkStates: { ready: 'connected', waiting: 'pending', blocked: 'blocked' } as Record<string, string>,
-  unlink: 'Disconnect', unlinkTitle: (n: string) => `Disconnect ${n}?`, unlinkAsk: 'The app does not reach this VM any more, and its connections to it end.',
+  links: 'Private connections', linkName: 'Host name', vm: 'VM or worker', ports: 'Ports', comesFrom: 'Source address', linkStates: { ready: 'connected', waiting: 'pending', blocked: 'blocked' } as Record<string, string>,
+  unlink: 'Disconnect', unlinkTitle: (n: string) => `Disconnect ${n}?`, unlinkAsk: 'The app does not reach this VM or worker any more, and its connections to it end.',
   tasks: 'Tasks', asked: 'Requested', result: 'Result', exitCode: (code: number) => `exit code ${code}`, notEnded: 'in progress',
 
   domains: 'Domains', domainStates: { ready: 'active', waiting: 'pending' } as Record<string, string>, addDomain: 'Add a domain', domainName: 'Domain',

@@ -1,0 +1,42 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"syscall"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// LinkPolicy is what may pass a link.
+type LinkPolicy struct {
+	Ports   []uint16
+	In, Out fsm.Rate // to and from the VM or worker
+}
+
+// NewLinkPolicy returns the policy of a link without blocks.
+func NewLinkPolicy(ports []uint16) LinkPolicy {
+	limit := fsm.Rate{Bits: 100_000_000, Packets: 20_000} // the agent of a VM's node handles every packet
+	return LinkPolicy{Ports: slices.Clone(ports), In: limit, Out: limit}
+}
+
+// Apply restricts the policy by a block on the link's target.
+func (p *LinkPolicy) Apply(b *fsm.Block) {
+	switch {
+	case b.Kind.CutsOff(): // TCP needs both directions
+		p.Ports = nil
+	case b.PublicOnly: // a link is private traffic
+	case b.Kind == fsm.Ports && b.Direction != fsm.Out:
+		p.Ports = slices.DeleteFunc(p.Ports, func(port uint16) bool {
+			return slices.ContainsFunc(b.Ports, func(r fsm.PortRange) bool {
+				return r.Protocol == syscall.IPPROTO_TCP && (r.Last == 0 || r.First <= port && port <= r.Last)
+			})
+		})
+	case b.Kind == fsm.Limit:
+		for spared, r := range map[fsm.Direction]*fsm.Rate{fsm.Out: &p.In, fsm.In: &p.Out} {
+			if b.Direction != spared {
+				r.Bits, r.Packets = min(r.Bits, cmp.Or(b.Rate.Bits, r.Bits)), min(r.Packets, cmp.Or(b.Rate.Packets, r.Packets))
+			}
+		}
+	}
+}
