@@ -293,7 +293,8 @@ func mayImport() map[string][]string {
 		"feature/apps/internal/logstore": {"feature/apps/hostapi", "feature/apps/internal/state", "fsm", "internal/filestore"},
 		"feature/apps/internal/cli": {"feature", "feature/apps/host", "feature/apps/hostapi", "feature/apps/internal/apitypes",
 			"feature/apps/internal/execstream", "feature/apps/internal/tarball",
-			"feature/apps/internal/state", "httpapi/wire", "internal/loop", "internal/text", "internal/when"},
+			"feature/apps/internal/registry", "feature/apps/internal/state", "httpapi/wire", "internal/loop", "internal/text", "internal/when"},
+		"feature/apps/internal/registry": {"internal/text"},
 		"feature/apps/internal/live": {"feature", "feature/apps/hostapi", "feature/apps/internal/state", "fsm", "internal/fanout",
 			"internal/nodereport"},
 		"feature/apps/internal/assign": {"feature/apps/hostapi", "feature/apps/internal/state", "fsm"},
@@ -366,7 +367,7 @@ func adapts() map[string][]string {
 		"github.com/linxGnu/gosmpp":      {"feature/notify/gateway/sms", "feature/notify/gateway/smsctest"},
 		"github.com/osrg/gobgp":          {"feature/upstream/speaker"},
 
-		"github.com/google/go-containerregistry": {"feature/apps/image"},
+		"github.com/google/go-containerregistry": {"feature/apps/image", "feature/apps/internal/registry"},
 		"github.com/miekg/dns":                   {"feature/apps/domain", "feature/move", "internal/dnsupdate"},
 		"golang.org/x/crypto/acme":               {"feature/apps/domain"},
 		"github.com/moby/profiles":               {"feature/apps/container"},

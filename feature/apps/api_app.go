@@ -84,13 +84,31 @@ type putAppOutput struct {
 }
 
 func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) (*putAppOutput, error) {
+	a, err := s.requestedApp(ctx, f, in, in.Body.Image != "")
+	if err != nil {
+		return nil, err
+	}
+	skipped, err := s.changeCommand(ctx, a, &in.Body)
+	if err != nil {
+		return nil, err
+	}
+	out, err := s.storeApp(ctx, f, in.WriteInput, a)
+	if err == nil {
+		out.Body.SkippedEntrypoint = skipped
+	}
+	return out, err
+}
+
+// requestedApp returns an app as a request would leave it, except for its command, which depends on the image. withImage is true if the
+// request has an image, or will have one.
+func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppInput, withImage bool) (*state.App, error) {
 	v, a, err := readApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	b, known := &in.Body, a != nil
 	if customer := f.Customer(ctx); customer != "" {
-		if err := s.admitChange(v, customer, in.Name, a, b); err != nil {
+		if err := s.admitChange(v, customer, in, a, withImage); err != nil {
 			return nil, err
 		}
 	}
@@ -98,13 +116,13 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 		return nil, err
 	}
 	switch {
-	case !known && b.Image == "":
+	case !known && !withImage:
 		return nil, errNeedsImage(in.Name)
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
 		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
 		a.OwnHosts = ownHostsByDefault(v, b)
-	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || b.Image != ""):
+	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || withImage):
 		return nil, otherAccount(a)
 	}
 	if err := s.checkUpgrade(ctx, f, b); err != nil {
@@ -131,15 +149,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 			return nil, err
 		}
 	}
-	skipped, err := s.changeCommand(ctx, a, b)
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.storeApp(ctx, f, in.WriteInput, a)
-	if err == nil {
-		out.Body.SkippedEntrypoint = skipped
-	}
-	return out, err
+	return a, changeImageSource(v, a, b)
 }
 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
@@ -194,14 +204,22 @@ func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *sta
 	return v, &a, nil
 }
 
+// checkFields refuses an app with an invalid setting.
+func checkFields(a *state.App) error {
+	switch field, why := a.Fault(a.ID); {
+	case why == "":
+		return nil
+	case field == "name":
+		return httpapi.RefuseField("path.name", nil, "%s", why)
+	default:
+		return httpapi.RefuseField("body."+field, nil, "%s", why)
+	}
+}
+
 // storeApp checks an app, and writes it unless it has changed since it was read.
 func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *state.App) (*putAppOutput, error) {
-	if field, why := a.Fault(a.ID); why != "" {
-		location := "body." + field
-		if field == "name" {
-			location = "path.name"
-		}
-		return nil, httpapi.RefuseField(location, nil, "%s", why)
+	if err := checkFields(a); err != nil {
+		return nil, err
 	}
 	var res fsm.Result
 	var err error

@@ -77,7 +77,7 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 
 func versionsOf(releases []*state.Release) (all []AppVersion) {
 	for _, r := range releases {
-		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, Since: r.At})
+		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, ImageSource: r.ImageSource, Since: r.At})
 	}
 	return all
 }

@@ -87,6 +87,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 		Args: a.Args, VolumeFolders: a.Folders,
 	}
+	out.ImageSource = a.ImageSource
 	serves, failed := false, ""
 	for _, place := range p.OfApp[a.ID] {
 		if a.Disowns(place) {

@@ -46,7 +46,8 @@ func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, e
 }
 
 // admitChange refuses what a customer may not ask for, and sets the customer's account in the request. a is nil for a new app.
-func (s *service) admitChange(v *fsm.View, account, name string, a *state.App, b *AppRequest) error {
+func (s *service) admitChange(v *fsm.View, account string, in *putAppInput, a *state.App, withImage bool) error {
+	name, b := in.Name, &in.Body
 	c := state.ReadApps(v, name)
 	taken := a != nil && a.Account != account
 	if a == nil {
@@ -61,7 +62,7 @@ func (s *service) admitChange(v *fsm.View, account, name string, a *state.App, b
 	case b.Image != "" && !hasImage(state.ReadAccount(v, account), account, b.Image) &&
 		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u state.Upload) bool { return u.Digest == b.Image }):
 		return errNotStored(b.Image)
-	case taken && b.Image == "":
+	case taken && !withImage:
 		return errNeedsImage(name)
 	case taken: // names are a part of host names, so all accounts share them
 		return httpapi.Refuse(wire.CodeConflict, "the name %s is taken; give the app another one", httpapi.Echo(name))

@@ -95,7 +95,8 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: anns}, 422) +
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Listen: 9000}, 403) +
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Account: new("")}, 403)
-	told = strings.Replace(told, "name shop", "", 1) + b.as("bob", "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409) +
+	told += b.as("bob", "POST", "/v1/apps/shop/check", AppRequest{UnsetVariables: []string{"X"}}, 409)
+	told = strings.Replace(told, "name shop", "", 2) + b.as("bob", "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409) +
 		b.as("bob", "GET", "/v1/apps", nil, 200) + b.as("bob", "GET", "/v1/app-usage", nil, 200) +
 		b.as("bob", "GET", "/v1/app-usage?account=ann", nil, 403) + b.as("bob", "GET", "/v1/app-quota?account=ann", nil, 403)
 	if strings.Contains(told, "shop") || strings.Contains(told, "ann") || b.View().Index() != before {

@@ -55,6 +55,9 @@ func (s *service) customerRoutes() []httpapi.Route {
 	}
 	put := op(http.MethodPut, "/v1/apps/{name}", "put-app", "Run an app on machines that others own, or change it", operator,
 		wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+	check := op(http.MethodPost, "/v1/apps/{name}/check", "check-app",
+		"Check the settings of an app before its image is uploaded, and change nothing", operator, wire.CodeConflict, wire.CodeUpgrade)
+	check.Secret, check.NoSideEffects = true, true
 	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
 		wire.CodeConflict)
 	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
@@ -68,6 +71,7 @@ func (s *service) customerRoutes() []httpapi.Route {
 		httpapi.Handle(get("/v1/apps", "list-apps", "List apps that run on machines that others own", viewer), s.listApps),
 		httpapi.Handle(get("/v1/apps/{name}", "show-app", "Show an app and where it runs", viewer, wire.CodeNotFound), s.showApp),
 		handleChange(put, s.putApp),
+		handleChange(check, s.checkApp),
 		handleChange(op(http.MethodDelete, "/v1/apps/{name}", "stop-app", "End an app, and keep its volume for 7 days", operator,
 			wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.stopApp),
 		httpapi.Handle(get(apitypes.KeptPath, "list-kept-volumes", "List the volumes of stopped apps and of hosts that were lost", viewer),

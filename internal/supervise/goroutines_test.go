@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	// These packages run on app hosts or in tests.
-	outsideAgent = regexp.MustCompile(`/apps/(host|place|front|container)/|test/|_test\.go$`)
+	// These packages run on app hosts, in the command-line program or in tests.
+	outsideAgent = regexp.MustCompile(`/apps/(host|place|front|container|internal/cli)/|test/|_test\.go$`)
 	// The goroutines of these files have no context, and only make system calls or drain a channel.
 	trivial = regexp.MustCompile(`/(sense/count/socket|health/disk|apps/tunnel/userspace)\.go$`)
 )

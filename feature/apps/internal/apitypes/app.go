@@ -21,9 +21,18 @@ type StoredImage struct {
 	Volumes []string `json:"volumes,omitempty" doc:"Folders that the image declares with VOLUME"`
 }
 
+// ImageRequirements is the answer of POST /v1/apps/{name}/check.
+type ImageRequirements struct {
+	Arch          string `json:"arch" doc:"Processor type of the hosts, such as amd64"`
+	MaxImageBytes int64  `json:"max_image_bytes"`
+	Port          bool   `json:"port" doc:"The image must say at which port the app listens, because the settings do not"`
+	RecordsSource bool   `json:"records_source" doc:"PUT /v1/apps/{name} takes image_source; false until the upgrade is final"`
+}
+
 // AppRequest is the body of PUT /v1/apps/{name}. A field that is left out keeps its value; in a new app it gets its default.
 type AppRequest struct {
 	Image       string            `json:"image,omitempty" doc:"Digest of an image that was uploaded"`
+	ImageSource string            `json:"image_source,omitempty" maxLength:"800" pattern:"^[!-~]+@sha256:[0-9a-f]{64}$" doc:"REFERENCE@DIGEST from which the client has pulled image. It is only recorded"`
 	Account     *string           `json:"account,omitempty" doc:"A block on this account stops the app. Another account than the app has is refused: see POST /v1/apps/{name}/transfer"`
 	Fronts      int               `json:"fronts,omitempty" doc:"Number of entry hosts through which visitors reach it; 1 by default"`
 	Backs       int               `json:"backs,omitempty" doc:"How many replicas run; 1 by default"`

@@ -36,6 +36,8 @@ type AppStatus struct {
 	Places    []AppPlace           `json:"places" nullable:"false"`
 	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the response of GET /v1/apps/{name}"`
 
+	ImageSource string `json:"image_source,omitempty" doc:"Reference and digest of the image in its registry, as the client has reported"`
+
 	Serving []int        `json:"serving" nullable:"false" doc:"The versions that have proven to work and get visitors now, as the entry hosts report"`
 	Earlier []AppVersion `json:"earlier_versions,omitempty" doc:"Versions to which it can be rolled back, the newest first"`
 	Health  string       `json:"health" doc:"auto, port, or a path"`
@@ -58,9 +60,10 @@ type AppStatus struct {
 
 // AppVersion is a version of an app that has worked.
 type AppVersion struct {
-	Version int       `json:"version"`
-	Image   string    `json:"image"`
-	Since   time.Time `json:"since,omitzero"`
+	Version     int       `json:"version"`
+	Image       string    `json:"image"`
+	ImageSource string    `json:"image_source,omitempty"`
+	Since       time.Time `json:"since,omitzero"`
 }
 
 // VersionList returns the numbers of versions for people, as in "8, 7, 5".

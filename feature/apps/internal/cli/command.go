@@ -87,6 +87,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
+			{"pulled from", a.ImageSource},
 			{"version", strconv.Itoa(a.Version)}, {"port", strconv.Itoa(int(a.Port))}, {"each replica",
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", apitypes.VersionList(a.Earlier)},

@@ -9,7 +9,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,10 +24,10 @@ import (
 )
 
 type runCmd struct {
-	Image       string        `arg:"" help:"An archive that \"docker save shop > shop.tar\" has made, or the name of the app to change."`
-	Next        string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the archive with its new version."`
+	Image       string        `arg:"" help:"An image in a registry, such as wordpress:6; an archive that \"docker save shop > shop.tar\" has made; or the name of the app to change."`
+	Next        string        `arg:"" optional:"" name:"new-image" help:"After the name of an app: the image or archive with its new version."`
 	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD; see --keep-entrypoint."`
-	Name        string        `help:"Name of the app; by default that of the file."`
+	Name        string        `help:"Name of the app; by default that of the image or file."`
 	Tag         string        `help:"The image to take, if the archive has several."`
 	Fronts      int           `help:"Number of entry hosts through which visitors reach it; 1 by default."`
 	Backs       int           `help:"How many replicas run; 1 by default."`
@@ -114,37 +113,33 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	if body.Link, err = parseLinks(c.Link...); err != nil {
 		return err
 	}
-	name, archive := c.Name, c.Image
-	switch {
-	case c.Next != "" && (name != "" || !state.AppName.MatchString(c.Image)):
-		return errors.New("give the name of one app and one archive, such as: palisade app update shop shop.tar")
-	case c.Next != "":
-		name, archive = c.Image, c.Next
-	case state.AppName.MatchString(c.Image) && !isFile(c.Image):
-		name, archive = c.Image, ""
-	case name == "":
-		name = nameOf(c.Image)
+	target, err := c.target()
+	if err != nil {
+		return err
 	}
+	name := target.name
 	var old apitypes.AppStatus
 	err = t.Get(ctx, appPath(name), nil, &old)
 	problem, refused := errors.AsType[*wire.Problem](err)
 	switch missing := refused && problem.Code == wire.CodeNotFound; {
 	case missing && !mayCreate:
 		return fmt.Errorf(`%w; "palisade app ls" lists the apps, and "palisade app run" creates one`, err)
+	case missing && target.image == nil:
+		return fmt.Errorf("%w; a new one needs an image: an archive, or a name with a tag, such as %s:latest", err, name)
 	case missing:
 		body.Environment, body.SetVariables = body.SetVariables, nil
 	case err != nil:
 		return err
-	case archive != "" && mayCreate && (c.Account == "" || c.Account == old.Account):
+	case target.image != nil && mayCreate && (c.Account == "" || c.Account == old.Account):
 		t.Note("This is a new version of the app %s of %s.\n", name, cmp.Or(old.Account, "no account"))
 	}
 	var volumes []string
-	if archive != "" {
-		image, err := c.upload(ctx, t, archive)
+	if target.image != nil {
+		image, err := c.upload(ctx, t, target, &body)
 		if err != nil {
 			return err
 		}
-		body.Image, volumes = image.Digest, image.Volumes
+		volumes = image.Volumes
 	}
 	var status apitypes.AppStatus
 	if err := t.Put(ctx, appPath(name), body, &status); err != nil {
@@ -157,6 +152,34 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 	warnOfVolumes(t, volumes, foldersOf(&status))
 	return await(ctx, t, &status, c.Wait)
 }
+
+// runTarget is the app that a command is about.
+type runTarget struct {
+	name  string
+	image *imageSource // nil if the app keeps its image
+}
+
+func (c *runCmd) target() (runTarget, error) {
+	name, typed := c.Name, c.Image
+	switch {
+	case c.Next != "" && (name != "" || !state.AppName.MatchString(c.Image)):
+		return runTarget{}, errors.New("give the name of one app and one image, such as: palisade app update shop shop.tar")
+	case c.Next != "":
+		name, typed = c.Image, c.Next
+	case state.AppName.MatchString(c.Image) && !isFile(c.Image):
+		return runTarget{name: c.Image}, nil
+	}
+	image, err := findImage(typed)
+	if err != nil {
+		return runTarget{}, err
+	}
+	if image.file == "" && c.Tag != "" {
+		return runTarget{}, errors.New("--tag chooses an image in an archive; leave it out for an image from a registry")
+	}
+	return runTarget{name: cmp.Or(name, image.appName()), image: &image}, nil
+}
+
+const tarMagic, tarMagicAt = "ustar", 257
 
 func isFile(name string) bool {
 	info, err := os.Stat(name)
@@ -173,10 +196,10 @@ func isArchive(name string) bool {
 		return false
 	}
 	defer f.Close()
-	const gzip, zstd, tar, tarAt = "\x1f\x8b", "\x28\xb5\x2f\xfd", "ustar", 257
-	start := make([]byte, tarAt+len(tar))
+	const gzip, zstd = "\x1f\x8b", "\x28\xb5\x2f\xfd"
+	start := make([]byte, tarMagicAt+len(tarMagic))
 	_, _ = io.ReadFull(f, start) // a shorter file leaves zeros
-	return bytes.HasPrefix(start, []byte(gzip)) || bytes.HasPrefix(start, []byte(zstd)) || string(start[tarAt:]) == tar
+	return bytes.HasPrefix(start, []byte(gzip)) || bytes.HasPrefix(start, []byte(zstd)) || string(start[tarMagicAt:]) == tarMagic
 }
 
 // nameOf makes the name of an app from that of a file: "Shop_1.tar.gz" is "shop-1".
@@ -203,15 +226,6 @@ func variables(given []string) (map[string]string, error) {
 		return nil, errors.New("--env " + why)
 	}
 	return all, nil
-}
-
-func (c *runCmd) upload(ctx context.Context, t feature.Terminal, archive string) (stored apitypes.StoredImage, err error) {
-	f, err := os.Open(archive)
-	if err != nil {
-		return stored, err
-	}
-	defer f.Close()
-	return stored, t.Upload(ctx, "/v1/app-images?name="+url.QueryEscape(c.Tag), f, &stored)
 }
 
 type scaleCmd struct {

@@ -70,6 +70,8 @@ type App struct {
 	// name, and from its time with another account. The ids of its places begin with it, see PlacePrefix.
 	Tenure string `json:"tenure,omitempty"`
 
+	ImageSource string `json:"image_source,omitempty"` // REFERENCE@DIGEST in a registry, for people. Only with ImageSourceFormat
+
 	Restarts int       `json:"restarts,omitempty"` // how often people have asked for new containers
 	Reuses   string    `json:"reuses,omitempty"`   // the place of the KeptVolume with which the app begins
 	Ended    time.Time `json:"ended,omitzero"`     // only in objects of EndedApps
@@ -90,6 +92,9 @@ func (a *App) Level(front bool) int {
 	}
 	return 0
 }
+
+// ImageSourceFormat is the command format of the first release that knows App.ImageSource.
+const ImageSourceFormat = 15
 
 // TunnelPort returns the UDP port of the app's tunnels on its fronts.
 func (a *App) TunnelPort() uint16 { return uint16(firstTunnelPort + a.Number) }

@@ -1,0 +1,56 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+)
+
+type checkAppInput struct {
+	Name string `path:"name" maxLength:"255"`
+	Body AppRequest
+}
+
+// checkApp refuses what putApp would refuse with any image. It has its own route, because an older node could ignore a parameter such as
+// dry_run, and change the app.
+func (s *service) checkApp(ctx context.Context, f httpapi.Fleet, in *checkAppInput) (*feature.Output[apitypes.ImageRequirements], error) {
+	a, err := s.requestedApp(ctx, f, &putAppInput{Name: in.Name, Body: in.Body}, true)
+	if err != nil {
+		return nil, err
+	}
+	needs := apitypes.ImageRequirements{
+		Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker,
+		RecordsSource: requireFormat(f.View(), state.ImageSourceFormat) == nil,
+	}
+	a.Image, a.Port = hostapi.Image{}, cmp.Or(a.Port, 80) // the best case: an image that has a port and takes no room
+	a.Command = *cmp.Or(in.Body.Command, &in.Body.Args)
+	if err := checkFields(a); err != nil {
+		return nil, err
+	}
+	if f.Customer(ctx) != "" {
+		if _, err := s.withinQuota(f.View(), a); err != nil {
+			return nil, err
+		}
+	}
+	return &feature.Output[apitypes.ImageRequirements]{Body: needs}, nil
+}
+
+// changeImageSource records where the image of a request came from. A new image without a source clears the old one.
+func changeImageSource(v *fsm.View, a *state.App, b *AppRequest) error {
+	if b.Image != "" {
+		a.ImageSource = b.ImageSource
+	}
+	switch {
+	case b.ImageSource == "":
+		return nil
+	case b.Image == "":
+		return httpapi.RefuseField("body.image_source", b.ImageSource, "needs the field image; the fleet itself pulls nothing")
+	}
+	return requireFormat(v, state.ImageSourceFormat)
+}

@@ -1,0 +1,171 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/registry"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// progressEvery is the time between two lines about an upload.
+const progressEvery = 3 * time.Second
+
+// upload has the fleet check the request for an app, then sends the image, and adds it to the request.
+func (c *runCmd) upload(ctx context.Context, t feature.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
+	var stored apitypes.StoredImage
+	needs, err := checkRequest(ctx, t, app.name, body)
+	if err != nil {
+		return stored, err
+	}
+	ctx, cancel := context.WithCancel(ctx) // ends the pull if the upload fails
+	defer cancel()
+	var archive *archiveStream
+	if app.image.file != "" {
+		archive, err = openArchive(app.image.file)
+	} else {
+		archive, err = pullArchive(ctx, t, app.image.reference, needs)
+	}
+	if err != nil {
+		return stored, err
+	}
+	defer archive.content.Close()
+	if archive.size > needs.MaxImageBytes {
+		return stored, fmt.Errorf("the image has %s, and the fleet takes at most %s", text.Size(archive.size, text.Binary),
+			text.Size(needs.MaxImageBytes, text.Binary))
+	}
+	if stored, err = archive.send(ctx, t, c.Tag); err != nil {
+		return stored, err
+	}
+	body.Image = stored.Digest
+	if needs.RecordsSource {
+		body.ImageSource = archive.source
+	} else if archive.source != "" {
+		t.Note("The fleet records where an image came from only once its upgrade is final.\n")
+	}
+	return stored, nil
+}
+
+func checkRequest(ctx context.Context, t feature.Terminal, app string, body *apitypes.AppRequest) (apitypes.ImageRequirements, error) {
+	var needs apitypes.ImageRequirements
+	err := t.Send(ctx, http.MethodPost, appPath(app)+"/check", body, &needs)
+	if problem, refused := errors.AsType[*wire.Problem](err); refused && problem.Code == wire.CodeNotFound {
+		// An older node lacks this route. It checks everything after the upload, the processor type too.
+		return apitypes.ImageRequirements{Arch: runtime.GOARCH, MaxImageBytes: math.MaxInt64}, nil
+	}
+	return needs, err
+}
+
+// archiveStream is the archive of an image on its way to the fleet. It needs no temporary file.
+type archiveStream struct {
+	content io.ReadCloser
+	size    int64  // 0 if it is unknown
+	source  string // see AppRequest.ImageSource; "" for a file
+
+	read atomic.Int64          // bytes
+	end  atomic.Pointer[error] // io.EOF, or why content could not be read
+}
+
+func openArchive(name string) (*archiveStream, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	archive := &archiveStream{content: f}
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+		archive.size = info.Size()
+	}
+	return archive, nil
+}
+
+func pullArchive(ctx context.Context, t feature.Terminal, r registry.Reference, needs apitypes.ImageRequirements) (*archiveStream, error) {
+	image, err := r.Resolve(ctx, needs.Arch)
+	if err != nil {
+		return nil, err
+	}
+	if needs.Port && !image.HasPort {
+		return nil, errors.New("the image does not say at which port the app listens; give --port, or --worker if it has no visitors")
+	}
+	t.Note("Pulling %s for linux/%s (%s).\n", image.Source, needs.Arch, text.Size(image.Size, text.Binary))
+	return &archiveStream{content: piped(image.WriteArchive), size: image.Size, source: image.Source}, nil
+}
+
+func (a *archiveStream) Read(p []byte) (int, error) {
+	n, err := a.content.Read(p)
+	a.read.Add(int64(n))
+	if err != nil {
+		a.end.Store(&err)
+	}
+	return n, err
+}
+
+// send uploads the archive, and shows the progress.
+func (a *archiveStream) send(ctx context.Context, t feature.Terminal, tag string) (stored apitypes.StoredImage, _ error) {
+	body := piped(a.writeCompressed)
+	defer body.Close()
+	done := make(chan error)
+	go func() { done <- t.Upload(ctx, "/v1/app-images?name="+url.QueryEscape(tag), body, &stored) }()
+	for shown := ""; ; {
+		select {
+		case err := <-done:
+			if end := a.end.Load(); end != nil && !errors.Is(*end, io.EOF) { // the fleet is not to blame
+				return stored, *end
+			}
+			return stored, err
+		case <-time.After(progressEvery):
+			if line := a.progress(); line != shown {
+				shown = line
+				t.Note("%s\n", line)
+			}
+		}
+	}
+}
+
+func (a *archiveStream) progress() string {
+	sent := text.Size(a.read.Load(), text.Binary)
+	switch {
+	case a.end.Load() != nil:
+		return "The fleet is checking the image."
+	case a.size == 0:
+		return "Uploaded " + sent + "."
+	}
+	return "Uploaded " + sent + " of " + text.Size(a.size, text.Binary) + "."
+}
+
+// writeCompressed copies the archive, and compresses a plain file. The layers from a registry are compressed already.
+func (a *archiveStream) writeCompressed(w io.Writer) error {
+	r := bufio.NewReaderSize(a, 256<<10)
+	start, err := r.Peek(tarMagicAt + len(tarMagic))
+	if err != nil || a.source != "" || string(start[tarMagicAt:]) != tarMagic {
+		_, err := io.Copy(w, r)
+		return err
+	}
+	z, err := zstd.NewWriter(w)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(z, r)
+	return errors.Join(err, z.Close())
+}
+
+// piped returns a reader of what write writes. Closing the reader makes further writes fail.
+func piped(write func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() { _ = w.CloseWithError(write(w)) }()
+	return r
+}
