@@ -139,8 +139,12 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 	}
 	state, lastResort := hostapi.Starting, lastResortAfter+rand.N(lastResortAfter)
 	var failing, silent time.Time // since when all checks have failed, and since when none was answered
+	var fastest time.Duration     // of the checks that have passed
 	for {
 		c, began := k.check(), time.Now()
+		if c.slow > 0 {
+			c.slow += 2 * fastest // with a distant database, a healthy app takes seconds
+		}
 		err := c.once(ctx, func() {
 			send(health{state: state, sick: state == hostapi.Running, reason: "the app is slow to answer its health check"})
 		})
@@ -158,6 +162,9 @@ func (k checker) run(ctx context.Context, results chan<- health) error {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // a check that was interrupted says nothing about the app
 		case err == nil:
+			if took := time.Since(began); state == hostapi.Starting || took < fastest {
+				fastest = took
+			}
 			state, failing = hostapi.Running, time.Time{}
 			send(health{state: state})
 		case dead, restartMayHelp && time.Since(failing) >= limit:

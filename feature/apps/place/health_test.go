@@ -20,6 +20,7 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 	notReady := func(context.Context) error { return notReadyError{errors.New("status 500")} }
 	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 	fail := func(context.Context) error { return failure }
+	slow := func(context.Context) error { time.Sleep(3 * time.Second); return nil }
 	for name, c := range map[string]struct {
 		from, until time.Duration // when the app is unwell
 		unwell      func(context.Context) error
@@ -33,6 +34,8 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 		"is never ready": {0, 9 * time.Minute, notReady, []string{"starting", "restarted"}},
 		"fails alone":    {time.Minute, 9 * time.Minute, notReady, []string{"running", "sick", "restarted"}},
 		"never recovers": {time.Minute, time.Hour, notReady, []string{"running", "sick", "restarted"}},
+		"is always slow": {0, time.Hour, slow, []string{"starting", "running"}},
+		"becomes slow":   {time.Minute, time.Minute + 5*time.Second, slow, []string{"running", "sick", "running"}},
 		"hangs":          {time.Minute, 9 * time.Minute, hang, []string{"running", "sick", "restarted"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
