@@ -14,7 +14,7 @@ import (
 
 var (
 	// These packages run on app hosts, in the command-line program or in tests.
-	outsideAgent = regexp.MustCompile(`/apps/(host|place|front|container|internal/cli)/|test/|_test\.go$`)
+	outsideAgent = regexp.MustCompile(`/apps/(host|place|front|container|internal/cli|internal/tarball)/|test/|_test\.go$`)
 	// The goroutines of these files have no context, and only make system calls or drain a channel.
 	trivial = regexp.MustCompile(`/(sense/count/socket|health/disk|apps/tunnel/userspace)\.go$`)
 )
