@@ -33,7 +33,7 @@ func (p *plan) reconcileCopies(a *state.App, v *state.Volume) {
 		if p.Works(place) && p.Now.Sub(c.Newest.At) > state.KeepVolumeFor {
 			c.Newest, c.Previous = state.VolumeCopy{}, state.VolumeCopy{}
 		}
-	case p.timeForCopy(c, place):
+	case p.timeForCopy(c, place) && (c.Newest.At.IsZero() || p.worthCopying(a, place)):
 		c.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now}
 		if fault := p.copyFault(v, place); fault != "" {
 			c.End(p.Now, fault)
@@ -43,6 +43,11 @@ func (p *plan) reconcileCopies(a *state.App, v *state.Volume) {
 			p.copying[place.Host] = true
 		}
 	}
+}
+
+// worthCopying is false for a failing app: its data may be damaged, and would replace both good copies within two days.
+func (p *plan) worthCopying(a *state.App, place *state.Place) bool {
+	return p.Stopped[a.Account] != nil || p.Works(place) && p.LastReport(place).Crashes < crashing
 }
 
 // copyFault says why the job for a copy can't succeed, or returns "".

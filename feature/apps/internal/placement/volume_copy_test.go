@@ -118,3 +118,14 @@ func TestTheCopyOutlivesItsHostAndAStop(t *testing.T) {
 		t.Errorf("the kept volume is %+v", kept)
 	}
 }
+
+func TestAFailingAppKeepsItsGoodCopies(t *testing.T) {
+	w := withCopy(t)
+	w.states["a"] = hostapi.Failed
+	w.skip(48 * time.Hour)
+	w.wantCopyJob("while the app fails", false)
+	w.wantOverdue("unhealthy")
+	w.states["a"] = hostapi.Running
+	w.skip(0)
+	w.wantCopyJob("after it has recovered", true)
+}
