@@ -182,7 +182,11 @@ func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput,
 
 // storeArchive stores the archive of a volume beside the images, so that nodes and hosts can fetch it in the same way.
 func (s *service) storeArchive(body io.Reader) (hostapi.Image, error) {
-	archive, err := s.images.AddFile(body)
+	return archiveResult(s.images.AddFile(body))
+}
+
+// archiveResult translates the outcome of storing an archive for the API.
+func archiveResult(archive hostapi.Image, err error) (hostapi.Image, error) {
 	switch p := httpapi.BodyFault(err); {
 	case p != nil:
 		return archive, p

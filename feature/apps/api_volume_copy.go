@@ -1,6 +1,8 @@
 package apps
 
 import (
+	"archive/tar"
+	"compress/gzip"
 	"context"
 	"errors"
 	"io"
@@ -17,6 +19,9 @@ import (
 
 // maxReplaced is how many replaced volumes a customer's restores may leave on working hosts. They do not count against the quota.
 const maxReplaced = 3
+
+// maxSparseRatio bounds an unpacked copy, as a multiple of its volume's size. An archive has the holes of sparse files as zeros.
+const maxSparseRatio = 16
 
 type volumeOutput = feature.Output[*apitypes.AppVolume]
 
@@ -58,11 +63,36 @@ func (s *service) storeCopy(body io.ReadCloser, a *state.App, v *state.Volume) (
 		limit, fault = room, state.NoRoomForCopy
 	}
 	limited := http.MaxBytesReader(nil, body, limit)
-	archive, err := s.storeArchive(limited)
+	archive, err := archiveResult(s.images.AddChecked(limited, func(r io.Reader) error {
+		if err := checkArchive(r, maxSparseRatio*a.Volume.Size); err != nil {
+			return httpapi.Refuse(wire.CodeInvalid, "its host has sent an unusable archive: %s", err)
+		}
+		return nil
+	}))
 	if _, stopped := limited.Read(nil); errors.As(stopped, new(*http.MaxBytesError)) { // the reader repeats its error
 		return archive, httpapi.Refuse(wire.CodeConflict, "%s", fault)
 	}
 	return archive, err
+}
+
+// checkArchive returns an error unless r is a tar archive with gzip, with at least one entry and at most limit unpacked bytes.
+func checkArchive(r io.Reader, limit int64) error {
+	z, err := gzip.NewReader(r)
+	if err != nil {
+		return err
+	}
+	unpacked := &io.LimitedReader{R: z, N: limit + 1}
+	archive, entries := tar.NewReader(unpacked), 0
+	for _, err = archive.Next(); err == nil; _, err = archive.Next() {
+		entries++
+	}
+	if errors.Is(err, io.EOF) && entries > 0 {
+		_, err = io.Copy(io.Discard, unpacked) // gzip has its checksum at the end
+	}
+	if unpacked.N == 0 {
+		return errors.New("its files are far larger than the volume")
+	}
+	return err
 }
 
 type restoreInput struct {

@@ -1,6 +1,11 @@
 package apps
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"crypto/rand"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -85,23 +90,51 @@ func TestAVolumeOnlyGainsFoldersAndSize(t *testing.T) {
 	}
 }
 
+// archiveOf returns an archive that is a little larger than kB kilobytes.
+func archiveOf(t *testing.T, kB int64) []byte {
+	t.Helper()
+	var out bytes.Buffer
+	z, content := gzip.NewWriter(&out), make([]byte, kB*1000)
+	_, _ = rand.Read(content) // it never fails
+	w := tar.NewWriter(z)
+	headerErr := w.WriteHeader(&tar.Header{Name: "data", Size: kB * 1000})
+	_, err := w.Write(content)
+	if err := errors.Join(headerErr, err, w.Close(), z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
+
+func TestOnlyAWholeArchiveBecomesACopy(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	job, whole := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/copy", nil, 200).CopyJob, archiveOf(t, 3)
+	for _, body := range [][]byte{[]byte("x"), whole[:2000], whole[:len(whole)-1]} {
+		if err := m.SaveVolume(t.Context(), job, bytes.NewReader(body)); err == nil || !strings.Contains(err.Error(), "unusable") {
+			t.Errorf("a damaged archive of %d bytes: %v", len(body), err)
+		}
+	}
+	if checkArchive(bytes.NewReader(whole), 2000) == nil {
+		t.Error("an archive is unpacked beyond the limit")
+	}
+}
+
 func TestCopiesStayWithinTheirBound(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	b.cfg.MaxCopyBytes = 10
+	b.cfg.MaxCopyBytes = 10_000
 	b.as("ann", "POST", "/v1/apps/shop/volume/restore", apitypes.VolumeRestore{}, 409)
-	for _, step := range []struct{ size, newest, previous int64 }{{3, 3, 0}, {4, 4, 3}, {11, 4, 3}, {8, 8, 0}} {
+	for _, step := range []struct{ size, newest, previous int64 }{{3, 3, 0}, {4, 4, 3}, {11, 4, 3}, {8, 8, 4}} {
 		job := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/copy", nil, 200).CopyJob
-		err := m.SaveVolume(t.Context(), job, strings.NewReader(strings.Repeat("x", int(step.size))))
+		err := m.SaveVolume(t.Context(), job, bytes.NewReader(archiveOf(t, step.size)))
 		if refused := err != nil && strings.Contains(err.Error(), "max_copy_bytes"); refused != (step.size > 10) {
-			t.Errorf("a copy of %d bytes: %v", step.size, err)
+			t.Errorf("a copy of %d kB: %v", step.size, err)
 		}
 		c := state.ReadAll(b.View())
 		newest, previous := c.Volumes["shop"].Copies.Newest.Archive, c.Volumes["shop"].Copies.Previous.Archive
 		used := usedImages(c)
-		if newest.Size != step.newest || previous.Size != step.previous || !used[newest.Digest] || !used[previous.Digest] {
-			t.Errorf("after a copy of %d bytes, the nodes keep %v of %v and %v", step.size, used, newest, previous)
+		if newest.Size/1000 != step.newest || previous.Size/1000 != step.previous || !used[newest.Digest] || !used[previous.Digest] {
+			t.Errorf("after a copy of %d kB, the nodes keep %v of %v and %v", step.size, used, newest, previous)
 		}
-		if room := c.RoomForCopies(&state.Volume{Place: "other"}, 10); room != 10-step.newest-step.previous {
+		if room := c.RoomForCopies(&state.Volume{Place: "other"}, 10_000); room != 10_000-newest.Size {
 			t.Errorf("another volume has room for %d bytes", room)
 		}
 	}

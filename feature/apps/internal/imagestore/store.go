@@ -156,7 +156,12 @@ func describe(f *os.File) (int64, image.Config, error) {
 }
 
 // AddFile stores a file as it is.
-func (i *Store) AddFile(content io.Reader) (stored hostapi.Image, err error) {
+func (i *Store) AddFile(content io.Reader) (hostapi.Image, error) {
+	return i.AddChecked(content, func(io.Reader) error { return nil })
+}
+
+// AddChecked stores a file unless check, which is called after the whole file has arrived, returns an error.
+func (i *Store) AddChecked(content io.Reader, check func(io.Reader) error) (stored hostapi.Image, err error) {
 	out, remove, err := i.create(0)
 	if err != nil {
 		return stored, err
@@ -164,6 +169,9 @@ func (i *Store) AddFile(content io.Reader) (stored hostapi.Image, err error) {
 	defer remove()
 	sum := sha256.New()
 	if stored.Size, err = io.Copy(io.MultiWriter(i.Guarded(out), sum), content); err != nil {
+		return stored, err
+	}
+	if err := check(io.NewSectionReader(out, 0, stored.Size)); err != nil {
 		return stored, err
 	}
 	stored.Digest = "sha256:" + hex.EncodeToString(sum.Sum(nil))

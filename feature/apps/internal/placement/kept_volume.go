@@ -28,6 +28,7 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 	if onHost {
 		p.followKept(&v, place, p.Hosts[place.Host].State != state.Ready || awaited && !p.fitsAgain(a, place))
 	}
+	p.evictPrevious(&v)
 	if !v.Equal(stored) {
 		p.ops[id] = append(p.ops[id], v.Put(id))
 	}

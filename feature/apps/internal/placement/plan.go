@@ -41,12 +41,13 @@ type plan struct {
 
 	maxCopyBytes int64           // see Placer
 	copying      map[string]bool // the hosts on which this plan starts a daily copy
+	surplus      map[string]bool // see surplusCopies
 
 	clients map[string][]*state.App // see clientsByWorker
 }
 
 func (p *plan) run() {
-	p.copying = map[string]bool{}
+	p.copying, p.surplus = map[string]bool{}, p.surplusCopies()
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
 	p.clients = clientsByWorker(p.Catalog)
 	for _, id := range slices.Sorted(maps.Keys(p.OfApp)) {

@@ -17,6 +17,7 @@ const (
 
 // reconcileCopies starts the daily copy of a volume, and ends one that has failed. The node that receives an archive ends the others.
 func (p *plan) reconcileCopies(a *state.App, v *state.Volume) {
+	p.evictPrevious(v)
 	c, place := &v.Copies, p.Places[v.Place]
 	if !a.DailyCopy {
 		c.Since = time.Time{}

@@ -129,3 +129,25 @@ func TestAFailingAppKeepsItsGoodCopies(t *testing.T) {
 	w.skip(0)
 	w.wantCopyJob("after it has recovered", true)
 }
+
+func TestTheLargestAccountLosesItsPreviousCopyFirst(t *testing.T) {
+	for _, shopSize := range []int64{20, 35} { // together, the copies take 110 of 100 bytes
+		w := withCopy(t)
+		copies := func(size int64) state.VolumeCopies {
+			c := state.VolumeCopy{At: w.now, Archive: hostapi.Image{Digest: "sha256:1", Size: size}}
+			return state.VolumeCopies{Newest: c, Previous: c, Last: state.VolumeResult{At: w.now}}
+		}
+		v := w.last.Volumes["shop"]
+		v.Copies = copies(shopSize)
+		w.Apply(v.Put("shop"))
+		bobs := state.Volume{Place: "p", Kept: state.KeptVolume{App: "blog", Account: "bob"}, Copies: copies(55 - shopSize)}
+		w.Apply(bobs.Put(state.KeptID("p")))
+		for _, after := range []time.Duration{0, evictAfter} {
+			w.skip(after)
+			shop, blog := w.last.Volumes["shop"].Copies.Previous.At.IsZero(), w.last.Kept["p"].Copies.Previous.At.IsZero()
+			if shop != (after > 0 && shopSize == 35) || blog != (after > 0 && shopSize == 20) {
+				t.Errorf("shop's copies have %d bytes each; evicted after %v: shop's %v, blog's %v", shopSize, after, shop, blog)
+			}
+		}
+	}
+}

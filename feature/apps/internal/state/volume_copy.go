@@ -51,26 +51,24 @@ func (c *VolumeCopies) End(now time.Time, fault string) {
 	c.Last, c.Job = VolumeResult{Job: c.Job.ID, At: now, Fault: fault}, nil
 }
 
-// Add ends the job with its archive. The copies may take room bytes together: the older one gives way, but never to an archive that does
-// not fit.
+// Add ends the job with its archive. It fails if the archive is larger than room. The copy before always stays for now, because the new
+// file is on only one node yet.
 func (c *VolumeCopies) Add(archive hostapi.Image, room int64, now time.Time) {
 	if archive.Size > room {
 		c.End(now, NoRoomForCopy)
 		return
 	}
 	c.Newest, c.Previous = VolumeCopy{At: c.Job.Asked, Archive: archive}, c.Newest
-	if archive.Size+c.Previous.Archive.Size > room {
-		c.Previous = VolumeCopy{}
-	}
 	c.End(now, "")
 }
 
-// RoomForCopies returns how many of limit bytes the copies of other volumes leave for v. It needs the catalog of the whole fleet.
+// RoomForCopies returns how many of limit bytes the newest copies of other volumes leave for v. Previous copies do not count, because
+// the leader evicts them. It needs the catalog of the whole fleet.
 func (c *Catalog) RoomForCopies(v *Volume, limit int64) int64 {
 	for _, volumes := range []map[string]*Volume{c.Volumes, c.Kept} {
 		for _, other := range volumes {
 			if other.Place != v.Place {
-				limit -= other.Copies.Newest.Archive.Size + other.Copies.Previous.Archive.Size
+				limit -= other.Copies.Newest.Archive.Size
 			}
 		}
 	}
