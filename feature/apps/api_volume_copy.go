@@ -26,7 +26,7 @@ const maxSparseRatio = 16
 type volumeOutput = feature.Output[*apitypes.AppVolume]
 
 func (s *service) roomForCopies(v *state.Volume) int64 {
-	return s.catalogs.Now().RoomForCopies(v, s.cfg.MaxCopyBytes)
+	return s.catalogs.Now().RoomForCopies(v, state.CopyBudget(s.node.View(), s.cfg.MaxCopyBytes))
 }
 
 // copyVolume has a copy of a volume made now. It replaces a job that is under way, whose data would be older than the request.

@@ -24,7 +24,7 @@ type Config struct {
 	Network netip.Prefix `toml:"network"`
 	// MaxImageBytes limits the size of a container image, both as uploaded and unpacked.
 	MaxImageBytes int64 `toml:"max_image_bytes"`
-	// MaxCopyBytes limits the daily copies of all volumes together, and so what they take on any one node.
+	// MaxCopyBytes limits what the daily copies of all volumes take on any one node, including its scheduled backups.
 	MaxCopyBytes int64 `toml:"max_copy_bytes"`
 	// ReservedNames are names that only staff may give to a new app.
 	ReservedNames []string `toml:"reserved_names"`

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
@@ -162,5 +163,14 @@ func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
 	b.later(2 * time.Hour)
 	if warningAt(10) != 0 {
 		t.Error("the warning stays, so there would be none the next time")
+	}
+}
+
+func TestScheduledBackupsCountAgainstTheBoundOnCopies(t *testing.T) {
+	b, _, _ := annsVolume(t)
+	b.cfg.MaxCopyBytes = 9000
+	b.Apply(shared.BackupSchedules.Put("fleet", shared.BackupSchedule{Keep: new(7)}, nil))
+	if room := b.roomForCopies(&state.Volume{}); room != 1000 {
+		t.Errorf("with 7 backups, copies may take %d of 9000 bytes", room)
 	}
 }

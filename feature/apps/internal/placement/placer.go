@@ -120,7 +120,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 	}
 	next := plan{
 		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: p.network,
-		maxCopyBytes: p.MaxCopyBytes,
+		maxCopyBytes: state.CopyBudget(p.node.View(), p.MaxCopyBytes),
 		seal: func(a *state.App, h *state.Host, place string) ([]byte, error) {
 			e, err := a.OpenEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {
