@@ -155,7 +155,7 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapsh
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
-	if why := leader.short[a.ID]; why != "" && why != placement.VolumeLost {
+	if why := leader.short[a.ID]; why != "" && why != placement.VolumeLost && why != placement.VolumeMoving {
 		leader.short = map[string]string{a.ID: noRoom}
 	}
 	if a.Failed != nil && a.Failed.Place == "" {

@@ -1,11 +1,17 @@
 package host
 
 import (
+	"errors"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
 
 func TestUploadsShareHalfOfTheOwnersLimit(t *testing.T) {
@@ -43,4 +49,19 @@ func TestUploadsShareHalfOfTheOwnersLimit(t *testing.T) {
 			t.Errorf("apps may send %d bytes a second during the uploads, and %d afterwards", during, after)
 		}
 	})
+}
+
+func TestAMoveThatWouldTimeOutDoesNotStopTheApp(t *testing.T) {
+	s := &Service{dir: dir(t.TempDir())}
+	data := filepath.Join(s.dir.place("p"), "volume", "disk", "data") // the test's file system counts as the mounted volume
+	if err := errors.Join(os.MkdirAll(data, 0o700), os.WriteFile(filepath.Join(data, "file"), make([]byte, 1<<16), 0o600),
+		s.dir.save(ownerSettingsFile, ownerSettings{Upload: 1})); err != nil {
+		t.Fatal(err)
+	}
+	s.state = newState(s.dir, membership{})
+	s.state.add("p", hostapi.Key{})
+	idle, err := s.syncVolumeJob(t.Context(), hostapi.Back{ID: "p", Volume: &hostapi.Volume{Save: "j1", Hold: true}})
+	if got := s.state.now().Now.Places[0].Volume; err != nil || idle != "" || got.Job != "j1" || !strings.Contains(got.Fault, "limit") {
+		t.Errorf("the app is stopped because %q, and the host reports %+v: %v", idle, got, err)
+	}
 }

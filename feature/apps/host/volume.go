@@ -52,6 +52,10 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 		s.removeSnapshot(b.ID) // a crash may have left one
 		s.state.setVolume(b.ID, hostapi.VolumeState{Exists: container.Volume(dir).Exists(), Job: id})
 		return idle, nil
+	case b.Volume.Hold && b.Volume.Save != "" && s.tooSlowToMove(b.ID):
+		const fault = "the upload limit of its host is too low to send it in time; the owner can raise it with palisade host limit"
+		s.state.setVolume(b.ID, hostapi.VolumeState{Exists: true, Job: id, Fault: fault})
+		return "", nil
 	}
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -64,6 +68,17 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 		return cmp.Or(idle, "its volume is being copied"), nil
 	}
 	return idle, nil
+}
+
+// tooSlowToMove reports whether a move would stop a running app only to time out. It is false once the upload has begun, because the app
+// must not write after that.
+func (s *Service) tooSlowToMove(id string) bool {
+	const uploadSeconds = 11 * 3600 // of the 12 hours that the fleet allows for a move
+	use, mounted := container.Volume(s.dir.place(id)).Usage()
+	settings, _ := s.dir.ownerSettings() // watchSettings logs an error
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	return s.jobs[id] == nil && mounted && settings.Upload > 0 && 2*use.Used/settings.Upload > uploadSeconds
 }
 
 // startJob starts a job that lasts until endJob. The caller has the lock.

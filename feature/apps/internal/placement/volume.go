@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,6 +12,13 @@ import (
 
 // jobTime is how long a volume may take to be loaded.
 const jobTime = 2 * time.Hour
+
+const (
+	tookTooLong = "it has taken too long"
+	// retrySlowMoveAfter is how long an app runs after its move has timed out. The next attempt may stop it for as long again.
+	retrySlowMoveAfter = 7 * 24 * time.Hour
+	moveFailed         = "a volume on a host that it must leave, and its last move has failed: "
+)
 
 func (p *plan) timedOut(job *state.VolumeJob) bool {
 	if job.Move || job.Archive.Digest == "" {
@@ -26,7 +34,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 	before, place, kept := v, p.Places[v.Place], awaitedBy(p.Catalog, a)
 	switch lost := p.lostPlace(place); {
 	case v.Job != nil && p.timedOut(v.Job):
-		v.End(p.Now, "it has taken too long")
+		v.End(p.Now, tookTooLong)
 	case kept != nil && (v.Place == "" || v.Job == nil):
 		p.reuseKept(a, &v, kept)
 	case kept != nil && v.Loads() && v.Job.Archive == kept.Saved:
@@ -52,6 +60,13 @@ func (p *plan) reconcileVolume(a *state.App) {
 		}
 		p.beginMove(a, &v, place)
 	}
+	if job := cmp.Or(v.Job, before.Job); job != nil && job.Move {
+		if v.Job != nil && p.Now.Sub(job.Asked) > failsFor {
+			p.explain(a, VolumeMoving)
+		} else if v.MoveFailed { // so that the problem does not end with each attempt
+			p.explain(a, moveFailed+v.Last.Fault)
+		}
+	}
 	p.reconcileCopies(a, &v)
 	if !v.Equal(&before) {
 		p.ops[a.ID] = append(p.ops[a.ID], v.Put(a.ID))
@@ -63,7 +78,10 @@ func (p *plan) reconcileVolume(a *state.App) {
 	}
 }
 
-// VolumeLost is the only reason for a missing copy that customers see, because they can act on it.
+// VolumeMoving explains a long move. Customers see it too.
+const VolumeMoving = "no replica while its volume moves to another host, which takes hours over a slow line or with a low upload limit"
+
+// VolumeLost is a reason for a missing copy that customers see, because they can act on it.
 const VolumeLost = `no replica, because the host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
@@ -124,6 +142,10 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 // while after a move has failed.
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host])
+	retryAfter := failsFor
+	if v.Last.Fault == tookTooLong && !p.pausedByOwner(place) {
+		retryAfter = retrySlowMoveAfter
+	}
 	switch {
 	case len(place.Folders) > 0 && !p.knowsFolders(a, place.Host):
 		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know several folders")
@@ -131,8 +153,8 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, "no replica, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
 	case stays:
-	case v.MoveFailed && p.Now.Sub(v.Last.At) < failsFor:
-		p.explain(a, "a volume on a host that it must leave, and its last move has failed: "+v.Last.Fault)
+	case v.MoveFailed && p.Now.Sub(v.Last.At) < retryAfter:
+		p.explain(a, moveFailed+v.Last.Fault)
 	default:
 		if h, why := p.choose(a, false, nil, p.Left); h == nil {
 			p.explain(a, "a volume on a host that it must leave: "+why)

@@ -61,7 +61,7 @@ func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
 	case p.Contacts[place.Host].LacksVolumeCare():
 		return "its host runs an earlier version of Palisade"
 	case p.timedOut(v.Copies.Job):
-		return "it has taken too long"
+		return tookTooLong
 	}
 	if report := p.Contacts[place.Host].Places[place.ID].Volume; report.Job == v.Copies.Job.ID {
 		return report.Fault

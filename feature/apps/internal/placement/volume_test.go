@@ -83,3 +83,17 @@ func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 		t.Error("the app does not start again, or the host can't leave")
 	}
 }
+
+func TestALongMoveIsExplainedAndNotRepeatedAtOnce(t *testing.T) {
+	w := withVolume(t)
+	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
+	w.skip(0)
+	w.skip(time.Hour)
+	w.want("during the upload", "a:1", VolumeMoving)
+	w.skip(state.SaveTime)
+	w.skip(time.Hour)
+	w.want("after the timeout", "a:1", tookTooLong)
+	if w.volumeOn("a").Hold {
+		t.Error("the app is stopped again")
+	}
+}
