@@ -178,6 +178,11 @@ func (s *service) takeExec(ctx context.Context, f httpapi.Fleet, in *hostExecInp
 	if err != nil {
 		return err
 	}
+	unlock, err := s.lockUpload(ctx, host, in.ID)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return err
@@ -208,6 +213,8 @@ func (s *service) takeExec(ctx context.Context, f httpapi.Fleet, in *hostExecInp
 	if e.Output.Digest == "" {
 		e.Output.Size = 0
 	}
+	ctx, cancel := afterUpload(ctx)
+	defer cancel()
 	e.Ended = s.node.Now()
 	if _, err := s.node.Commit(ctx, "host:"+host, e.Put()); err != nil {
 		return problem(err)

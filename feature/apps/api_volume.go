@@ -233,6 +233,11 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
+	unlock, err := s.lockUpload(ctx, host, in.Job)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	id, v, err := s.savedBy(ctx, f, host, in.Job)
 	if err != nil {
 		return err
@@ -247,6 +252,8 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if err != nil {
 		return err
 	}
+	ctx, cancel := afterUpload(ctx)
+	defer cancel()
 	id, v, err = s.savedBy(ctx, f, host, in.Job)
 	if err != nil {
 		return err

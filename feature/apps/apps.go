@@ -44,6 +44,7 @@ type service struct {
 
 	wakeCleaner chan struct{} // the catalog has changed, or an image arrives
 	uploading   sync.Map      // has the accounts of the customers who send an image to this node now
+	hostUploads sync.Map      // see lockUpload
 }
 
 // New returns the feature.

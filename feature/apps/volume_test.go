@@ -4,8 +4,10 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -172,5 +174,23 @@ func TestScheduledBackupsCountAgainstTheBoundOnCopies(t *testing.T) {
 	b.Apply(shared.BackupSchedules.Put("fleet", shared.BackupSchedule{Keep: new(7)}, nil))
 	if room := b.roomForCopies(&state.Volume{}); room != 1000 {
 		t.Errorf("with 7 backups, copies may take %d of 9000 bytes", room)
+	}
+}
+
+func TestAJobTakesOneUploadAtATime(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	exec := call[state.AppExec](b, "POST", "/v1/apps/shop/execs", apitypes.ExecRequest{Command: []string{"dump"}}, 200).ID
+	save := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/save", nil, 200).Job
+	for job, send := range map[string]func(context.Context, string, io.Reader) error{exec: m.SendExec, save: m.SaveVolume} {
+		unlock, err := b.lockUpload(t.Context(), m.id, job)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		if err := send(ctx, job, strings.NewReader("second")); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a second upload for %s does not wait: %v", job, err)
+		}
+		cancel()
+		unlock()
 	}
 }
