@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,12 +87,32 @@ func inherit(v *fsm.View, a *state.App) error {
 	if old := c.Ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
 		a.Listen = old.Listen
 	}
-	for _, kept := range c.KeptOf(a.ID, a.Account) {
-		folders := append([]string{kept.Kept.Spec.Path}, kept.Kept.Folders...)
-		if !kept.Kept.Replaced && kept.Kept.Spec.Size == a.Volume.Size && a.SetFolders(a.AllFolders(), folders) {
+	return inheritVolume(v, a, slices.DeleteFunc(c.KeptOf(a.ID, a.Account), func(kept *state.Volume) bool { return kept.Kept.Replaced }))
+}
+
+// inheritVolume prefers a kept volume that matches the request. Otherwise it takes the newest that shares a folder with it, because a
+// volume may have gained size and folders since the command that first ran the app.
+func inheritVolume(v *fsm.View, a *state.App, candidates []*state.Volume) error {
+	foldersOf := func(kept *state.Volume) []string { return append([]string{kept.Kept.Spec.Path}, kept.Kept.Folders...) }
+	for _, kept := range candidates {
+		if kept.Kept.Spec.Size == a.Volume.Size && a.SetFolders(a.AllFolders(), foldersOf(kept)) {
 			a.Reuses, a.Tenure = kept.Place, kept.Tenure // the id of the volume's place has that tenure
-			break
+			return nil
 		}
+	}
+	canGrow := requireFormat(v, state.VolumeCareFormat) == nil
+	for _, kept := range candidates {
+		folders := foldersOf(kept)
+		added := slices.DeleteFunc(a.AllFolders(), func(folder string) bool { return slices.Contains(folders, folder) })
+		if !canGrow || len(added) == len(a.AllFolders()) {
+			continue
+		}
+		a.SetFolders(slices.Concat(folders, added), folders)
+		if why := state.FoldersFault(a.AllFolders()); why != "" {
+			return httpapi.RefuseField("body.volume", nil, "with the folders of the kept volume %s, it %s", kept.Place, why)
+		}
+		a.Reuses, a.Tenure, a.Volume.Size = kept.Place, kept.Tenure, max(a.Volume.Size, kept.Kept.Spec.Size)
+		break
 	}
 	return nil
 }

@@ -194,3 +194,15 @@ func TestAJobTakesOneUploadAtATime(t *testing.T) {
 		unlock()
 	}
 }
+
+func TestTheOriginalRequestFindsAGrownVolume(t *testing.T) {
+	b, m, original := annsVolume(t)
+	grown := AppRequest{Volume: &state.VolumeSpec{Path: "/data", Size: 3 << 29}, VolumeFolders: []string{"/a"}}
+	b.as("ann", "PUT", "/v1/apps/shop", grown, 200)
+	b.plan1(m)
+	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
+	b.as("ann", "PUT", "/v1/apps/shop", original, 200)
+	if a := state.ReadAll(b.View()).Apps["shop"]; a.Reuses == "" || a.Volume.Size != 3<<29 || !slices.Equal(a.Folders, []string{"/a"}) {
+		t.Errorf("the new app is %+v", a)
+	}
+}
