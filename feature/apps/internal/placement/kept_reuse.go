@@ -38,6 +38,9 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 		v.Copies = kept.Copies
 	case archived && !p.Heard(place.Host):
 		p.explain(a, "no replica yet, because the host with its kept volume is silent")
+	case !p.fitsAgain(a, place) && p.lostPlace(place) && !kept.Copies.Newest.At.IsZero():
+		v.Place, v.Made, v.Copies.Newest, v.Copies.Previous = kept.Place, true, kept.Copies.Newest, kept.Copies.Previous // for a restore
+		p.explain(a, VolumeLost)
 	case !p.fitsAgain(a, place):
 		p.explain(a, "no replica yet, because its kept volume must move to another host first")
 	default:

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/live"
@@ -55,13 +56,17 @@ func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
 // keepReplaced keeps a volume after another place has loaded an archive in its stead. It may have newer data.
 func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	old := p.Places[before.Old]
-	if old == nil || old.Kept || !p.KeepsVolumes {
+	if old == nil || !p.KeepsVolumes {
 		return
 	}
 	if loaded := now.Job == nil && now.Place != old.ID; !loaded || before.Job.Move {
 		return
 	}
 	kept := before.Keep(a, p.Now)
+	if awaited := p.Kept[old.ID]; awaited != nil { // the app has never run with it
+		*kept = *awaited
+		kept.Kept.Since, kept.Kept.Until = p.Now, time.Time{}
+	}
 	kept.Kept.Replaced, kept.Copies = true, state.VolumeCopies{} // the copies stay with the app
 	p.ops[a.ID] = append(p.ops[a.ID], kept.Put(state.KeptID(old.ID)))
 	p.OfApp[a.ID] = without(p.OfApp[a.ID], old)

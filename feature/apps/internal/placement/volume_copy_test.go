@@ -151,3 +151,29 @@ func TestTheLargestAccountLosesItsPreviousCopyFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoppedAppsCopyIsRestoredWhileItsHostIsLost(t *testing.T) {
+	for _, cores := range []float64{0.5, 2} { // the lost host has one
+		w := withCopy(t)
+		place := w.last.Volumes["shop"].Place
+		w.host("b", state.Back, func(h *state.Host) { h.Offer.CPU = 2 })
+		w.stopShop()
+		w.off["a"] = true
+		w.skip(time.Hour)
+		w.runAgain(w.last.Kept[place])
+		w.app(func(a *state.App) { a.Limits.CPU = cores })
+		w.pass(5 * time.Second)
+		v := w.last.Volumes["shop"]
+		if why := w.last.reasons["shop"]; v == nil || v.Place == "" || v.Copies.Newest.At.IsZero() || why != VolumeLost {
+			t.Fatalf("with %v cores, the app has %s, and the volume %+v", cores, why, v)
+		}
+		v.Job = &state.VolumeJob{ID: "j1", Asked: w.now, Archive: v.Copies.Newest.Archive, Restore: true}
+		w.Apply(v.Put("shop"))
+		w.volumes["b"] = hostapi.VolumeState{Job: "j1", Exists: true}
+		w.pass(5 * time.Second)
+		w.skip(2 * state.KeepVolumeFor)
+		if kept := w.last.Kept[place]; w.volumeOn("b").Hold || kept == nil || !kept.Kept.Replaced {
+			t.Errorf("with %v cores, the next host is assigned %+v, and %+v is kept", cores, w.volumeOn("b"), kept)
+		}
+	}
+}
