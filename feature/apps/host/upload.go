@@ -15,11 +15,11 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// uploads keeps what the service itself sends within the owner's limit. While there are uploads, they share one half of the limit, and
+// uploads keeps what the service itself sends within the owner's limit. While uploads send data, they share one half of the limit, and
 // the apps the other.
 type uploads struct {
 	lock      sync.Mutex
-	active    int
+	active    int       // chunks that wait, or were sent within uploadLinger
 	paidUntil time.Time // when the bytes so far will have been sent at the permitted rate
 }
 
@@ -48,11 +48,15 @@ func (u *uploads) delay(n int, limit int64) time.Duration {
 	return time.Until(u.paidUntil)
 }
 
-func (s *Service) countUploads(change int) {
+// uploadLinger is how long the apps keep only their half of the limit after an upload has sent a chunk.
+const uploadLinger = 2 * time.Second
+
+func (s *Service) countChunks(change int) {
 	s.uploads.lock.Lock()
+	before := s.uploads.active
 	s.uploads.active += change
 	s.uploads.lock.Unlock()
-	if settings, _ := s.dir.ownerSettings(); settings.Upload > 0 { // watchSettings logs an error
+	if before == 0 || before+change == 0 {
 		s.wakeUnits()
 	}
 }
@@ -64,8 +68,6 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 // upload calls send with what write writes, at the rate that the owner permits. The bytes count towards the traffic of the month.
 func (s *Service) upload(ctx context.Context, write func(io.Writer) error, send func(io.Reader) error) error {
 	const chunk = 32 << 10
-	s.countUploads(1)
-	defer s.countUploads(-1)
 	var settings ownerSettings
 	var settingsRead time.Time
 	var writeErr error
@@ -81,6 +83,10 @@ func (s *Service) upload(ctx context.Context, write func(io.Writer) error, send 
 			if time.Since(settingsRead) > time.Second {
 				settings, _ = s.dir.ownerSettings() // watchSettings logs an error
 				settingsRead = time.Now()
+			}
+			if n > 0 && settings.Upload > 0 { // an exec without output takes nothing from the apps
+				s.countChunks(1)
+				defer time.AfterFunc(uploadLinger, func() { s.countChunks(-1) })
 			}
 			if delay := s.uploads.delay(n, settings.Upload); delay > 0 && !loop.Sleep(ctx, delay) {
 				return 0, ctx.Err()

@@ -45,8 +45,19 @@ func TestUploadsShareHalfOfTheOwnersLimit(t *testing.T) {
 		if took := time.Since(began).Round(time.Second); took != 4*time.Second || s.state.traffic() != 2*limit {
 			t.Errorf("2 MiB took %v, and count as %d bytes", took, s.state.traffic())
 		}
+		both.Go(func() {
+			idle := func(w io.Writer) error {
+				defer time.Sleep(time.Hour)
+				return write(w)
+			}
+			if err := s.upload(t.Context(), idle, send); err != nil {
+				t.Error(err)
+			}
+		})
+		defer both.Wait()
+		time.Sleep(time.Minute)
 		if after := s.uploads.leftForApps(limit); during != limit/2 || after != limit {
-			t.Errorf("apps may send %d bytes a second during the uploads, and %d afterwards", during, after)
+			t.Errorf("apps may send %d bytes a second during the uploads, and %d beside an idle one", during, after)
 		}
 	})
 }
