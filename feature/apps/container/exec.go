@@ -48,7 +48,10 @@ func (r runtime) exec(ctx context.Context, id, processFile, pidFile string) *exe
 		for range 100 {
 			text, _ := os.ReadFile(pidFile)
 			if pid, err := strconv.Atoi(string(text)); err == nil && pid > 1 {
-				_ = unix.Kill(-pid, unix.SIGKILL) // its children, if it leads a process group
+				// Its children are in its process group. With crun, the command does not lead that group.
+				if group, err := unix.Getpgid(pid); err == nil && group > 1 && group != unix.Getpgrp() {
+					return unix.Kill(-group, unix.SIGKILL)
+				}
 				return unix.Kill(pid, unix.SIGKILL)
 			}
 			time.Sleep(10 * time.Millisecond) // the runtime is still starting it
@@ -95,11 +98,7 @@ func (c Command) Run(ctx context.Context) (int, error) {
 	}
 	cmd := r.exec(ctx, c.ID, processFile, filepath.Join(scratch, "pid"))
 	cmd.Stdout, cmd.Stderr = stdout, stderr
-	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
 	err = cmd.Run()
-	if ctx.Err() != nil && cmd.Process != nil { // with crun, the command's children are in the runtime's process group
-		_ = unix.Kill(-cmd.Process.Pid, unix.SIGKILL)
-	}
 	awaitStdout()
 	awaitStderr()
 	if code := cmd.ProcessState.ExitCode(); code >= 0 {

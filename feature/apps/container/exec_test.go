@@ -33,10 +33,12 @@ func TestACommandRunsInALiveContainer(t *testing.T) {
 	if _, err := c.Run(ctx); err == nil {
 		t.Error("a cancelled command has succeeded")
 	}
-	c.Args, c.Stdout = []string{"/bin/sh", "-c", "ps"}, &stdout
-	wait.Until(t, "its child is killed, too", func() bool {
+	c.Args, c.Stdout = []string{"/bin/sh", "-c", "ps -o pid,pgid,args"}, &stdout
+	if !wait.Reached(func() bool {
 		stdout.Reset()
 		code, err := c.Run(t.Context())
 		return code == 0 && err == nil && !strings.Contains(stdout.String(), "sleep 777")
-	})
+	}) {
+		t.Errorf("its child still runs:\n%s%s", &stdout, &stderr)
+	}
 }
