@@ -99,6 +99,7 @@ func mayImport() map[string][]string {
 		"internal/restrict": {"fsm", "enforce", "enforce/boot", "enforce/table", "internal/links", "internal/loop", "internal/text",
 			"internal/addrscope"},
 		"internal/nodereport": {"fsm", "internal/sender", "internal/loop", "internal/fanout"},
+		"internal/follow":     {"fsm"},
 		"internal/stall":      {},
 		"internal/wan":        {},
 		"internal/relay":      {},
@@ -428,7 +429,7 @@ func TestRoomsImportOnlyWhatTheyMay(t *testing.T) {
 			}
 			to, _ := room(dep, table)
 			allowed := table[r]
-			if to == "internal/objects" || to == "internal/sealed" { // the typed form of what is in fsm
+			if to == "internal/objects" || to == "internal/sealed" || to == "internal/follow" { // ways to read what is in fsm
 				to = "fsm"
 			}
 			if to == "internal/manual" { // any package may give advice
