@@ -17,6 +17,8 @@ type inForce struct {
 	// earlier has the startAt of the previous agent process, and the last log index for which that process recorded times.
 	earlier receipt
 	times   *timesFile // where the times are kept for the next agent; may be nil
+	// unsaved has the ids of the blocks whose receipts have changed since the last call of toSave. If it is nil, all must be saved.
+	unsaved map[string]struct{}
 }
 
 // takeOver loads the times that the previous agent process saved. It is called before the loop starts.
@@ -37,6 +39,9 @@ func (f *inForce) date(view *fsm.View, events []*fsm.Event, ours func(*fsm.Block
 			continue
 		}
 		changed = true
+		if f.unsaved != nil {
+			f.unsaved[ev.Block.ID] = struct{}{}
+		}
 		switch ev.Type {
 		case fsm.EventBlockForgotten:
 			delete(f.since, ev.Block.ID)
@@ -65,7 +70,7 @@ func (f *inForce) distrust() {
 
 // firstMatch is called once per process, when the kernel holds everything in the state for the first time.
 func (f *inForce) firstMatch(view *fsm.View, ours func(*fsm.Block) bool, now time.Time) {
-	f.startAt = now
+	f.startAt, f.unsaved = now, nil
 	if f.earlier.At.IsZero() {
 		return
 	}
@@ -80,6 +85,7 @@ func (f *inForce) firstMatch(view *fsm.View, ours func(*fsm.Block) bool, now tim
 
 // redate deletes the times of blocks that no longer exist, and records now for blocks that changed after the log index.
 func (f *inForce) redate(view *fsm.View, after uint64, ours func(*fsm.Block) bool, now time.Time) {
+	f.unsaved = nil
 	maps.DeleteFunc(f.since, func(id string, _ receipt) bool { return forgotten(view, id) })
 	for b := range view.Blocks("") {
 		if b.Index > after && ours(b) {

@@ -2,6 +2,7 @@ package enforcing
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,7 +25,8 @@ const (
 	listTimes  = "times-lists.json"
 )
 
-// savedTimes is the content of a times file. The next agent process uses it if the kernel has not changed in between.
+// savedTimes is a JSON document in a times file. The first one is complete, and each later one has only the blocks that have changed. The
+// next agent process uses them if the kernel has not changed in between, and leaves out the blocks that are forgotten by then.
 type savedTimes struct {
 	BootID  string             `json:"boot_id"`  // after a reboot, the kernel has none of these rules any more
 	Index   uint64             `json:"index"`    // the last log index whose changes are included
@@ -32,6 +34,8 @@ type savedTimes struct {
 	Since   map[string]receipt `json:"since,omitzero"`
 	// First has the kernel's counters at the time when a block began, for blocks that share their target with an older block.
 	First map[string][]savedCounter `json:"first,omitempty"`
+
+	partial bool // has only changes
 }
 
 type savedCounter struct {
@@ -45,6 +49,7 @@ type timesFile struct {
 	log  *slog.Logger
 	path string
 	wake chan struct{} // signals that there is something to save
+	room int           // how many more receipts may be appended before the file is rewritten
 }
 
 // readBootID returns the kernel's random id of the present boot. The packaged unit passes it in the environment, because in a container
@@ -60,14 +65,18 @@ func readBootID() string {
 // read returns the saved times. ok is false if they were saved before the last reboot.
 func (f *timesFile) read() (t savedTimes, ok bool) {
 	b, err := os.ReadFile(f.path)
+	documents := json.NewDecoder(bytes.NewReader(b))
 	if err == nil {
-		err = json.Unmarshal(b, &t)
+		err = documents.Decode(&t)
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			f.log.Warn("can't read since when blocks are in force; the times begin anew", "file", f.path, "err", err)
 		}
 		return savedTimes{}, false
+	}
+	for err == nil { // up to the end, or to a document that a crash has cut off
+		err = documents.Decode(&t) // adds to the maps
 	}
 	return t, t.BootID != "" && t.BootID == readBootID() && !t.StartAt.IsZero()
 }
@@ -106,10 +115,11 @@ func dropTimes(log *slog.Logger, dir string, names ...string) {
 const (
 	timesPause  = 200 * time.Millisecond // the shortest pause between two writes of the times
 	timesFactor = 100                    // after a write that took t, the next one waits at least 100 t
+	timesRoom   = 1_000                  // the least value of timesFile.room after a rewrite
 )
 
 // keep calls snapshot and saves the result after every change, until ctx ends.
-func (f *timesFile) keep(ctx context.Context, snapshot func() savedTimes) {
+func (f *timesFile) keep(ctx context.Context, snapshot func(all bool) savedTimes) {
 	if f == nil {
 		return
 	}
@@ -120,7 +130,7 @@ func (f *timesFile) keep(ctx context.Context, snapshot func() savedTimes) {
 			return
 		}
 		begin := time.Now()
-		f.save(snapshot())
+		f.save(snapshot(f.room <= 0))
 		if !loop.Sleep(ctx, max(timesPause, timesFactor*time.Since(begin))) {
 			return
 		}
@@ -134,27 +144,40 @@ func (f *timesFile) save(t savedTimes) {
 		return
 	}
 	t.BootID = readBootID()
-	err := os.MkdirAll(filepath.Dir(f.path), 0o700)
-	if err == nil {
-		err = t.write(f.path + ".new")
-	}
-	if err == nil {
-		err = os.Rename(f.path+".new", f.path)
+	var err error
+	if t.partial {
+		f.room -= max(1, len(t.Since))
+		err = t.write(f.path, os.O_APPEND)
+	} else {
+		f.room = max(timesRoom, len(t.Since))
+		err = t.replace(f.path)
 	}
 	if err != nil {
+		f.room = 0
 		f.log.Warn("can't save since when blocks are in force; after a restart of the agent the times begin anew", "err", err)
 	}
 }
 
+// replace writes a new file.
+func (t savedTimes) replace(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if err := t.write(path+".new", os.O_CREATE|os.O_TRUNC); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}
+
 // write writes the times as JSON. It encodes the receipts one by one: json.Marshal would need 40 MB for those of 100,000 blocks.
-func (t savedTimes) write(path string) error {
+func (t savedTimes) write(path string, flags int) error {
 	since := t.Since
 	t.Since = nil
 	others, err := json.Marshal(t)
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.OpenFile(path, os.O_WRONLY|flags, 0o600)
 	if err != nil {
 		return err
 	}
@@ -169,13 +192,25 @@ func (t savedTimes) write(path string) error {
 		_, _ = fmt.Fprintf(out, "%s%q:%s", separator, id, value) // an id has only ASCII letters and digits
 		separator = ","
 	}
-	_, _ = out.WriteString("}}")
+	_, _ = out.WriteString("}}\n")
 	return errors.Join(out.Flush(), file.Close())
 }
 
-// toSave returns the times to save. index is the log index that the kernel enforces. The caller holds mu.
-func (f *inForce) toSave(index uint64) savedTimes {
-	return savedTimes{Index: index, StartAt: f.startAt, Since: maps.Clone(f.since)}
+// toSave returns all times, or at least those that have changed since the last call. index is the log index that the kernel enforces. The
+// caller holds mu.
+func (f *inForce) toSave(index uint64, all bool) savedTimes {
+	changed := f.unsaved
+	f.unsaved = map[string]struct{}{}
+	if all || changed == nil {
+		return savedTimes{Index: index, StartAt: f.startAt, Since: maps.Clone(f.since)}
+	}
+	t := savedTimes{Index: index, StartAt: f.startAt, Since: map[string]receipt{}, partial: true}
+	for id := range changed {
+		if r, exists := f.since[id]; exists {
+			t.Since[id] = r
+		}
+	}
+	return t
 }
 
 // openTimes loads the times and counters that the previous agent process saved, and saves new ones from now on.
@@ -189,21 +224,25 @@ func (e *Enforcer) openTimes(dir string, intact bool) {
 	}
 }
 
-func (e *Enforcer) timesToSave() savedTimes {
+func (e *Enforcer) timesToSave(all bool) savedTimes {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	t := e.toSave(e.enforced)
-	t.First = make(map[string][]savedCounter, len(e.first))
-	for id, first := range e.first {
-		for el, c := range first {
+	t := e.toSave(e.enforced, all)
+	t.First = map[string][]savedCounter{}
+	ids := maps.Keys(e.first)
+	if t.partial {
+		ids = maps.Keys(t.Since)
+	}
+	for id := range ids {
+		for el, c := range e.first[id] {
 			t.First[id] = append(t.First[id], savedCounter{Element: el, Packets: c.Packets, Bytes: c.Bytes})
 		}
 	}
 	return t
 }
 
-func (e *Lists) timesToSave() savedTimes {
+func (e *Lists) timesToSave(all bool) savedTimes {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.toSave(e.enforced)
+	return e.toSave(e.enforced, all)
 }

@@ -1,8 +1,12 @@
 package enforcing
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -177,4 +182,46 @@ func TestTimesEndWithTheFleetThatTheySpeakOf(t *testing.T) {
 	if r, err := b.enforcer.receipt(t.Context(), blk); err != nil || !r.At.After(old) {
 		t.Errorf("%+v, %v", r, err)
 	}
+}
+
+func TestABlockAppendsOnlyItsOwnTime(t *testing.T) {
+	s, f := fsmtest.New(t), inForce{since: map[string]receipt{}}
+	f.openTimes(slog.New(slog.DiscardHandler), t.TempDir(), blockTimes, true)
+	add := func(n int) (file []byte) {
+		for range n {
+			b := s.Apply(fsm.AddBlock{Target: fsm.Target{Account: fmt.Sprint("a", s.Index)}}).Block
+			f.date(s.View(), []*fsm.Event{{Type: fsm.EventBlockAdded, Index: s.Index, Block: b}}, anyBlock, time.Unix(int64(s.Index), 0).UTC())
+		}
+		f.times.save(f.toSave(s.Index, f.times.room <= 0))
+		file, _ = os.ReadFile(f.times.path)
+		return file
+	}
+	expect := func(when string, index uint64, want map[string]receipt) {
+		t.Helper()
+		if got, ok := f.times.read(); !ok || got.Index != index || !maps.Equal(got.Since, want) {
+			t.Errorf("%s: %d times up to index %d, want %d up to %d", when, len(got.Since), got.Index, len(want), index)
+		}
+	}
+	before := add(100)
+	earlier := maps.Clone(f.since)
+	after := add(1)
+	if added, appended := bytes.CutPrefix(after, before); !appended || len(added) > 250 {
+		t.Errorf("%d bytes were written for one block", len(added))
+	}
+	expect("after a kill", 101, f.since)
+	if err := os.Truncate(f.times.path, int64(len(after)-3)); err != nil {
+		t.Fatal(err)
+	}
+	expect("after a torn write", 100, earlier)
+	if err := os.Remove(f.times.path); err != nil {
+		t.Fatal(err)
+	}
+	add(1)
+	add(1)
+	expect("after a failed write", s.Index, f.since)
+	add(timesRoom)
+	if !json.Valid(add(1)) {
+		t.Error("a long file is not compacted into one document")
+	}
+	expect("after a compaction", s.Index, f.since)
 }

@@ -185,7 +185,7 @@ func (e *Lists) Run(ctx context.Context) error {
 		},
 	})
 	wg.Wait()
-	e.times.save(e.timesToSave())
+	e.times.save(e.timesToSave(true))
 	return nil
 }
 
