@@ -13,11 +13,14 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/follow"
 )
 
 const (
 	cacheTime   = 5 * time.Second // how long scrapes reuse a reading
 	readBudget  = 20_000          // elements read in one scrape; reading them takes 0.1 s
+	quietBlocks = 64              // least number of blocks that a scrape reads from each rotation of quiet ones
+	quietRounds = 90              // scrapes in which all quiet blocks are read; Series makes that many in 15 minutes
 	readChunk   = 500             // elements read at a time; changes to the kernel's rules wait for this, at most 2 ms
 	readTimeout = 2 * time.Second // for all elements of a scrape
 	// otherReason is the label of all reasons that hosters define themselves, so that there are few labels.
@@ -27,18 +30,24 @@ const (
 // Meter is a Prometheus collector of the number of blocks, by state and reason, and of what the kernel dropped for each reason since this
 // process started. With many blocks, each scrape reads a part of the counters, and the next scrape continues. Counters of blocks whose
 // target is a list are read in every scrape.
+//
+// The kernel can't say which counters have changed, and most bans drop nothing for hours. So a block that had no new drops at its last
+// reading counts as quiet, and a scrape reads only a few of those. Their packets are counted later, but are not lost.
 type Meter struct {
 	Source
 	blocks, packets, bytes *prometheus.Desc
 
-	mu     sync.Mutex
-	at     time.Time                  // time of the last reading
-	begun  bool                       // counters have been read
-	start  uint64                     // number of the newest block at the first reading; what older blocks dropped before is not counted
-	cursor string                     // the block after which the next reading continues
-	last   map[string][]reading       // last reading of each element, by block
-	total  map[string]enforce.Counter // what was dropped in total, by reason
-	since  []dropped                  // what was dropped since the last call of take
+	mu    sync.Mutex
+	at    time.Time                  // time of the last reading
+	begun bool                       // counters have been read
+	start uint64                     // number of the newest block at the first reading; what older blocks dropped before is not counted
+	last  map[string][]reading       // last reading of each element, by block
+	total map[string]enforce.Counter // what was dropped in total, by reason
+	since []dropped                  // what was dropped since the last call of take
+
+	feed follow.Feed
+	// Each active block that is not on a list is in one rotation. Blocks on prefixes have their own, so that bans delay no customer's plot.
+	regular, quietPrefixes, quietVMs rotation
 
 	queue sync.Mutex // guards ended; mu is locked first if both are needed
 	ended []lastReading
@@ -66,6 +75,7 @@ var _ prometheus.Collector = (*Meter)(nil)
 // Source gives access to the blocks and their counters in the kernel.
 type Source struct {
 	View     func() *fsm.View
+	Watch    func(from uint64) *fsm.Watcher       // if nil, all blocks are listed again after each change
 	Elements func(block string) []enforce.Element // elements that the kernel holds for the block
 	Counters func(ctx context.Context, els []enforce.Element) (Counters, error)
 	// List returns what a block whose target is a list has dropped since this process started.
@@ -137,56 +147,86 @@ func census(v *fsm.View) map[[2]string]int {
 }
 
 // update reads counters. The caller holds mu.
-func (d *Meter) update(ctx context.Context, v *fsm.View) {
+func (d *Meter) update(ctx context.Context) {
 	d.at = time.Now()
 	first := !d.begun
 	if first && !d.Ready() {
 		return
 	}
 	d.begun = true
+	v, events, reset := d.feed.Poll(d.View, d.Watch)
 	if first {
 		for b := range v.Blocks("") {
 			d.start, _ = fsm.ParseBlockID(b.ID) // the last one is the newest block
 		}
 	}
 	d.takeOver(first)
-	for id := range d.last {
-		b, ok := v.Block(id)
-		if ok && b.State == fsm.BlockActive {
-			continue
+	if reset {
+		for id := range d.last {
+			d.track(v, id)
 		}
-		if ok && b.Target.List != "" {
-			d.readList(b)
+		for b := range v.Blocks("") {
+			d.track(v, b.ID)
 		}
-		delete(d.last, id) // also if its final counters are missing, because too many blocks ended together
+	}
+	for _, e := range events {
+		if e.Block != nil {
+			d.track(v, e.Block.ID)
+		}
 	}
 	for b := range v.HeldLists() {
 		d.readList(b)
 	}
-	var chunk []*fsm.Block
-	held := map[string][]enforce.Element{}
-	asked, n := 0, 0
-	flush := func() bool {
-		ok := d.read(ctx, chunk, held)
-		asked, n = asked+n, 0
-		chunk = chunk[:0]
-		clear(held)
-		return ok
+	d.readNext(ctx, v, &d.regular, readBudget) // first, or a block that has woken up would be read again at once, and seem quiet
+	for _, quiet := range []*rotation{&d.quietVMs, &d.quietPrefixes} {
+		d.readNext(ctx, v, quiet, max(quietBlocks, quiet.size/quietRounds+1))
 	}
-	for b := range v.Blocks(d.cursor) {
-		if b.State != fsm.BlockActive || b.Target.List != "" {
+}
+
+// track begins or ends the readings of a block that may have changed.
+func (d *Meter) track(v *fsm.View, id string) {
+	d.quietVMs.remove(id)
+	d.quietPrefixes.remove(id)
+	b, exists := v.Block(id)
+	if exists && b.State == fsm.BlockActive {
+		if b.Target.List == "" {
+			d.regular.add(id)
+		}
+		return
+	}
+	if _, known := d.last[id]; known && exists && b.Target.List != "" {
+		d.readList(b)
+	}
+	d.regular.remove(id)
+	delete(d.last, id) // also if its final counters are missing, because too many blocks ended together
+}
+
+// readNext reads the next blocks of a rotation: at most limit, and about readBudget blocks and elements together.
+func (d *Meter) readNext(ctx context.Context, v *fsm.View, r *rotation, limit int) {
+	var chunk []*fsm.Block
+	held, size, budget := map[string][]enforce.Element{}, 0, readBudget
+	for id := range r.resume {
+		b, exists := v.Block(id)
+		if !exists {
+			r.remove(id)
 			continue
 		}
-		els := d.Elements(b.ID)
-		chunk, held[b.ID], n = append(chunk, b), els, n+len(els)+1
-		d.cursor = b.ID
-		if n >= readChunk && !flush() || asked >= readBudget {
+		chunk, held[id] = append(chunk, b), d.Elements(id)
+		size += len(held[id]) + 1
+		if limit--; limit == 0 {
+			break
+		}
+		if size < readChunk {
+			continue
+		}
+		budget -= size
+		if !d.read(ctx, chunk, held) || budget <= 0 {
 			return
 		}
+		chunk, size = chunk[:0], 0
+		clear(held)
 	}
-	if flush() {
-		d.cursor = ""
-	}
+	d.read(ctx, chunk, held)
 }
 
 // read reads the counters of some blocks, and reports whether that succeeded.
@@ -203,7 +243,15 @@ func (d *Meter) read(ctx context.Context, blocks []*fsm.Block, held map[string][
 		return false // the next scrape continues
 	}
 	for _, b := range blocks {
-		d.count(b, slices.Values(held[b.ID]), counters)
+		from, to := &d.quietVMs, &d.regular
+		if b.Target.Prefix.IsValid() {
+			from = &d.quietPrefixes
+		}
+		if grown := d.count(b, slices.Values(held[b.ID]), counters); !grown {
+			from, to = to, from
+		}
+		from.remove(b.ID)
+		to.add(b.ID)
 	}
 	return true
 }
@@ -214,8 +262,8 @@ func (d *Meter) readList(b *fsm.Block) {
 	d.count(b, slices.Values([]enforce.Element{all}), Counters{all: d.List(b.ID)})
 }
 
-// count adds what a block has dropped since its last reading. The caller holds mu.
-func (d *Meter) count(b *fsm.Block, elements iter.Seq[enforce.Element], read Counters) {
+// count adds what a block has dropped since its last reading, and reports whether there was anything. The caller holds mu.
+func (d *Meter) count(b *fsm.Block, elements iter.Seq[enforce.Element], read Counters) (grown bool) {
 	last, known := d.last[b.ID]
 	before := make(Counters, len(last))
 	for _, r := range last {
@@ -235,14 +283,16 @@ func (d *Meter) count(b *fsm.Block, elements iter.Seq[enforce.Element], read Cou
 		more = more.Plus(now.Since(previous))
 	}
 	d.last[b.ID] = readings
+	grown = more != enforce.Counter{}
 	if !known && d.old(b) {
-		return // most of these packets were dropped before this process started
+		return grown // most of these packets were dropped before this process started
 	}
 	r := reasonLabel(b.Reason)
 	d.total[r] = d.total[r].Plus(more)
-	if more != (enforce.Counter{}) && len(d.since) < maxLastReadings {
+	if grown && len(d.since) < maxLastReadings {
 		d.since = append(d.since, dropped{b.ID, r, more})
 	}
+	return grown
 }
 
 // dropped is what was dropped for a block between two readings.
@@ -268,7 +318,7 @@ func (d *Meter) refresh(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	d.update(ctx, d.View())
+	d.update(ctx)
 }
 
 // old reports whether the block is older than the first reading.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -33,6 +34,7 @@ func newBed(t *testing.T) *bed {
 	p := &bed{State: fsmtest.New(t), count: map[string]uint64{}, reg: prometheus.NewRegistry()}
 	p.d = New(Source{
 		View:     p.View,
+		Watch:    p.Watch,
 		Elements: func(id string) []enforce.Element { return []enforce.Element{{Tap: id}} },
 		Counters: func(_ context.Context, els []enforce.Element) (Counters, error) {
 			p.mu.Lock()
@@ -190,7 +192,7 @@ func TestDropsOfListsAreCounted(t *testing.T) {
 	})
 }
 
-// TestManyBlocksAreReadInParts: a scrape reads a limited number of elements, and a few scrapes read all.
+// TestManyBlocksAreReadInParts: a scrape reads a limited number of elements, and all are read in turn.
 func TestManyBlocksAreReadInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newBed(t)
@@ -213,12 +215,12 @@ func TestManyBlocksAreReadInParts(t *testing.T) {
 		for b := range p.View().Blocks("") {
 			p.count[b.ID] = 1
 		}
-		got := 0.
-		for range 4 {
-			got = p.dropped(t, fsm.ReasonAttack)
+		for range 2 * quietRounds { // the present round began before all blocks were quiet
+			time.Sleep(cacheTime)
+			p.d.take(t.Context())
 		}
-		if got != n {
-			t.Errorf("after four scrapes %v of %d are counted", got, n)
+		if got := p.dropped(t, fsm.ReasonAttack); got != n {
+			t.Errorf("after two rounds %v of %d are counted", got, n)
 		}
 	})
 }
@@ -254,6 +256,40 @@ func TestABlockStartsWithItsOwnPackets(t *testing.T) {
 		p.count[young.ID] = 507
 		if n := p.dropped(t, fsm.ReasonAbuse); n != 7 {
 			t.Errorf("it begins with %v packets, want 7", n)
+		}
+	})
+}
+
+func TestQuietBansCostLittleAndLoseNoPackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rounds, perRound = 4, quietBlocks
+		p := newBed(t)
+		var last *fsm.Block
+		for i := range rounds * perRound {
+			address := netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 19, byte(i >> 8), byte(i)}), 32)
+			last = p.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: address}, Reason: fsm.ReasonAttack, Note: bans.Note("sshd")}).Block
+		}
+		customer := p.Apply(fsm.AddBlock{Target: fsm.Target{Account: "shop"}, Reason: fsm.ReasonUnpaid}).Block
+		p.dropped(t, fsm.ReasonAttack)
+		p.count[last.ID] = 7
+		for round := 0; ; round++ {
+			p.asked = 0
+			p.count[customer.ID] += uint64(round % 2)
+			if n := p.dropped(t, fsm.ReasonUnpaid); n != float64(p.count[customer.ID]) || p.asked > perRound+3 {
+				t.Fatalf("round %d: %v packets of the customer, %d elements read", round, n, p.asked)
+			}
+			if gauge(t, p.reg, "palisade_dropped_packets_total", fsm.ReasonAttack) == 7 {
+				break
+			}
+			if round == rounds {
+				t.Fatal("the packets of a quiet ban are not counted")
+			}
+		}
+		for range rounds {
+			p.count[last.ID]++
+			if n := p.dropped(t, fsm.ReasonAttack); n != float64(p.count[last.ID]) {
+				t.Errorf("%v packets of a ban that keeps dropping, want %d", n, p.count[last.ID])
+			}
 		}
 	})
 }
