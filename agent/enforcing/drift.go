@@ -16,6 +16,9 @@ import (
 // millisecond. So changes are found after 25 ms on average, and undone some milliseconds later.
 const lookInterval = loop.BaseTick
 
+// emptyLookFactor lengthens the interval while the tables hold no block, when tampering lets no packet through.
+const emptyLookFactor = 5
+
 // lookPause is the least time between two checks, so that a program which changes its rules all the time can't keep the agent busy.
 const lookPause = 10 * time.Millisecond
 
@@ -31,9 +34,10 @@ func (e *Enforcer) watch(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			tick.Reset(loop.UntilTick(e.interval))
+			tick.Reset(e.untilLook())
 			e.look(ctx)
 		case <-e.lookCh:
+			tick.Reset(e.untilLook())
 			e.look(ctx) // blocks come before lists and features
 			if e.lists != nil {
 				loop.Wake(e.lists.lookCh)
@@ -43,6 +47,20 @@ func (e *Enforcer) watch(ctx context.Context) {
 			}
 			loop.Sleep(ctx, lookPause)
 		}
+	}
+}
+
+func (e *Enforcer) untilLook() time.Duration {
+	if e.empty.Load() {
+		return loop.UntilTick(emptyLookFactor * e.interval)
+	}
+	return loop.UntilTick(e.interval)
+}
+
+// setEmpty records whether the tables hold no block. With the first block they are checked at once.
+func (e *Enforcer) setEmpty(empty bool) {
+	if wasEmpty := e.empty.Swap(empty); wasEmpty && !empty {
+		e.LookNow()
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/fsm"
 )
 
 // TestDriftIsUndone: the enforcer undoes changes by other programs. If that fails, it tries again, and reports meanwhile that the kernel
@@ -36,4 +37,20 @@ func TestDriftIsUndone(t *testing.T) {
 	}
 	set(nft.Difference{Missing: make([]enforce.Element, 1)}, nil)
 	b.eventually("it is found again", func() bool { return strings.Contains(d.Recent(), "2 times") && d.Pending() == "" })
+}
+
+func TestOnlyEmptyTablesAreCheckedLessOften(t *testing.T) {
+	b := newBench(t, 0)
+	b.apply(fsm.DeclareVM{ID: "web"})
+	b.run()
+	close(b.caughtUp)
+	b.waitEnforced(b.index)
+	if !b.enforcer.empty.Load() {
+		t.Error("tables without a block do not count as empty")
+	}
+	b.block("198.51.100.1/32")
+	b.waitEnforced(b.index)
+	if pause := b.enforcer.untilLook(); b.enforcer.empty.Load() || pause > lookInterval {
+		t.Errorf("tables with a block count as empty; the next check is in %v", pause)
+	}
 }

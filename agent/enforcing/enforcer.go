@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -60,6 +61,7 @@ type Enforcer struct {
 	held        nft.Held          // what the kernel contained before Run; Run moves the elements to pending.leftover
 	clock       func() time.Time  // the fleet's clock, by which log entries are stamped
 	canary      []enforce.Element // always in the kernel, for test packets
+	empty       atomic.Bool       // see setEmpty
 
 	localOrder sync.Mutex // held by SetLocal and OnLocal, so that all watchers receive changes of local in the same order
 	standing              // its mu guards all fields below
@@ -179,7 +181,8 @@ func New(o Options) *Enforcer {
 	}
 	e.drift.ReportTo(o.Incidents)
 	e.drops = drops.New(drops.Source{
-		View: o.Store.View, Elements: e.elementsOf, Counters: o.Kernel.Counters, List: e.listed, Before: e.countedBefore, Ready: e.ready,
+		View: o.Store.View, Watch: o.Store.Watch,
+		Elements: e.elementsOf, Counters: o.Kernel.Counters, List: e.listed, Before: e.countedBefore, Ready: e.ready,
 	})
 	e.series = drops.NewSeries(e.drops)
 	o.Registry.MustRegister(e.drops, e.metrics.enforced, e.metrics.elements, e.metrics.failures, e.metrics.missing,

@@ -25,6 +25,7 @@ func (e *Enforcer) record(p *pending, problem string) {
 	}
 	e.problem, e.keptTaps = problem, p.keptTaps
 	e.metrics.elements.Set(float64(e.compiler.Len()))
+	e.setEmpty(e.compiler.Len()+len(p.unknown)+len(p.want) == 0)
 	if e.localCalls.enforced < p.localCalls {
 		e.localCalls.enforced = p.localCalls
 		e.advance()
