@@ -42,7 +42,11 @@ func (o *Observer) DoubtedOwners(time.Time) string {
 	defer o.mu.Unlock()
 	view := o.store.View()
 	var texts []string
-	for _, vm := range o.vms {
+	for i := range o.vms {
+		if o.vms[i].OwnerDoubt == 0 {
+			continue
+		}
+		vm := o.vms[i]
 		if known, exists := view.VM(vm.ID); exists && o.doubtsOwner(view, known, vm) {
 			texts = append(texts, fmt.Sprintf("VM %s stays with %s, because its tag for %s may be from a snapshot or backup",
 				vm.ID, known.Owner, vm.Owner))

@@ -20,9 +20,13 @@ func (o *Observer) RunningTwice() string {
 	defer o.mu.Unlock()
 	view := o.store.View()
 	var texts []string
-	for _, vm := range o.vms {
+	for i := range o.vms {
+		vm := &o.vms[i]
+		if vm.Phase != fsm.PhaseRunning || vm.Leaving || o.claims[vm.ID] {
+			continue
+		}
 		known, ok := view.VM(vm.ID)
-		if !ok || !o.elsewhere(known) || vm.Phase != fsm.PhaseRunning || vm.Leaving || o.claims[vm.ID] {
+		if !ok || !o.elsewhere(known) {
 			continue
 		}
 		texts = append(texts, fmt.Sprintf("VM %s runs on %s (%s) and on %s (%s)", vm.ID, o.node, vm.Name, known.Node, known.Name))

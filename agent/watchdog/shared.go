@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/follow"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -20,15 +21,24 @@ type Shared struct {
 	Node    string
 	Refused func() []string // describes addresses that customers claim for their VM but that another VM has
 	looked  time.Time
+	feed    follow.Feed
+	pairs   []string // the result of sharedOn
 	found   []string
 }
 
 // Problem names the VMs and what they share, "" if there are none.
 func (s *Shared) Problem(now time.Time) string {
 	if s.looked.IsZero() || now.Sub(s.looked) >= sharedInterval {
-		s.looked, s.found = now, append(sharedOn(s.Store.View(), s.Node), s.Refused()...)
+		if view, changed := s.feed.Changed(s.Store.View, s.Store.Watch, changesAddresses); changed {
+			s.pairs = sharedOn(view, s.Node)
+		}
+		s.looked, s.found = now, slices.Concat(s.pairs, s.Refused())
 	}
 	return text.FirstFew(s.found, 3, "; ")
+}
+
+func changesAddresses(e *fsm.Event) bool {
+	return e.Block == nil && (e.Object == nil || e.Object.Kind == fsm.ObjectNetwork)
 }
 
 // sharedOn returns a text for each pair of VMs that share an address, at least one of them on the node. If many VMs share one address, each

@@ -4,9 +4,11 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestPrivateAndFailoverAddressesAreNotReported(t *testing.T) {
@@ -29,5 +31,27 @@ func TestPrivateAndFailoverAddressesAreNotReported(t *testing.T) {
 	assign("203.0.113.2/32", fsm.UseOnNIC, "c1", "c2")
 	if got := sharedOn(f.View(), "n1"); !slices.Equal(got, []string{"VM d1 and VM e1 both have 203.0.113.7"}) {
 		t.Errorf("reported are %q", got)
+	}
+}
+
+func TestASharedAddressIsReportedUntilItsNetworkIsPrivate(t *testing.T) {
+	f, now := fsmtest.New(t), time.Now()
+	s := Shared{Store: f.Store, Node: "n1", Refused: func() []string { return nil }}
+	address := netip.MustParsePrefix("203.0.113.7/32")
+	for i, c := range []struct {
+		op       fsm.Op
+		reported bool
+	}{
+		{fsm.ObserveVM{ID: "a", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1}, false},
+		{fsm.DeclareVM{ID: "a", Addresses: []netip.Prefix{address}}, false},
+		{fsm.DeclareVM{ID: "b", Addresses: []netip.Prefix{address}}, true},
+		{fsm.AddBlock{Target: fsm.Target{Account: "other"}}, true},
+		{fsm.Network{Prefix: address}.Put(), false},
+	} {
+		f.Apply(c.op)
+		now = now.Add(sharedInterval)
+		if got := s.Problem(now); (got != "") != c.reported {
+			t.Errorf("step %d: %q", i, got)
+		}
 	}
 }
