@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/follow"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -25,13 +26,14 @@ type detector struct {
 	looks chan<- look   // requests to look at packets
 	moved chan struct{} // something is in left
 	logs  *logReader    // nil: incidents get no lines of logs
+	gates follow.Blocks // only for the loop readDiscarded
 
 	mu       sync.Mutex
 	last     time.Time // when look was called last
 	steps    int
 	passed   float64                  // steps since the first call of look
 	ceilings map[string][]float64     // by VM, in the order of the rules, for VMs with ceilings of their own; under "" those of the fleet
-	index    uint64                   // log index of the state from which the ceilings were read
+	feed     follow.Feed              // tells when ceilings and profiles must be read again
 	least    uint64                   // packets a second; with fewer, only ceilings for a whole minute can be reached
 	habits   map[string]*detect.Habit // by VM
 	left     map[string]*detect.Habit // of VMs that have moved to other nodes, until takeLeft
@@ -72,9 +74,12 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	view := d.node.View()
-	if d.ceilings == nil || stepped && (view.Index() != d.index || d.lacksProfile(traffic)) {
-		d.readCeilings(view, d.judgedVMs(view, traffic))
-		d.index = view.Index()
+	if d.ceilings == nil || stepped {
+		var changed bool
+		view, changed = d.feed.Changed(d.node.View, d.node.Watch, mayChangeProfiles)
+		if changed || d.lacksProfile(traffic) {
+			d.readCeilings(view, d.judgedVMs(view, traffic))
+		}
 	}
 	if stepped {
 		d.review(view, now)

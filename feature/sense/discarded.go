@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/supervise"
 )
@@ -130,6 +131,9 @@ func (d *detector) readDiscarded(ctx context.Context) error {
 	readings := map[discardCounter]discardReading{}
 	round := func(ctx context.Context) (time.Duration, error) {
 		d.readOnce(ctx, readings)
+		if len(readings) == 0 { // no rate needs a full step, so share the sampler's wake-up
+			return loop.UntilTick(step), nil
+		}
 		return step, nil
 	}
 	return reconcile.Loop{Node: &d.node, Reconcile: round}.Run(ctx)
@@ -172,12 +176,10 @@ func (d *detector) readOnce(ctx context.Context, readings map[discardCounter]dis
 // counters returns, by node, the VMs whose discarded packets that node is asked for: the VMs on this node that are attacked or have a
 // gate. A VM from another subnet is also listed under its home node.
 func (d *detector) counters() map[string][]string {
-	view, vms := d.node.View(), d.attacked()
-	for vm := range view.VMsOn(d.node.ID) {
-		if view.CountActive() > 0 && gateRate(view, vm) > 0 && !slices.Contains(vms, vm.ID) {
-			vms = append(vms, vm.ID)
-		}
-	}
+	view, gates := d.gates.Select(d.node.View, d.node.Watch, isActiveGate)
+	vms := append(d.attacked(), gatedOn(view, gates, d.node.ID)...)
+	slices.Sort(vms)
+	vms = slices.Compact(vms)
 	if len(vms) == 0 {
 		return nil
 	}

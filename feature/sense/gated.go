@@ -19,6 +19,22 @@ func gateRate(view *fsm.View, vm *fsm.VM) (lowest uint64) {
 	return lowest
 }
 
+func isActiveGate(b *fsm.Block) bool { return b.Kind == fsm.Gate && b.State == fsm.BlockActive }
+
+// gatedOn returns the VMs on a node that are behind one of the gates, possibly more than once.
+func gatedOn(view *fsm.View, gates []*fsm.Block, node string) (ids []string) {
+	for _, b := range gates {
+		for target := range view.Targeted(b.Target) {
+			for _, vm := range append(slices.Collect(view.CutWith(target)), target) {
+				if (vm.Node == node || vm.Destination == node) && gateRate(view, vm) > 0 {
+					ids = append(ids, vm.ID)
+				}
+			}
+		}
+	}
+	return ids
+}
+
 // behindGate returns the rule that applies to a VM if the packets that its gate discards are counted, too. The gate lets the flood through
 // up to its rate, so those packets show its kind. If they show none, it is a flood of any packets.
 func behindGate(all []detect.Rule, ceilings []float64, m *detect.Moment, s *discarded, rate uint64) (f detect.Finding, applies bool) {

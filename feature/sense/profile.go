@@ -53,6 +53,9 @@ func (d *detector) lacksProfile(traffic map[string]detect.Moment) bool {
 	return false
 }
 
+// mayChangeProfiles is false for blocks on addresses, such as bans, which are most of a fleet's changes.
+func mayChangeProfiles(e *fsm.Event) bool { return e.Block == nil || !e.Block.Target.Prefix.IsValid() }
+
 // readProfiles sets the profiles of some VMs, and under "" that of the fleet. The caller holds mu.
 func (d *detector) readProfiles(view *fsm.View, sets *ceilingSets, vms map[string]*fsm.VM) {
 	fleet := adjusted(d.rules, sets.setForFleet, ignoredDestinations(view))

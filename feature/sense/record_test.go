@@ -85,7 +85,7 @@ func TestResetsRestartsAndMovesAreNoIncident(t *testing.T) {
 
 // BenchmarkLook judges 500 busy VMs once, as a node does five times a second.
 func BenchmarkLook(b *testing.B) {
-	d := newDetector(feature.Node{ID: "n1", View: func() *fsm.View { return fsm.NewStore().View() }}, make(chan look, 1))
+	d := newDetector(feature.Node{ID: "n1", View: fsm.NewStore().View}, make(chan look, 1))
 	traffic := map[string]detect.Moment{}
 	for i := range 500 {
 		traffic[fmt.Sprint("vm-", i)] = detect.Moment{Whole: true, Second: website(uint64(i))}
