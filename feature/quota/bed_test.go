@@ -199,3 +199,9 @@ func agrees(t *testing.T, what string, p quotaPeriod, own bill.Traffic) {
 		}
 	}
 }
+
+func openBlocks(view *fsm.View) map[fsm.Target][]*fsm.Block {
+	j := judge{node: feature.Node{View: func() *fsm.View { return view }}}
+	_, blocks := j.openBlocks()
+	return blocks
+}

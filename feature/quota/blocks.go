@@ -13,15 +13,14 @@ import (
 // The actor, reason and note of the block for a quota that is used up.
 const actor, reason, blockNote = causes.QuotaActor, causes.QuotaReason, causes.QuotaNote
 
-// openBlocks returns the blocks of quotas, by their targets.
-func openBlocks(view *fsm.View) map[fsm.Target][]*fsm.Block {
+// openBlocks returns the current state, and its blocks of quotas by their targets.
+func (j *judge) openBlocks() (*fsm.View, map[fsm.Target][]*fsm.Block) {
+	view, open := j.index.Select(j.node.View, j.node.Watch, func(b *fsm.Block) bool { return !b.State.Over() && causes.IsOfQuota(b) })
 	blocks := map[fsm.Target][]*fsm.Block{}
-	for b := range view.Blocks("") {
-		if !b.State.Over() && causes.IsOfQuota(b) {
-			blocks[b.Target] = append(blocks[b.Target], b)
-		}
+	for _, b := range open {
+		blocks[b.Target] = append(blocks[b.Target], b)
 	}
-	return blocks
+	return view, blocks
 }
 
 func lift(blocks []*fsm.Block) (ops []fsm.Op) {

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/follow"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/reconcile"
@@ -27,10 +28,14 @@ const (
 )
 
 // judge compares the sums of all nodes with the quotas, and does what these say. It runs on the leader.
-type judge struct{ node feature.Node }
+type judge struct {
+	node  feature.Node
+	index follow.Blocks // see openBlocks
+}
 
 // Run works until ctx ends.
 func (j *judge) Run(ctx context.Context) error {
+	defer func() { j.index = follow.Blocks{} }() // or a former leader would keep an old state in memory
 	round := func(ctx context.Context) (time.Duration, error) {
 		count, err := j.round(ctx)
 		loop.Sleep(ctx, time.Duration(count)*pauseEach)
@@ -56,9 +61,9 @@ type round struct {
 
 // round checks every quota once, and returns their number.
 func (j *judge) round(ctx context.Context) (count int, failed error) {
-	view := j.node.View()
+	view, open := j.openBlocks()
 	quotas, reinstalled := state.LoadAll(view), state.SuccessionsOf(view)
-	r := &round{judge: j, view: view, now: j.node.Now(), blocks: openBlocks(view), notes: openNotes(view)}
+	r := &round{judge: j, view: view, now: j.node.Now(), blocks: open, notes: openNotes(view)}
 	if len(quotas) > 0 {
 		r.read(ctx)
 	}
