@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/follow"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/platform"
 	"github.com/palisade/palisade/internal/reconcile"
@@ -84,7 +85,14 @@ func (m *mover) copyConnections(ctx context.Context) error {
 		}
 		return reconcile.Idle, nil
 	}
-	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: copyInterval, Pause: copyInterval, While: m.mayCopy}.Run(ctx)
+	var feed follow.Feed
+	var needed bool
+	inUse := func(*fsm.View) bool { // mayCopy reads all VMs of this node, and blocks can't make it true
+		view, changed := feed.Changed(m.node.View, m.node.Watch, func(e *fsm.Event) bool { return e.Block == nil })
+		needed = (needed || changed) && m.mayCopy(view)
+		return needed
+	}
+	return reconcile.Loop{Node: &m.node, Reconcile: round, Every: copyInterval, Pause: copyInterval, While: inUse}.Run(ctx)
 }
 
 // mayCopy reports whether a VM migrates to this node, or the fleet has a link.
