@@ -2,6 +2,7 @@ package networks
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 // liftBansOfVMs runs on the leader until ctx ends. It lifts a ban when a VM gets the banned address. Otherwise a token of the scope blocker
 // could cut off future customers, by banning free addresses.
 func liftBansOfVMs(ctx context.Context, n *feature.Node) error {
-	concerns := func(e *fsm.Event) bool { return e.VM != nil || e.Type == fsm.EventBlockAdded && bans.Is(e.Block) }
+	concerns := func(e *fsm.Event) bool { return mayBanVM(n.View(), e) }
 	round := func(ctx context.Context) (time.Duration, error) {
 		lifts := bansOfVMs(n.View())
 		if len(lifts) == 0 {
@@ -25,6 +26,26 @@ func liftBansOfVMs(ctx context.Context, n *feature.Node) error {
 	}
 	const pause = time.Second // each round reads all blocks
 	return reconcile.Loop{Node: n, Events: concerns, Pause: pause, Reconcile: round}.Run(ctx)
+}
+
+// mayBanVM reports whether an event can have given bansOfVMs something to lift.
+func mayBanVM(v *fsm.View, e *fsm.Event) bool {
+	switch {
+	case e.Block != nil:
+		return !e.Block.State.Over() && bans.Is(e.Block) && coversVM(v, e.Block)
+	case e.VM != nil:
+		return slices.ContainsFunc(e.VM.HeldAddresses(), func(p netip.Prefix) bool { return slices.ContainsFunc(v.OpenOnAddresses(p), bans.Is) })
+	}
+	return e.Token != nil
+}
+
+func coversVM(v *fsm.View, ban *fsm.Block) bool {
+	for vm := range v.VMsWithin(ban.Target.Prefix) {
+		if slices.ContainsFunc(vm.HeldAddresses(), ban.Target.Prefix.Overlaps) {
+			return true
+		}
+	}
+	return false
 }
 
 // bansOfVMs returns the ops that lift the bans by tokens of the scope blocker that cover an address of a VM. Addresses that only the guest
@@ -40,14 +61,8 @@ func bansOfVMs(v *fsm.View) (lifts []fsm.Op) {
 		return nil
 	}
 	for b := range v.Blocks("") {
-		if b.State.Over() || !blockers[b.Actor] || !bans.Is(b) {
-			continue
-		}
-		for vm := range v.VMsWithin(b.Target.Prefix) {
-			if slices.ContainsFunc(vm.HeldAddresses(), b.Target.Prefix.Overlaps) {
-				lifts = append(lifts, fsm.LiftBlock{ID: b.ID})
-				break
-			}
+		if !b.State.Over() && blockers[b.Actor] && bans.Is(b) && coversVM(v, b) {
+			lifts = append(lifts, fsm.LiftBlock{ID: b.ID})
 		}
 	}
 	return lifts[:min(len(lifts), fsm.MaxBatchOps)]
