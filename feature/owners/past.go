@@ -195,7 +195,8 @@ type PastOwners struct {
 // detail returns nil if nobody else had the VM or its addresses.
 func (p *past) detail(_ context.Context, f httpapi.Fleet, vm *fsm.VM) *PastOwners {
 	out := PastOwners{VM: []wire.Tenancy{}, Addresses: []wire.Tenancy{}}
-	for _, t := range formerly(f.View(), p.Read(f.View()), vm) {
+	view := f.View()
+	for _, t := range formerly(view, p.Read(view), vm) {
 		switch {
 		case t.VM == vm.ID && len(out.VM) < maxPeriods:
 			out.VM = append(out.VM, show(&t))

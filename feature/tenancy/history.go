@@ -5,9 +5,11 @@ import (
 	"iter"
 	"maps"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
+	"weak"
 
 	"github.com/palisade/palisade/fsm"
 )
@@ -177,8 +179,8 @@ func latestFirst(a, b Period) int {
 // use, also by several goroutines.
 type Reader struct {
 	mu      sync.Mutex
-	index   uint64          // of the log, at the last call
-	parts   map[string]part // by the id of the object
+	change  *fsm.ObjectChange // the last one that history includes
+	parts   map[string]part   // by the id of the object
 	history *History
 }
 
@@ -187,14 +189,32 @@ type part struct {
 	changes  []Change
 }
 
-// Read returns the history that a state has.
+// histories has the history of each view that was read, for as long as the view is in use.
+var histories sync.Map //nolint:gochecknoglobals // a cache from weak.Pointer[fsm.View] to *History
+
+// Read returns the history that a state has. Only the first call for a view does any work, so a request may call it for each of its rows,
+// while other requests read other views.
 func (r *Reader) Read(view *fsm.View) *History {
+	var key any = weak.Make(view)
+	history, known := histories.Load(key)
+	if !known {
+		history, known = histories.LoadOrStore(key, r.update(view))
+	}
+	if !known {
+		runtime.AddCleanup(view, histories.Delete, key)
+	}
+	return history.(*History)
+}
+
+// update brings the reader to a state, which may be older than the last one.
+func (r *Reader) update(view *fsm.View) *History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.history != nil && r.index == view.Index() {
+	change := view.LastObjectChange(Object)
+	if r.history != nil && r.change == change {
 		return r.history
 	}
-	r.index = view.Index()
+	r.change = change
 	same, parts, count := r.history != nil, make(map[string]part, len(r.parts)), 0
 	for o := range view.Objects(Object) {
 		current, known := r.parts[o.ID]

@@ -1,0 +1,36 @@
+package tenancy
+
+import (
+	"runtime"
+	"testing"
+	"weak"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/testutil/wait"
+)
+
+func TestRequestsWithDifferentStatesDoNotRebuildEachOthersHistory(t *testing.T) {
+	s := fsmtest.New(t)
+	s.Apply(fsm.PutObject{Kind: Object, ID: "1", Data: `[{"vm":"web","index":1,"owner":"alice"}]`})
+	older := s.View()
+	s.Apply(fsm.PutObject{Kind: Object, ID: "2", Data: `[{"vm":"web","index":2,"owner":"bob"}]`})
+	var r Reader
+	before, after := r.Read(older), r.Read(s.View())
+	if len(before.Periods("web")) != 1 || len(after.Periods("web")) != 2 {
+		t.Fatalf("before the sale %v, after it %v", before.Periods("web"), after.Periods("web"))
+	}
+	runtime.GC()
+	if r.Read(older) != before || r.Read(s.View()) != after {
+		t.Error("a history was built again for the same state")
+	}
+	s.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}})
+	if r.Read(s.View()) != after {
+		t.Error("the history was built again after a block")
+	}
+	unused := weak.Make(before)
+	wait.Until(t, "the history of an unused state is freed", func() bool {
+		runtime.GC()
+		return unused.Value() == nil
+	})
+}
