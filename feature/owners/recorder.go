@@ -47,22 +47,30 @@ func (rec *recorder) Problem() string {
 
 // Run writes the history until ctx ends.
 func (rec *recorder) Run(ctx context.Context) error {
+	defer rec.report(nil) // the next leader reports its own failures
 	for {
 		err := rec.follow(ctx)
-		text := ""
-		if err != nil && ctx.Err() == nil && !waits(err) {
-			text = "who has which VM and address can't be written into the replicated state: " + err.Error()
+		if ctx.Err() == nil {
+			rec.report(err)
 		}
-		rec.mu.Lock()
-		if text != "" && rec.problem == "" {
-			rec.node.Log.Warn("the history of owners waits; trying again", "err", err)
-		}
-		rec.problem = text
-		rec.mu.Unlock()
 		if !loop.Sleep(ctx, retryPause) {
 			return nil
 		}
 	}
+}
+
+// report raises the problem after a failure, and ends it if err is nil.
+func (rec *recorder) report(err error) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	if err == nil || waits(err) {
+		rec.problem = ""
+		return
+	}
+	if rec.problem == "" {
+		rec.node.Log.Warn("the history of owners waits; trying again", "err", err)
+	}
+	rec.problem = "who has which VM and address can't be written into the replicated state: " + err.Error()
 }
 
 // waits reports whether the error only means that the history has to wait for the end of an upgrade. Nodes of the first release can't read
@@ -106,6 +114,7 @@ func (rec *recorder) follow(ctx context.Context) error {
 		if err := rec.store(ctx, view, found); err != nil {
 			return err
 		}
+		rec.report(nil)
 		if !loop.Sleep(ctx, pause) {
 			return nil
 		}
