@@ -48,7 +48,8 @@ type Options struct {
 	// Dir has the files, "*.json". Other names and dotfiles are ignored. Write a file under a name such as "*.tmp" and rename it then: a
 	// file that is read half written counts as bad until it is complete.
 	Dir string
-	// Rescan is how often the whole directory is read again in case a notification was lost. Default 5 s.
+	// Rescan is how often the whole directory is read again in case a notification was lost. Default 5 s. A directory with
+	// hundreds of files is read less often while no file is added, renamed or removed.
 	Rescan time.Duration
 	Logger *slog.Logger // default slog.Default
 }
@@ -61,7 +62,10 @@ type Driver struct {
 	log    *slog.Logger
 
 	files    map[string]file // by name, bad ones included
+	unknown  []string        // names of the files that were never good; judge removes outdated ones
 	overfull bool            // it was logged that there are more than MaxFiles
+	changed  bool            // a VM may have changed since the last call of publish
+	scanned  stamp           // of the directory before the last scan; zero if it can't be trusted
 	reported []inventory.VM
 	begun    bool // the first report was given
 }
@@ -82,6 +86,14 @@ type stamp struct {
 	modified time.Time
 	size     int64
 	inode    uint64
+}
+
+func stampOf(info fs.FileInfo) stamp {
+	s := stamp{modified: info.ModTime(), size: info.Size()}
+	if sys, ok := info.Sys().(*syscall.Stat_t); ok {
+		s.inode = sys.Ino
+	}
+	return s
 }
 
 // New returns a driver that is not started.
@@ -105,6 +117,7 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 	for {
 		// Watch the directory again in each round, because it may have been replaced. If it was not, this costs nothing. The watch begins before
 		// the scan, so that each change after the scan causes a notification.
+		d.scanned = stamp{}
 		err := watcher.Add(d.dir)
 		if err == nil {
 			err = d.scan()
@@ -126,12 +139,14 @@ func (d *Driver) Run(ctx context.Context, report func(inventory.Report)) error {
 
 // follow applies notifications until the whole directory must be read again (true) or ctx ends.
 func (d *Driver) follow(ctx context.Context, w *fsnotify.Watcher, tick <-chan time.Time, report func(inventory.Report)) bool {
-	for {
+	for ticks := 0; ; {
 		select {
 		case <-ctx.Done():
 			return false
 		case <-tick:
-			return true
+			if ticks++; d.rescanDue(ticks) {
+				return true
+			}
 		case _, ok := <-w.Errors: // among them a queue that overflowed
 			return ok
 		case e, ok := <-w.Events:
@@ -141,9 +156,8 @@ func (d *Driver) follow(ctx context.Context, w *fsnotify.Watcher, tick <-chan ti
 			if filepath.Clean(e.Name) == d.dir {
 				return true // the directory itself was removed or renamed
 			}
-			changed := false
 			for more := true; more; {
-				changed = d.look(filepath.Base(e.Name)) || changed
+				d.look(filepath.Base(e.Name))
 				select {
 				case e, more = <-w.Events:
 				default:
@@ -151,11 +165,18 @@ func (d *Driver) follow(ctx context.Context, w *fsnotify.Watcher, tick <-chan ti
 				}
 			}
 			d.judge(nil)
-			if changed && d.begun {
+			if d.begun {
 				d.publish(report)
 			}
 		}
 	}
+}
+
+// rescanDue reports whether to read the directory again, some ticks after the last scan. While its stamp is the same, a scan can only find
+// files that were edited in place without a notification.
+func (d *Driver) rescanDue(ticks int) bool {
+	const filesPerTick = 250
+	return ticks*filesPerTick >= len(d.files) || !unchanged(d.dir, d.scanned)
 }
 
 // judge updates the driver's Health by whether all VMs are known. err is the error of reading the directory. A bad file whose earlier
@@ -164,10 +185,13 @@ func (d *Driver) judge(err error) {
 	if err != nil {
 		err = fmt.Errorf("%s: %w", d.dir, err)
 	}
-	for _, name := range slices.Sorted(maps.Keys(d.files)) {
-		if f := d.files[name]; err == nil && f.vm.ID == "" {
-			err = fmt.Errorf("%s: %s", filepath.Join(d.dir, name), f.problem)
-		}
+	d.unknown = slices.DeleteFunc(d.unknown, func(name string) bool {
+		f, exists := d.files[name]
+		return !exists || f.vm.ID != ""
+	})
+	if err == nil && len(d.unknown) > 0 {
+		bad := slices.Min(d.unknown)
+		err = fmt.Errorf("%s: %s", filepath.Join(d.dir, bad), d.files[bad].problem)
 	}
 	if err != nil {
 		d.Failed(err)
@@ -178,6 +202,10 @@ func (d *Driver) judge(err error) {
 
 // publish reports the VMs of the files if they differ from the last report.
 func (d *Driver) publish(report func(inventory.Report)) {
+	if d.begun && !d.changed {
+		return
+	}
+	d.changed = false
 	vms := make([]inventory.VM, 0, len(d.files))
 	holder := make(map[string]string, len(d.files)) // VM id to file name
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
@@ -211,9 +239,13 @@ func (d *Driver) publish(report func(inventory.Report)) {
 
 // scan reads the whole directory.
 func (d *Driver) scan() error {
+	info, statErr := os.Stat(d.dir)
 	entries, err := os.ReadDir(d.dir)
 	if err != nil {
 		return err
+	}
+	if statErr == nil && time.Since(info.ModTime()) > racy {
+		d.scanned = stampOf(info)
 	}
 	present := make(map[string]bool, len(entries))
 	for _, e := range entries {
@@ -224,11 +256,12 @@ func (d *Driver) scan() error {
 	for name := range d.files {
 		if !present[name] {
 			delete(d.files, name)
+			d.changed = true
 		}
 	}
 	d.overfull = d.overfull && len(present) > MaxFiles
-	for _, name := range slices.Sorted(maps.Keys(present)) {
-		d.look(name)
+	for _, e := range entries {
+		d.look(e.Name())
 	}
 	return nil
 }
@@ -238,10 +271,10 @@ func relevant(name string) bool {
 	return strings.EqualFold(filepath.Ext(name), ".json") && !strings.HasPrefix(name, ".")
 }
 
-// look reads one file again and reports whether its VM may have changed.
-func (d *Driver) look(name string) bool {
+// look reads one file again.
+func (d *Driver) look(name string) {
 	if !relevant(name) {
-		return false
+		return
 	}
 	before, known := d.files[name]
 	if !known && len(d.files) >= MaxFiles {
@@ -249,27 +282,31 @@ func (d *Driver) look(name string) bool {
 			d.overfull = true
 			d.log.Error("the static inventory has too many files; the rest is ignored", "dir", d.dir, "max", MaxFiles, "first_ignored", name)
 		}
-		return false
+		return
 	}
 	data, st, err := read(filepath.Join(d.dir, name), before.stamp)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		delete(d.files, name)
-		return known
+		d.changed = d.changed || known
+		return
 	case errors.Is(err, errUnchanged):
-		return false
+		return
 	}
 	if err == nil {
 		var vm inventory.VM
 		if vm, err = inventory.Parse(data); err == nil {
 			d.files[name] = file{stamp: st, vm: vm, doubled: before.doubled}
-			return true
+			d.changed = true
+			return
 		}
+	}
+	if !known {
+		d.unknown = append(d.unknown, name)
 	}
 	before.stamp = st
 	d.files[name] = before
 	d.complain(name, err.Error())
-	return false
 }
 
 // complain logs the problem of a bad file, unless it was the last one logged for this file.
@@ -290,8 +327,16 @@ var errUnchanged = errors.New("unchanged")
 // stamp.
 const racy = 2 * time.Second
 
+func unchanged(path string, before stamp) bool {
+	info, err := os.Stat(path)
+	return err == nil && stampOf(info) == before && time.Since(before.modified) > racy
+}
+
 // read returns the content of a regular file of at most MaxFileBytes, or errUnchanged if its stamp is still the given one.
 func read(path string, before stamp) ([]byte, stamp, error) {
+	if unchanged(path, before) {
+		return nil, before, errUnchanged
+	}
 	// Without O_NONBLOCK a FIFO of this name would stop the driver.
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -305,13 +350,7 @@ func read(path string, before stamp) ([]byte, stamp, error) {
 	if !info.Mode().IsRegular() {
 		return nil, stamp{}, errors.New("not a regular file")
 	}
-	now := stamp{modified: info.ModTime(), size: info.Size()}
-	if sys, ok := info.Sys().(*syscall.Stat_t); ok {
-		now.inode = sys.Ino
-	}
-	if now == before && time.Since(info.ModTime()) > racy {
-		return nil, now, errUnchanged
-	}
+	now := stampOf(info)
 	data, err := io.ReadAll(text.NewLenientReader(io.LimitReader(f, MaxFileBytes+1)))
 	if err != nil {
 		return nil, stamp{}, err

@@ -2,6 +2,7 @@ package static
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -262,5 +263,28 @@ func TestTooManyFiles(t *testing.T) {
 	b.remove("00000.json")
 	if r := <-b.reports; len(r.VMs) < MaxFiles-1 {
 		t.Errorf("%d VMs after one file was removed", len(r.VMs))
+	}
+}
+
+func TestALargeDirectoryIsRescannedAtOnceOnlyIfItHasChanged(t *testing.T) {
+	d := New(Options{Dir: t.TempDir()})
+	add := func(i int) {
+		vm := fmt.Appendf(nil, `{"id":"%d","phase":"running"}`, i)
+		if err := os.WriteFile(filepath.Join(d.dir, fmt.Sprint(i, ".json")), vm, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range 300 {
+		add(i)
+	}
+	if err := errors.Join(os.Chtimes(d.dir, time.Time{}, time.Now().Add(-time.Hour)), d.scan()); err != nil {
+		t.Fatal(err)
+	}
+	if d.rescanDue(1) || !d.rescanDue(2) {
+		t.Error("300 unchanged files are not read at every second tick")
+	}
+	add(300)
+	if !d.rescanDue(1) {
+		t.Error("a new file without a notification is not found at the next tick")
 	}
 }
