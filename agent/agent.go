@@ -62,7 +62,6 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer cancel(nil)
 	beside.Go(func() { manager.run(ctx) })
 	beside.Go(func() { memory.Tune(ctx) })
-	beside.Go(func() { memory.Trim(ctx) })
 	memory.InHugePages(heapPerSavedByte * cluster.SavedBytes(a.cfg.storeDir()))
 	a.passed = activated() // activated returns the sockets only once, so all calls of live share them
 	defer func() {
