@@ -21,7 +21,7 @@ func (c *Cluster) yieldWhileDiverged(ctx context.Context, r *running) {
 			if successor := c.intactSuccessor(ctx); successor != "" {
 				manager.transfer(successor, "its state differs from the majority's")
 			}
-			retry = time.After(manageEvery)
+			retry = time.After(onTick(manageEvery))
 		}
 		select {
 		case <-ctx.Done():

@@ -197,7 +197,7 @@ func (c *Cluster) leaderHint() string {
 // reach it before the node has sent its new address. If a majority has moved, no leader can be elected before the nodes have sent each
 // other their new addresses.
 func (c *Cluster) askForLeader(ctx context.Context) {
-	for loop.Sleep(ctx, hintAgain) {
+	for loop.Sleep(ctx, onTick(hintAgain)) {
 		if c.leader() != "" || time.Since(c.leaderSeen()) < c.timing.Heartbeat {
 			c.hint.Store(nil)
 			continue

@@ -118,7 +118,7 @@ func (c *Cluster) manageRotations(ctx context.Context, r *running) {
 				logged = time.Now()
 				c.log.Warn("a rotation of keys is still waiting", "waiting", waiting, "err", err)
 			}
-			retry = time.After(rotateAgain)
+			retry = time.After(onTick(rotateAgain))
 		}
 		select {
 		case <-ctx.Done():

@@ -135,7 +135,7 @@ func (c *Cluster) adoptSealKey() error {
 func (c *Cluster) shareSealKey(ctx context.Context, r *running) {
 	var term, generation uint64
 	var confirmed []string
-	for loop.Sleep(ctx, rotateAgain) {
+	for loop.Sleep(ctx, onTick(rotateAgain)) {
 		f, ok := c.store.View().Fleet()
 		if !ok || f.SealKey.Generation == 0 {
 			continue

@@ -60,7 +60,7 @@ func (c *Cluster) manageVoters(ctx context.Context, r *running) {
 			fallthrough
 		default:
 			t.entrustVoters(ctx)
-			pause := manageEvery
+			pause := onTick(manageEvery)
 			if release, err := r.holdMembers(ctx); err == nil {
 				if t.step(ctx, list, term) {
 					pause = manageAgain

@@ -121,7 +121,7 @@ func (s *Switch) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			s.Node.Log.Error("can't switch between enforcing and watching; trying again", "err", err)
 		}
-		wait(ctx, lookInterval)
+		wait(ctx, loop.UntilTick(lookInterval))
 	}
 	return nil
 }
