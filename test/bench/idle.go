@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,76 +18,64 @@ import (
 
 const idleSettle, idleSpan = 5 * time.Second, 20 * time.Second
 
-// idle measures the CPU time and memory of idle agents. For comparison it also measures the CPU time of the libraries raft and memberlist
-// alone.
+// gcPeriod is the longest time between two garbage collections in Go. A shorter measurement of an idle process could miss their cost.
+const gcPeriod = 2 * time.Minute
+
+// idle measures the CPU time and memory of idle agents. A group that has only the libraries raft and memberlist runs at the same time, so
+// that other load on the machine affects both alike.
 func (b *bench) idle(ctx context.Context) error {
-	var agents []int
-	for _, n := range b.fleet.Nodes() {
-		agents = append(agents, n.Agent.PID)
-	}
-	b.say("watching idle agents for %v", idleSettle+idleSpan)
-	share, memory, err := busiest(agents)
-	if err != nil {
-		return err
-	}
-	b.report("idle agent, CPU of the busiest (the leader)", share, "% of core", "< 1")
-	b.report("idle agent, resident memory of the largest", memory, "MiB", "")
-	if err := b.down(ctx); err != nil { // nothing else may run
-		return err
-	}
-	b.say("watching raft and memberlist alone for %v", idleSettle+idleSpan)
-	if share, err = bareShare(ctx); err != nil {
-		return err
-	}
-	b.report("only raft and memberlist, CPU of the leader", share, "% of core", "")
-	if b.only != "" {
-		return nil
-	}
-	return b.up(ctx) // for the parts that follow
-}
-
-// busiest returns the largest share of a core, in percent, and the largest memory, in MiB, of some processes that have just started.
-func busiest(pids []int) (share, memory float64, err error) {
-	time.Sleep(idleSettle)
-	before := make([]time.Duration, len(pids))
-	for i, pid := range pids {
-		if before[i], _, err = usage(pid); err != nil {
-			return 0, 0, err
-		}
-	}
-	time.Sleep(idleSpan)
-	for i, pid := range pids {
-		cpu, rss, err := usage(pid)
-		if err != nil {
-			return 0, 0, err
-		}
-		share = max(share, (cpu-before[i]).Seconds()/idleSpan.Seconds()*100)
-		memory = max(memory, float64(rss)/(1<<20))
-	}
-	return share, memory, nil
-}
-
-// bareShare returns the share of a core, in percent, that the leader needs in a group that only runs raft and memberlist.
-func bareShare(ctx context.Context) (share float64, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return 0, err
+		return err
 	}
-	var pids []int
-	for i := range 3 {
+	var agents, bare []int
+	for i, n := range b.fleet.Nodes() {
 		cmd := exec.CommandContext(ctx, self, "-bare-member", strconv.Itoa(i+1))
 		cmd.Stderr = os.Stderr
 		if err := cmd.Start(); err != nil {
-			return 0, err
+			return err
 		}
 		defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
-		pids = append(pids, cmd.Process.Pid)
+		agents, bare = append(agents, n.Agent.PID), append(bare, cmd.Process.Pid)
 	}
-	share, _, err = busiest(pids)
-	return share, err
+	b.say("watching idle agents, and raft and memberlist alone, for %v", gcPeriod)
+	time.Sleep(3 * idleSettle) // agents collect the garbage of their start
+	shares, err := coreShares(slices.Concat(agents, bare))
+	if err != nil {
+		return err
+	}
+	_, memory, err := b.agents()
+	if err != nil {
+		return err
+	}
+	leader, bareLeader := slices.Max(shares[:len(agents)]), slices.Max(shares[len(agents):])
+	b.report("idle agent, CPU of the busiest (the leader)", leader, "% of core", "")
+	b.report("only raft and memberlist, CPU of the leader", bareLeader, "% of core", "")
+	b.report("idle leader, ratio of the two", leader/bareLeader, "x", "<= 2")
+	b.report("idle agent, resident memory of the largest", slices.Max(memory)/(1<<20), "MiB", "")
+	return nil
 }
 
-// bareMember runs one of three members of a raft group on this machine, with memberlist and Palisade's timeouts. It ends after a minute.
+// coreShares watches processes for gcPeriod, and returns the share of a core that each has used, in percent.
+func coreShares(pids []int) (shares []float64, err error) {
+	before := make([]time.Duration, len(pids))
+	for i, pid := range pids {
+		if before[i], _, err = usage(pid); err != nil {
+			return nil, err
+		}
+	}
+	time.Sleep(gcPeriod)
+	for i, pid := range pids {
+		cpu, _, err := usage(pid)
+		if err != nil {
+			return nil, err
+		}
+		shares = append(shares, (cpu-before[i]).Seconds()/gcPeriod.Seconds()*100)
+	}
+	return shares, nil
+}
+
+// bareMember runs one of three members of a raft group on this machine, with memberlist and Palisade's timeouts. It ends by itself.
 func bareMember(number int) error {
 	const raftPort, gossipPort = 23820, 23830
 	at := func(i int) raft.ServerAddress { return raft.ServerAddress(fmt.Sprintf("127.0.0.1:%d", raftPort+i)) }
@@ -123,6 +112,6 @@ func bareMember(number int) error {
 	if _, err := list.Join([]string{fmt.Sprintf("127.0.0.1:%d", gossipPort+1)}); err != nil {
 		return err
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(gcPeriod + time.Minute)
 	return nil
 }

@@ -141,6 +141,7 @@ func (b *bench) parts() []part {
 		{"routes", false, b.routes},
 		{"cost", false, b.cost}, {"products", false, b.costOfProducts}, {"million", false, b.costOfAMillion}, {"distance", false, b.distance},
 		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs}, {"gate", false, b.gate},
+		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold},
 		{"idle", true, b.idle}, {"latency", true, b.latency}, {"steps", true, b.steps}, {"throughput", true, b.throughput},
 		{"churn", true, b.churn}, {"scale", true, b.scale}, {"bulk", true, b.inBulk}, {"schedule", true, b.schedule}, {"lists", true, b.lists},
 		{"browser", true, b.browser}, {"answer", true, b.answer},
@@ -475,13 +476,9 @@ func vmRequest(n int) client.VMRequest {
 
 func (b *bench) declareVMs(ctx context.Context, n int) error {
 	b.say("declaring %d VMs", n)
-	return together(func(w int) error {
-		for i := w; i < n; i += writers {
-			if _, err := b.clients[w%len(b.clients)].PutVM(ctx, vmID(i), vmRequest(i), client.Write{}); err != nil {
-				return err
-			}
-		}
-		return nil
+	return inParallel(n, func(i int) error {
+		_, err := b.clients[i%len(b.clients)].PutVM(ctx, vmID(i), vmRequest(i), client.Write{})
+		return err
 	})
 }
 

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+// The data of a hosterFleet of size 1.
+const (
+	hosterVMs         = 5_000
+	hosterAccounts    = 2_000
+	hosterQuotas      = 1_000
+	hosterSuspensions = 200
+	hosterBans        = 20_000
+)
+
+// hosterFleet has three nodes with two running VMs each, and a multiple of a hoster's data. The added VMs are stopped.
+type hosterFleet struct {
+	bench
+	size    int
+	blocker *client.Client // has a token like that of fail2ban
+}
+
+func (h *hosterFleet) start(ctx context.Context) error {
+	if err := h.upOf(ctx, fleet.Options{Nodes: 3, Prefix: fmt.Sprint("palsize", h.size)}); err != nil {
+		return err
+	}
+	if err := h.clients[0].Put(ctx, "/v1/traffic-counting", map[string]bool{"always": true}, client.Write{}, nil); err != nil {
+		return err
+	}
+	token, err := h.clients[0].CreateToken(ctx, client.TokenRequest{Name: "fail2ban", Scope: "blocker"})
+	if err != nil {
+		return err
+	}
+	roots, err := h.fleet.Roots()
+	if err != nil {
+		return err
+	}
+	h.blocker, err = client.New(client.Options{URL: h.fleet.Nodes()[0].API, Token: token.Secret, RootCAs: roots})
+	if err != nil {
+		return err
+	}
+	for _, add := range []func(context.Context) error{h.addVMs, h.awaitVMs, h.addQuotas, h.addBlocks} {
+		if err := add(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addVMs puts the VMs into the nodes' inventories. Those beyond a node's limit of 10,000 are declared through the API.
+func (h *hosterFleet) addVMs(ctx context.Context) error {
+	const perNode = 9_990
+	nodes, count := h.fleet.Nodes(), h.size*hosterVMs
+	h.say("adding %d VMs", count)
+	return inParallel(count, func(i int) error {
+		owner, address := fmt.Sprint("client-", i%(h.size*hosterAccounts)), fmt.Sprintf("198.18.%d.%d", i/250, i%250+1)
+		if i >= perNode*len(nodes) {
+			_, err := h.clients[0].PutVM(ctx, vmID(i), client.VMRequest{Owner: owner, Addresses: []string{address}}, client.Write{})
+			return err
+		}
+		vm := fmt.Appendf(nil, `{"id":%q,"name":"web%d","owner":%q,"phase":"stopped","nics":[{"mac":"02:77:00:00:%02x:%02x","addresses":[%q]}]}`,
+			vmID(i), i, owner, i>>8, i&255, address)
+		draft := filepath.Join(h.dir, vmID(i))
+		if err := os.WriteFile(draft, vm, 0o644); err != nil {
+			return err
+		}
+		return os.Rename(draft, filepath.Join(nodes[i%len(nodes)].Dir, "vms.d", vmID(i)+".json"))
+	})
+}
+
+func (h *hosterFleet) awaitVMs(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	for {
+		var page struct{ Total int }
+		if err := h.clients[0].Get(ctx, "/v1/vms", url.Values{"limit": {"1"}}, &page); err != nil {
+			return fmt.Errorf("wait until the VMs are registered: %w", err)
+		}
+		if page.Total >= h.size*hosterVMs+len(h.fleet.Guests()) {
+			return nil
+		}
+		time.Sleep(time.Second)
+	}
+}
+
+func (h *hosterFleet) addQuotas(ctx context.Context) error {
+	h.say("setting %d quotas", h.size*hosterQuotas)
+	return inParallel(h.size*hosterQuotas, func(i int) error {
+		return h.clients[0].Put(ctx, "/v1/quotas/vm:"+vmID(i), map[string]int64{"bytes": 1e12}, client.Write{}, nil)
+	})
+}
+
+func (h *hosterFleet) addBlocks(ctx context.Context) error {
+	const perCall = hosterSuspensions + hosterBans
+	h.say("adding %d blocks", h.size*perCall)
+	for call := range h.size {
+		var lines bytes.Buffer
+		for i := range perCall {
+			r := client.BlockRequest{Target: client.Target{Prefix: h.stranger()}, Reason: "attack", Note: "ban: sshd", Duration: "1d"}
+			if i < hosterSuspensions {
+				r = client.BlockRequest{Target: client.Target{Account: fmt.Sprint("client-", call*hosterSuspensions+i)}, Reason: "unpaid"}
+			}
+			if err := json.NewEncoder(&lines).Encode(r); err != nil {
+				return err
+			}
+		}
+		if err := h.bulk(ctx, lines.Bytes(), perCall); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stranger returns a public address that is not banned yet.
+func (h *hosterFleet) stranger() string {
+	n := h.next.Add(1)
+	return fmt.Sprintf("%d.%d.%d.1", 20+n&63, n>>6&255, n>>14&255)
+}
+
+func (h *hosterFleet) ban(ctx context.Context) error {
+	return h.blocker.Put(ctx, "/v1/bans/"+h.stranger(), map[string]string{"duration": "1d"}, client.Write{}, nil)
+}
+
+// inParallel shares the calls f(0) to f(n-1) among the writers.
+func inParallel(n int, f func(i int) error) error {
+	return together(func(w int) error {
+		for i := w; i < n; i += writers {
+			if err := f(i); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
