@@ -98,6 +98,6 @@ func (m *Meter) reads(s *restrict.State, o *fsm.Object) bool {
 			return true
 		}
 	}
-	_, counting := counted(m.Tables.Plan())
+	counting := slices.ContainsFunc(m.Tables.Plan().Measures, func(of measure) bool { return of.VM == "" }) // counted would sort all VMs
 	return counting != usage.Wanted(s.View)
 }
