@@ -1,0 +1,28 @@
+package bans
+
+import (
+	"bytes"
+	"net/netip"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// InRecord reports whether a line of the audit log records a change of a ban, and returns the banned prefix. A change that turns a ban
+// into an ordinary block, or the reverse, does not count.
+//
+// Most lines of a busy fleet are of bans, so InRecord does not decode them. The order of a line's fields is fixed, and a user's text can't
+// imitate a field, because its quotes are escaped.
+func InRecord(line []byte) (prefix netip.Prefix, isBan bool) {
+	const banFields = `"reason":"` + fsm.ReasonAttack + `","note":"` + notePrefix
+	_, rest, _ := bytes.Cut(line, []byte(`"action":"block.`))
+	before, after, _ := bytes.Cut(rest, []byte(`"after":{`))
+	wasOrdinary := bytes.Contains(before, []byte(`"before":{`)) && !bytes.Contains(before, []byte(banFields))
+	_, target, _ := bytes.Cut(after, []byte(`"target":{`))
+	target, onPrefix := bytes.CutPrefix(target, []byte(`"prefix":"`))
+	if wasOrdinary || !onPrefix || !bytes.Contains(target, []byte(banFields)) {
+		return prefix, false
+	}
+	text, _, _ := bytes.Cut(target, []byte(`"`))
+	prefix, err := netip.ParsePrefix(string(text))
+	return prefix, err == nil
+}
