@@ -38,7 +38,7 @@ func (l *Log) read(ctx context.Context, after *uint64, yield func(line []byte) b
 	// The last file that begins at or before the first wanted record.
 	i := max(0, sort.Search(len(files), func(i int) bool { return files[i].first > *after+1 })-1)
 	for ; i < len(files); i++ {
-		for line, err := range files[i].lines() {
+		for line, err := range files[i].linesFrom(*after + 1) {
 			if errors.Is(err, os.ErrNotExist) {
 				if version != l.version() {
 					return errReplaced
@@ -74,7 +74,10 @@ func (l *Log) version() uint64 {
 }
 
 // lines iterates over the lines that the file had when its size was read. It ends with the first error.
-func (s *segment) lines() iter.Seq2[[]byte, error] {
+func (s *segment) lines() iter.Seq2[[]byte, error] { return s.linesFrom(s.first) }
+
+// linesFrom is like lines, but skips most of the lines before the record seq.
+func (s *segment) linesFrom(seq uint64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		f, err := os.Open(s.path)
 		if err != nil {
@@ -82,7 +85,11 @@ func (s *segment) lines() iter.Seq2[[]byte, error] {
 			return
 		}
 		defer f.Close()
-		lines(io.LimitReader(f, s.size))(yield)
+		var offset int64
+		if seq > s.first {
+			offset = seek(f, s.size, seq)
+		}
+		lines(io.NewSectionReader(f, offset, s.size-offset))(yield)
 	}
 }
 
