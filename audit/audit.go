@@ -284,7 +284,7 @@ func (l *Log) Close() error {
 }
 
 // Expire makes room. It removes files whose records are all older than Keep. If the others are still too large, it shortens the records of
-// nodes in them, and then removes the oldest files. It returns the number of removed files.
+// bans and nodes in them, and then removes the oldest files. It returns the number of removed files.
 func (l *Log) Expire(now time.Time) (removed int, err error) {
 	shortened := 0
 	for err == nil {
@@ -299,15 +299,17 @@ func (l *Log) Expire(now time.Time) (removed int, err error) {
 			break
 		}
 		if i, to := nextToShorten(all); !old && i >= 0 {
-			shortened++
-			err = l.shorten(i, to)
+			if to > withoutBans || l.hasBans(&all[i]) {
+				shortened++
+				err = l.shorten(i, to)
+			}
 			continue
 		}
 		removed++
 		err = l.removeFirst()
 	}
 	if shortened > 0 {
-		l.opts.Logger.Info("shortened records of nodes and customers in old audit files, to have room for those of staff",
+		l.opts.Logger.Info("shortened records of bans, nodes or customers in old audit files, to have room for those of staff",
 			"files", shortened, "first", l.First())
 	}
 	if err == nil && removed > 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bans"
 )
 
 // LeftOut takes the place of a line's content. The line then stands for one record, or for several consecutive ones that are not of
@@ -68,6 +69,12 @@ func (r *record) byStaff() bool {
 	}
 	sort, _, _ := strings.Cut(r.Actor, ":")
 	return !slices.Contains([]string{"node", "schedule", "policy", "host", "customer"}, sort)
+}
+
+// automaticBan reports whether a program has added, changed or ended a ban. Strangers can cause any number of such records.
+func (r *record) automaticBan(line []byte) bool {
+	_, isBan := bans.InRecord(line)
+	return isBan && (strings.HasPrefix(r.Actor, "token:") || !r.byStaff())
 }
 
 // isBrief reports whether the content of a line was left out. In such a line, left_out follows prev. In a complete one, index does.

@@ -26,12 +26,14 @@ type segment struct {
 	last    uint64 // number of the last record if the file was shortened, else 0
 	level   level
 	damaged bool      // the file has a damaged record, so it can't be shortened
+	noBans  bool      // it was searched for bans, and has none to remove
 	begins  time.Time // time of the first record
 	size    int64
 }
 
 const (
 	segmentSuffix = ".jsonl"
+	noBansSuffix  = ".nobans.jsonl"
 	briefSuffix   = ".brief.jsonl"
 	peopleSuffix  = ".people.jsonl"
 	damagedSuffix = ".damaged"
@@ -43,17 +45,17 @@ func segmentPath(dir string, first uint64) string {
 
 // shortenedPath returns the path of a shortened file. Earlier versions ignore files with such names.
 func shortenedPath(dir string, s *segment) string {
-	suffix := briefSuffix
-	if s.level == people {
-		suffix = peopleSuffix
-	}
-	return filepath.Join(dir, fmt.Sprintf("%020d-%020d%s", s.first, s.last, suffix))
+	return filepath.Join(dir, fmt.Sprintf("%020d-%020d%s", s.first, s.last, suffixes()[s.level]))
+}
+
+func suffixes() map[level]string {
+	return map[level]string{whole: segmentSuffix, withoutBans: noBansSuffix, brief: briefSuffix, people: peopleSuffix}
 }
 
 // parseName reads the name of a file. ours is false if the file does not belong to the audit.
 func parseName(name string) (s segment, ours bool) {
 	const digits = 20
-	for suffix, suffixLevel := range map[string]level{briefSuffix: brief, peopleSuffix: people, segmentSuffix: whole} {
+	for suffixLevel, suffix := range suffixes() {
 		numbers, ok := strings.CutSuffix(name, suffix)
 		first, last, ranged := strings.Cut(numbers, "-")
 		if !ok || ranged != (suffixLevel != whole) || len(first) != digits || ranged && len(last) != digits {

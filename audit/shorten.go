@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/files"
 )
 
@@ -19,9 +20,10 @@ import (
 type level int
 
 const (
-	whole  level = iota // everything
-	brief               // long records that are not of staff have only size and hash
-	people              // records of staff are complete; one line replaces all other records between them
+	whole       level = iota // everything
+	withoutBans              // one line replaces each run of automatic bans
+	brief                    // long records that are not of staff have only size and hash
+	people                   // records of staff are complete; one line replaces all other records between them
 )
 
 // longRecord is the length above which records that are not of staff lose their content first.
@@ -30,14 +32,33 @@ const longRecord = 2 << 10
 // nextToShorten returns the index of the file to shorten next, and its new level. The index is -1 if there is none. The newest file is
 // never shortened.
 func nextToShorten(segments []segment) (i int, to level) {
-	for to = brief; to <= people; to++ {
+	for to = withoutBans; to <= people; to++ {
 		for i := range segments[:max(len(segments), 1)-1] {
-			if s := &segments[i]; s.level < to && !s.damaged {
+			if s := &segments[i]; s.level < to && !s.damaged && (to > withoutBans || !s.noBans) {
 				return i, to
 			}
 		}
 	}
 	return -1, whole
+}
+
+// hasBans reports whether a file has automatic bans. If not, the file is marked, so that it is neither searched again nor rewritten.
+func (l *Log) hasBans(s *segment) bool {
+	for line, err := range s.lines() {
+		if err != nil {
+			break // the next level reports it
+		}
+		var r record
+		if _, isBan := bans.InRecord(line); isBan && json.Unmarshal(line, &r) == nil && r.automaticBan(line) {
+			return true
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if at := l.find(s.path); at >= 0 {
+		l.files[at].noBans = true
+	}
+	return false
 }
 
 // shorten replaces a file by a shorter one. If the file before it is small and already has the new level, both become one file.
@@ -127,10 +148,10 @@ func copyShortened(out io.Writer, from []segment, to level) (last uint64, size i
 		switch {
 		case err != nil:
 			return 0, 0, err
-		case !r.byStaff() && to == people || r.Action == actionShortened:
+		case !r.byStaff() && to == people || r.Action == actionShortened || r.automaticBan(line):
 			run = run.join(&r, line)
 			continue
-		case !r.byStaff() && len(line) > longRecord:
+		case !r.byStaff() && to == brief && len(line) > longRecord:
 			if line, err = Brief(line); err != nil {
 				return 0, 0, err
 			}
