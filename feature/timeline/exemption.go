@@ -65,9 +65,6 @@ func (w *walk) ofExemption(m *Moment, r head, line []byte) {
 	if old := c.Before; event == "changed" && old != nil && old.EndsAt.Equal(a.EndsAt) && old.Note == a.Note && old.From.Rate == a.From.Rate {
 		return
 	}
-	if event == "ended" && a.Subject.VM != "" && w.deletedBy(a.Subject.VM, r.Time) {
-		return
-	}
 	e := httpapi.ExemptionOf(w.view, a.exemption(r.Object))
 	e.VMName = "" // the moment has the name of that time
 	m.Type, m.Event, m.Exemption, m.VM, m.Target = "exemption", event, &e, a.Subject.VM, &e.Subject

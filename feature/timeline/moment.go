@@ -66,6 +66,8 @@ type head struct {
 	From   string    `json:"from"`
 	Action string    `json:"action"`
 	Object string    `json:"object"`
+
+	LeftOut *struct{} `json:"left_out"` // set if the record has lost its content
 }
 
 func readHead(line []byte) (r head, err error) {
@@ -102,11 +104,12 @@ type change struct {
 	Outcome string `json:"outcome"`
 }
 
-// moments returns the moments that a record of the audit describes, and that belong in the answer.
+// moments returns the moments that a record of the audit describes. Their subjects depend only on the record, so the index can
+// keep them.
 func (w *walk) moments(r head, line []byte) []Moment {
 	if node, ok := strings.CutPrefix(r.Object, kindTrouble.Name()+"/"); ok && r.Action == "object.put" {
 		var c change
-		if r.Time.After(w.until) || !w.about.includes(&Moment{}) || json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
+		if json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
 			return nil
 		}
 		return ofTrouble(r.moment(), node, &c)
@@ -122,19 +125,19 @@ func (r head) moment() Moment {
 	return Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, seq: r.Seq, index: r.Index}
 }
 
-// moment returns the moment that a record of the audit describes. counts is false if it does not belong in the answer.
+// moment returns the moment that a record of the audit describes. counts is false if it describes none.
 func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	group, _, _ := strings.Cut(r.Action, ".")
 	kind, id, _ := strings.Cut(r.Object, "/")
 	ofObject := readerOf(kind)
 	if i := slices.IndexFunc(w.services, func(s *httpapi.Services) bool { return s.Kind == kind }); i >= 0 && group == "object" {
 		m = ofService(w.services[i], id, r, line)
-		return m, m.Type != "" && !r.Time.After(w.until) && w.about.includes(&m)
+		return m, m.Type != ""
 	}
 	isRemoval := r.Action == "object.delete" && (kind == fsm.ObjectException || kind == fsm.ObjectQuota)
 	isObject := isRemoval || r.Action == "object.put" && ofObject != nil
-	isLogin := r.Action == "session.login" && w.logins
-	if r.Time.After(w.until) || !isObject && !isLogin && !slices.Contains([]string{"block", "vm", "node", "incident", "exemption"}, group) {
+	isLogin := r.Action == "session.login"
+	if !isObject && !isLogin && !slices.Contains([]string{"block", "vm", "node", "incident", "exemption"}, group) {
 		return m, false
 	}
 	var c change
@@ -165,14 +168,19 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 		effect, _ := httpapi.EffectOf(b)
 		m.Effect = &effect
 	}
-	if m.VM != "" {
-		if then, known := w.past.Then(w.view, m.VM, m.At); known {
-			m.had, m.Name = &then, cmp.Or(then.Name, m.Name)
-		} else if vm, there := w.view.VM(m.VM); there {
-			m.Name = vm.Name
-		}
+	return m, true
+}
+
+// setTenancy adds who had the moment's VM then, and under which name.
+func (w *walk) setTenancy(m *Moment) {
+	if m.VM == "" {
+		return
 	}
-	return m, w.about.includes(&m)
+	if then, known := w.past.Then(w.view, m.VM, m.At); known {
+		m.had, m.Name = &then, cmp.Or(then.Name, m.Name)
+	} else if vm, there := w.view.VM(m.VM); there {
+		m.Name = vm.Name
+	}
 }
 
 func (m *Moment) ofBlock(r head, c *change) {

@@ -4,11 +4,6 @@ package timeline
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"math"
-	"slices"
-	"sort"
 	"strconv"
 	"time"
 
@@ -16,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/when"
 )
@@ -28,7 +24,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Routes: append(seenRoutes(), httpapi.Get(
 				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
-				httpapi.ScopeViewer, list, wire.CodeAmbiguous,
+				httpapi.ScopeViewer, new(index).list, wire.CodeAmbiguous,
 			)),
 			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
 			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
@@ -49,18 +45,22 @@ type listInput struct {
 	Group   bool   `query:"group" doc:"The blocks of a bulk action are one moment, with a count"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	Cursor  string `query:"cursor" maxLength:"20" doc:"Value of next in the page before"`
+
+	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
 // Timeline is the body of GET /v1/timeline.
 type Timeline struct {
 	Items []Moment `json:"items" nullable:"false" doc:"The latest first"`
-	Next  *string  `json:"next" doc:"For the parameter cursor; null at the end"`
+	Next  *string  `json:"next" doc:"For the parameter cursor; null at the end. A page can be short or empty before the end"`
 	// Since and Until are the ends of the whole stretch.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
+
+	Incomplete bool `json:"incomplete,omitempty" doc:"This node's audit log lacks records of the time that this page covers"`
 }
 
-func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[Timeline], error) {
+func (x *index) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[Timeline], error) {
 	now := time.Now().UTC()
 	since, err := readTime("since", in.Since, now)
 	if err != nil {
@@ -79,12 +79,14 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
 	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
+	w.index, w.bans = x, in.Ban
 	end := w.view.AuditHead().Seq
 	switch {
 	case in.Cursor != "":
 		if end, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
 			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
 		}
+		end = min(end, w.view.AuditHead().Seq)
 	case in.Until != "":
 		if end, err = w.lastUntil(ctx, end); err != nil {
 			return nil, unread(err)
@@ -94,7 +96,7 @@ func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[
 	if err != nil {
 		return nil, unread(err)
 	}
-	out := Timeline{Items: w.items, Since: since, Until: until}
+	out := Timeline{Items: w.items, Since: since, Until: until, Incomplete: w.incomplete}
 	if next > 0 {
 		out.Next = new(strconv.FormatUint(next, 10))
 	}
@@ -115,104 +117,4 @@ func readTime(field, text string, now time.Time) (time.Time, error) {
 		return time.Time{}, httpapi.RefuseField("query."+field, text, "%s", err)
 	}
 	return at.Time.UTC(), nil
-}
-
-// Bounds of one answer.
-const (
-	window = 5_000  // records that are read at once
-	scan   = 50_000 // records after which a page ends, however few of them count
-)
-
-// walk reads the audit backwards.
-type walk struct {
-	audit        httpapi.Audit
-	view         *fsm.View
-	past         httpapi.Past
-	services     []*httpapi.Services
-	about        subject
-	logins       bool // the caller may see them
-	group        bool // see listInput.Group
-	since, until time.Time
-	limit        int
-	items        []Moment
-}
-
-// back collects moments from the record with the number end to older ones. It returns the number from which the next page goes on, 0 if
-// there is none.
-func (w *walk) back(ctx context.Context, end uint64) (next uint64, err error) {
-	w.items = []Moment{}
-	size := uint64(window)
-	for scanned := 0; end > 0; {
-		begin := end - min(end, size)
-		var found []Moment
-		seen, complete := 0, false
-		var broken error
-		err := w.audit.Read(ctx, begin, func(line []byte) bool {
-			r, err := readHead(line)
-			if err != nil || r.Seq > end {
-				broken = err
-				return false
-			}
-			seen++
-			if r.Time.Before(w.since) {
-				complete = true // the windows before this one are older
-				return true
-			}
-			found = append(found, w.moments(r, line)...)
-			return true
-		})
-		if err := errors.Join(err, broken); err != nil {
-			return 0, err
-		}
-		if next := w.take(found); next > 0 {
-			return next, nil
-		}
-		end = begin
-		if complete {
-			return 0, nil
-		}
-		if size *= 2; seen > 0 { // an empty window means that one line stands for many records, or that older ones were deleted
-			size = window
-		}
-		if scanned += seen; scanned >= scan {
-			return end, nil
-		}
-	}
-	return 0, nil
-}
-
-// take adds moments to the answer, the last one first. If the answer is full, it returns the number of the record with the next one.
-func (w *walk) take(found []Moment) (next uint64) {
-	for _, m := range slices.Backward(found) {
-		last := len(w.items) - 1
-		switch {
-		case w.group && w.absorb(&m):
-		case len(w.items) >= w.limit && w.items[last].seq != m.seq: // a page does not end within a record
-			return m.seq
-		default:
-			w.items = append(w.items, m)
-		}
-	}
-	return 0
-}
-
-// lastUntil returns the number of the last record that is not after until. It can use a binary search, because later records have later
-// times.
-func (w *walk) lastUntil(ctx context.Context, head uint64) (uint64, error) {
-	if head > math.MaxInt {
-		return 0, fmt.Errorf("record %d can't be", head)
-	}
-	var broken error
-	n := sort.Search(int(head), func(i int) bool {
-		later := true
-		err := w.audit.Read(ctx, uint64(i), func(line []byte) bool {
-			r, err := readHead(line)
-			broken = errors.Join(broken, err)
-			later = r.Time.After(w.until)
-			return false
-		})
-		broken = errors.Join(broken, err)
-		return later
-	})
-	return uint64(n), broken
 }

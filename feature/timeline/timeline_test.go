@@ -230,11 +230,11 @@ func (lines) Verify(context.Context) (httpapi.AuditCheck, error) { return httpap
 func TestShortenedRecordsDoNotEndTheTimeline(t *testing.T) {
 	const more = `,"time":"2026-12-21T12:00:00Z","action":"block.add","object":"b1","after":{"kind":"drop"},"outcome":"done"}`
 	record := func(seq int, rest string) string { return fmt.Sprintf(`{"seq":%d,"prev":"%064d"%s`, seq, 0, rest) }
-	w := walk{view: newBed(t).View(), until: time.Now(), limit: 10, audit: lines{
+	w := walk{index: new(index), view: newBed(t).View(), until: time.Now(), limit: 10, audit: lines{
 		record(1, more), record(2, `,"left_out":{"records":20000},"time":"2026-12-21T12:00:00Z","action":"audit.shorten"}`), record(20_002, more),
 	}}
 	next, err := w.back(t.Context(), 20_002)
-	if err != nil || next != 0 || len(w.items) != 2 {
+	if err != nil || next != 0 || len(w.items) != 2 || !w.incomplete {
 		t.Errorf("%d moments, the next page begins at %d: %v", len(w.items), next, err)
 	}
 }
