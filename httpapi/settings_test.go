@@ -45,13 +45,13 @@ func TestAccounts(t *testing.T) {
 	decode[wire.VM](t, s.do(t, request{method: "PUT", path: "/v1/vms/vm-1", body: `{"do_not_block_until":"2090-01-01T00:00:00Z"}`}), 200)
 	refused(t, s, as(request{method: "PUT", path: "/v1/vms/vm-1", body: `{"owner":"bob"}`}), 403, wire.CodeForbidden)
 
-	if page := decode[wire.Page[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts"}), 200); len(page.Items) != 1 {
+	if page := decode[wire.CountedPage[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts"}), 200); len(page.Items) != 1 {
 		t.Errorf("%+v", page)
 	}
 	if a := decode[wire.Account](t, s.do(t, put(`{}`)), 200); a.Revision != 0 {
 		t.Errorf("%+v", a)
 	}
-	if page := decode[wire.Page[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts"}), 200); len(page.Items) != 0 {
+	if page := decode[wire.CountedPage[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts"}), 200); len(page.Items) != 0 {
 		t.Errorf("%+v", page)
 	}
 }
@@ -168,13 +168,22 @@ func TestAllAccountsAreListedInPages(t *testing.T) {
 	f.Apply(fsm.PutAccount{ID: "bob", Note: "has no VM"})
 	f.Apply(fsm.PutAccount{ID: "carl", Note: "has one"})
 	s := newServer(t, f)
-	for query, want := range map[string]string{"": "bob carl", "all=true": "Zoe ann ann-2 bob carl", "all=true&search=O": "Zoe bob"} {
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-3"}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}})
+	for query, want := range map[string]string{
+		"": "bob carl", "all=true": "Zoe ann ann-2 bob carl", "all=true&search=O": "Zoe bob",
+		"all=true&blocked=true": "ann-2 bob", "all=true&blocked=false&order=desc": "carl ann Zoe",
+		"all=true&sort=vms&order=desc": "ann carl ann-2 Zoe bob",
+	} {
 		var ids []string
 		for cursor := new(""); cursor != nil; {
-			page := decode[wire.Page[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts?limit=2&" + query + "&cursor=" +
+			page := decode[wire.CountedPage[wire.Account]](t, s.do(t, request{method: "GET", path: "/v1/accounts?limit=2&" + query + "&cursor=" +
 				*cursor}), 200)
 			for _, a := range page.Items {
 				ids = append(ids, a.ID)
+			}
+			if page.Total != len(strings.Fields(want)) {
+				t.Errorf("%q: the total is %d", query, page.Total)
 			}
 			cursor = page.Next
 		}

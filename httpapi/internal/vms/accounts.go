@@ -2,9 +2,6 @@ package vms
 
 import (
 	"context"
-	"iter"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -13,56 +10,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
-
-type listAccountsInput struct {
-	api.ReadInput
-	api.PageInput
-	All    bool   `query:"all" doc:"Also those for which nothing is set, if they own a VM or a service"`
-	Search string `query:"search" maxLength:"255" doc:"Only those whose id or label contains this text, in any case"`
-}
-
-// listAccounts lists the accounts for which something is set, or all.
-func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*api.StateOutput[wire.Page[wire.Account]], error) {
-	v, h, err := s.KnownView(ctx, in.ReadInput)
-	if err != nil {
-		return nil, err
-	}
-	list := func(after string) iter.Seq[string] { return slices.Values(s.accountIDs(v, in, after)) }
-	p, err := api.Paginate(in.PageInput, "account", list, func(id string) string { return id }, func(id string) wire.Account {
-		a, known := v.Account(id)
-		if !known {
-			a = &fsm.Account{ID: id}
-		}
-		return s.wireAccount(ctx, v, a)
-	})
-	return &api.StateOutput[wire.Page[wire.Account]]{ReadHeaders: h, Body: p}, err
-}
-
-// accountIDs returns sorted ids that are greater than after: more than one page of them, if there are that many.
-func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput, after string) (ids []string) {
-	search, taken := strings.ToLower(text.Trim(in.Search)), 0
-	take := func(id string) (more bool) {
-		if id > after && accountMatches(v, id, search) {
-			ids, taken = append(ids, id), taken+1
-		}
-		return taken <= in.Limit
-	}
-	for a := range v.Accounts(after) {
-		if !take(a.ID) {
-			break
-		}
-	}
-	taken = 0
-	if !in.All {
-		return ids
-	}
-	v.Owners(after)(take)
-	for _, service := range s.AllServices() {
-		take(service.Account)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
 
 // accountMatches reports whether an account's id or label contains a text in lower case. A label can't pose as an address.
 func accountMatches(v *fsm.View, id, search string) bool {
