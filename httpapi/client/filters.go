@@ -20,6 +20,7 @@ type BlockFilter struct {
 	TargetArchived string // "true": only blocks on archived VMs; "false": only the others
 	Bans           string // only bans inside this prefix; the state "active" then includes paused ones
 	Search         string // for example a prefix, which finds the blocks that include a part of it
+	Ban            string // "true": only bans; "false": only the others
 }
 
 // Blocks iterates over the blocks that the filter selects, in the order of their creation.
@@ -27,6 +28,7 @@ func (c *Client) Blocks(ctx context.Context, f BlockFilter) iter.Seq2[Block, err
 	q := targetQuery(Target{VM: f.VM, Prefix: f.Prefix, Account: f.Account, List: f.List})
 	set(q, "reason", f.Reason)
 	set(q, "actor", f.Actor)
+	set(q, "ban", f.Ban)
 	set(q, "bans", f.Bans)
 	set(q, "search", f.Search)
 	set(q, "kind", f.Kind)

@@ -107,7 +107,19 @@ func (c *Client) Block(ctx context.Context, id string) (Block, error) {
 
 // Schedule iterates over the blocks that will start or end by themselves, soonest first.
 func (c *Client) Schedule(ctx context.Context) iter.Seq2[Due, error] {
-	return all[Due](ctx, c, "/v1/schedule", url.Values{})
+	return c.FilteredSchedule(ctx, ScheduleFilter{})
+}
+
+// ScheduleFilter selects entries of the schedule. Its fields are those of BlockFilter.
+type ScheduleFilter struct{ Ban, Reason, Search string }
+
+// FilteredSchedule is like Schedule, for the blocks that the filter selects.
+func (c *Client) FilteredSchedule(ctx context.Context, f ScheduleFilter) iter.Seq2[Due, error] {
+	q := url.Values{}
+	set(q, "ban", f.Ban)
+	set(q, "reason", f.Reason)
+	set(q, "search", f.Search)
+	return all[Due](ctx, c, "/v1/schedule", q)
 }
 
 // VMs and accounts.

@@ -330,6 +330,9 @@ type Counts struct {
 	VMsGoneKept       int `json:"vms_gone_kept,omitempty" doc:"Gone VMs whose settings are kept for their return"`
 	VMsWithoutAddress int `json:"vms_without_address,omitempty" doc:"VMs without a known address, except those that are gone"`
 	VMsWithoutOwner   int `json:"vms_without_owner,omitempty" doc:"VMs without an owner, except those that are gone"`
+
+	ActiveBans  int `json:"active_bans,omitempty" doc:"How many of active_blocks are bans"`
+	PendingBans int `json:"pending_bans,omitempty" doc:"How many of pending_blocks are bans"`
 }
 
 // Status is the status of this node, and of the fleet as the node sees it.
@@ -423,4 +426,6 @@ type Event struct {
 
 	Fleet     *Fleet     `json:"fleet,omitempty"`
 	JoinToken *JoinToken `json:"join_token,omitempty"`
+
+	OutsideBan bool `json:"outside_ban,omitempty" hide:"billing" doc:"The block is a ban, and has no address of a VM"`
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/objects"
 )
 
@@ -24,6 +25,8 @@ import (
 const (
 	// auditScan limits how many records are examined for one page. If few of them match, the page is short and its cursor continues.
 	auditScan = 50_000
+	// skipsPerScan is how many records that the parameter ban excludes count as one in auditScan. They are not decoded.
+	skipsPerScan = 10
 	// auditWindow is how many records are read at once when listing backwards.
 	auditWindow       = 5_000
 	auditVerifyWait   = 10 * time.Minute // for checking the chain and sending the answer
@@ -40,6 +43,8 @@ type listAuditInput struct {
 	Action  string `query:"action" maxLength:"64" doc:"Only records of this action, or of all actions that begin with it and a dot" example:"block.add"`
 	Outcome string `query:"outcome" maxLength:"64" doc:"Only records with this outcome: done, or the code of a refusal"`
 	Search  string `query:"search" maxLength:"255" doc:"Only records that contain this text, or are about the VM with this name or address"`
+
+	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
 func (s *Resource) listAudit(ctx context.Context, in *listAuditInput) (*api.BodyOutput[wire.Page[wire.AuditRecord]], error) {
@@ -89,6 +94,13 @@ type auditList struct {
 	items  []wire.AuditRecord
 	last   uint64 // number of the last record that was looked at
 	more   bool   // more records follow
+
+	skipped int // records that the parameter ban has excluded
+}
+
+// exhausted reports whether the page has done its share of work, after it has looked at a number of records.
+func (l *auditList) exhausted(scanned int) bool {
+	return scanned-l.skipped+l.skipped/skipsPerScan >= auditScan
 }
 
 // auditTerms returns the texts to search for: a record matches if it has one of them. Records of blocks name a VM by its id, while people
@@ -114,7 +126,7 @@ func (l *auditList) forward(ctx context.Context, a api.Audit, after uint64) erro
 	scanned := 0
 	var broken error
 	err := a.Read(ctx, after, func(line []byte) bool {
-		if len(l.items) == l.in.Limit || scanned == auditScan {
+		if len(l.items) == l.in.Limit || l.exhausted(scanned) {
 			l.more = true
 			return false
 		}
@@ -154,7 +166,7 @@ func (l *auditList) back(ctx context.Context, a api.Audit, end uint64) error {
 			l.last = r.Seq
 		}
 		end = begin
-		if scanned += seen; scanned >= auditScan && end > l.in.After {
+		if scanned += seen; l.exhausted(scanned) && end > l.in.After {
 			l.last, l.more = end+1, true
 			return nil
 		}
@@ -208,6 +220,11 @@ func (s *Resource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) 
 }
 
 func (l *auditList) record(line []byte) (r wire.AuditRecord, match bool, err error) {
+	if _, isBan := bans.InRecord(line); !l.in.Ban.Selects(isBan) {
+		l.skipped++
+		before, err := fsm.AuditFrom(line)
+		return wire.AuditRecord{Seq: before.Seq + 1}, false, err
+	}
 	if line, err = l.show(line); err != nil {
 		return r, false, err
 	}

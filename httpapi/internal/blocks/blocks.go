@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/retention"
 )
 
@@ -31,6 +32,8 @@ type ListBlocksInput struct {
 	Waits    bool   `query:"waits" doc:"true: only blocks whose last change may be missing in the kernel of a node, see unconfirmed. There, the block may not be in force yet, or not be lifted yet"`
 	Bans     string `query:"bans" maxLength:"64" doc:"Only bans inside this prefix. The state active then includes paused ones"`
 	Order    string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: the newest first"`
+
+	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
 // TargetInput names one target in the parameters of a request.
@@ -177,6 +180,7 @@ func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 	anyOpen := in.Bans != "" && in.State == string(fsm.BlockActive)
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State || anyOpen && !b.State.Over()) &&
+			in.Ban.Selects(bans.Is(b)) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
 			(in.Actor == "" || b.Actor == in.Actor) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
@@ -226,8 +230,15 @@ func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) 
 	return b, err
 }
 
+type scheduleInput struct {
+	api.ListInput
+	Ban    bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
+	Reason string      `query:"reason" maxLength:"64"`
+	Search string      `query:"search" maxLength:"255" doc:"As in GET /v1/blocks"`
+}
+
 // schedule lists the blocks that will start or end by themselves, soonest first.
-func (s *Resource) schedule(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Due]], error) {
+func (s *Resource) schedule(ctx context.Context, in *scheduleInput) (*api.StateOutput[wire.Page[wire.Due]], error) {
 	after, err := api.DecodeCursor("due", in.Cursor)
 	if err != nil {
 		return nil, err
@@ -245,8 +256,10 @@ func (s *Resource) schedule(ctx context.Context, in *api.ListInput) (*api.StateO
 		seq = v.DueAfter(due, id)
 	}
 	p := api.Page[wire.Due]{Kind: "due", Limit: in.Limit}
+	search := s.index.ForBlocks(ctx, in.Search)
 	for b := range seq {
-		if !p.Add(place(b), func() wire.Due { return wireDue(v, b) }) {
+		selected := in.Ban.Selects(bans.Is(b)) && (in.Reason == "" || b.Reason == in.Reason) && search.Finds(v, b)
+		if selected && !p.Add(place(b), func() wire.Due { return wireDue(v, b) }) {
 			break
 		}
 	}

@@ -22,6 +22,7 @@ type listExemptionsInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Only those of this account, its VMs and their addresses"`
 	Prefix  string `query:"prefix" maxLength:"64" doc:"Only those of overlapping prefixes, and of the VMs with such addresses"`
 	Block   string `query:"block" maxLength:"64" doc:"Only those that apply to this block"`
+	Search  string `query:"search" maxLength:"255" doc:"Only those whose subject this text finds, as it finds the target of a block"`
 }
 
 func (s *Resource) listExemptions(ctx context.Context, in *listExemptionsInput) (*api.StateOutput[wire.Page[wire.Exemption]], error) {
@@ -37,6 +38,8 @@ func (s *Resource) listExemptions(ctx context.Context, in *listExemptionsInput) 
 	if err != nil {
 		return nil, err
 	}
+	search := s.index.ForBlocks(ctx, in.Search)
+	rows = slices.DeleteFunc(rows, func(row exemptionRow) bool { return !search.Finds(v, &fsm.Block{Target: row.subject}) })
 	slices.SortFunc(rows, func(a, b exemptionRow) int { return compareIDs(a.id, b.id) })
 	p := api.Page[wire.Exemption]{Kind: "exemption", Limit: in.Limit}
 	for _, row := range rows {

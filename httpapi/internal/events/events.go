@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/bans"
 )
 
 // Input is the request of GET /v1/events.
@@ -205,6 +206,7 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Ev
 	switch {
 	case e.Block != nil:
 		out.Block = new(api.WireBlock(v, e.Block))
+		out.OutsideBan = isOutsideBan(v, e.Block)
 	case e.VM != nil:
 		out.VM = new(s.WireVM(v, e.VM, scope, s.Tracker.Unasked()))
 	case e.Node != nil:
@@ -239,6 +241,17 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Ev
 		out.Session = new(api.WireSession(e.Session, s.Clock()))
 	}
 	return out
+}
+
+// isOutsideBan reports whether a block is a ban that restricts no VM. A VM can get an address that is banned.
+func isOutsideBan(v *fsm.View, b *fsm.Block) bool {
+	if !bans.Is(b) {
+		return false
+	}
+	for range v.VMsWithin(b.Target.Prefix) {
+		return false
+	}
+	return true
 }
 
 func wireIncident(i *fsm.Incident) wire.Incident {
