@@ -307,11 +307,22 @@ func (s *sender) tidy(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// old returns the ops that delete old messages.
+// old returns the ops that delete old messages. If there are too many, the recipient and topic with the most lose theirs first. Otherwise
+// the staff's messages about bans would displace those to customers.
 func old(messages []stored, now time.Time) (ops []fsm.Op) {
+	type ranked struct {
+		*stored
+		newer int // messages with the same state, recipient and topic
+	}
+	all, seen := make([]ranked, 0, len(messages)), map[[3]string]int{}
+	for i, m := range slices.Backward(messages) {
+		group := [3]string{m.State, m.Recipient, m.Topic}
+		all = append(all, ranked{stored: &messages[i], newer: seen[group]})
+		seen[group]++
+	}
+	slices.SortStableFunc(all, func(a, b ranked) int { return a.newer - b.newer })
 	kept := map[string]int{}
-	for i := len(messages) - 1; i >= 0 && len(ops) < fsm.MaxBatchOps; i-- { // the newest first
-		m := &messages[i]
+	for _, m := range all {
 		longest := keep
 		if m.State == failed {
 			longest = keepFailed
@@ -320,5 +331,5 @@ func old(messages []stored, now time.Time) (ops []fsm.Op) {
 			ops = append(ops, kindMessage.Delete(m.ID, m.Revision))
 		}
 	}
-	return ops
+	return ops[:min(len(ops), fsm.MaxBatchOps)]
 }
