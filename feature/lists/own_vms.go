@@ -42,7 +42,7 @@ func listedVMs(n *feature.Node) (feature.Loop, feature.Problem) {
 
 // findListedVMs describes the VMs that each list restricts, and reports whether any list is blocked.
 func findListedVMs(view *fsm.View) (texts []string, anyBlocked bool) {
-	const named = 20
+	const named = 5
 	for list := range view.Lists("") {
 		target := fsm.Target{List: list.Name}
 		if len(slices.Collect(view.ActiveOn(target))) == 0 {
