@@ -63,7 +63,11 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 	if !a.DoNotBlockUntil.IsZero() {
 		printf(t, "  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil)+lastDay(a.DoNotBlockUntil))
 	}
-	printf(t, "  blocked  %s\n", blockedBy(a.Blocks, a.OtherReasons))
+	blocked := blockedBy(a.Blocks, a.OtherReasons)
+	if len(a.Blocks) == 0 && !a.OtherReasons && a.Restriction != nil && a.Restriction.Level != "none" {
+		blocked = "through its VMs or their addresses"
+	}
+	printf(t, "  blocked  %s\n", blocked)
 	if a.Restriction != nil {
 		printf(t, "  in all   %s\n", cell(a.Restriction.Text()))
 	}
