@@ -265,24 +265,28 @@ func printWritten(t feature.Terminal, w client.Written, waited bool, done string
 type BlockLsCmd struct {
 	Target string `arg:"" optional:"" names:"target" help:"Only blocks on exactly this VM, address, CIDR, account or list."`
 	Sort
-	Reason   string `complete:"unpaid abuse attack maintenance legal manual" help:"Only blocks with this reason."`
+	BlockSelection
 	Actor    string `help:"Only blocks that this caller created, for example token:billing."`
 	Kind     string `enum:",${kinds}" default:"" placeholder:"KIND" help:"Only blocks of this kind: ${kinds}."`
 	State    string `enum:"pending,active,lifted,ended,all" default:"active" help:"pending, active, lifted, ended or all."`
-	Bans     bool   `help:"Only bans, anywhere inside the CIDR that is TARGET."`
+	Bans     bool   `xor:"bans" help:"Only bans: all, or those anywhere inside the CIDR that is TARGET."`
 	Archived bool   `help:"Only blocks on archived VMs, which the table of active or pending blocks otherwise leaves out."`
 }
 
 func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
-	f := client.BlockFilter{Reason: c.Reason, Actor: c.Actor, Kind: c.Kind, State: c.State}
+	f := client.BlockFilter{Reason: c.Reason, Actor: c.Actor, Kind: c.Kind, State: c.State, Search: c.Search}
 	switch {
+	case c.Target == "":
 	case c.Bans && c.target(c.Target).Prefix == "":
-		return usagef("--bans needs an address or a CIDR; 0.0.0.0/0 and ::/0 include all")
+		return usagef("--bans needs an address or a CIDR as TARGET, or no TARGET")
 	case c.Bans:
 		f.Bans = c.Target
-	case c.Target != "":
+	default:
 		target := c.target(c.Target)
 		f.VM, f.Prefix, f.Account, f.List = target.VM, target.Prefix, target.Account, target.List
+	}
+	if f.Bans == "" {
+		f.Ban = c.banFilter(ctx, api, c.Bans, list.interactive && c.Target == "" && c.Actor == "")
 	}
 	switch open := c.State == "active" || c.State == "pending"; {
 	case c.Archived:
@@ -290,14 +294,19 @@ func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 	case open && c.Target == "" && !t.JSON() && !list.csv: // programs must find their blocks to lift them
 		f.TargetArchived = "false"
 	}
+	items := api.Blocks(ctx, f)
+	if c.Limit > 0 {
+		items = limited(t, c.Limit, recent(list.since, items))
+	}
 	blocks := wire.Page[client.Block]{Items: []client.Block{}}
-	for b, err := range api.Blocks(ctx, f) {
+	for b, err := range items {
 		if err != nil {
 			return err
 		}
 		blocks.Items = append(blocks.Items, b)
 	}
-	if c.Bans {
+	defer c.noteHiddenBans(t, f.Ban)
+	if f.Bans != "" {
 		defer noteBlockedLists(ctx, t, api, c.Target)
 	}
 	if c.Target != "" {
@@ -312,7 +321,7 @@ func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 	case list.csv:
 		return printBlocksCSV(t, blocks.Items)
 	}
-	if c.Bans && c.State == "active" {
+	if f.Bans != "" && c.State == "active" {
 		return printBlocks(t, blocks.Items, "all", time.Now()) // with their states, because some may be paused
 	}
 	return printBlocks(t, blocks.Items, c.State, time.Now())
@@ -464,11 +473,16 @@ func targetText(b *client.Block) string {
 }
 
 // ScheduleCmd lists which blocks will start or end by themselves.
-type ScheduleCmd struct{}
+type ScheduleCmd struct {
+	Bans bool `xor:"bans" help:"Only bans."`
+	BlockSelection
+}
 
 func (c *ScheduleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
 	head := []string{"AT", "WHAT", "ID", "TARGET", "BLOCK", "REASON", "BY"}
-	items := recent(list.since, api.Schedule(ctx))
+	f := client.ScheduleFilter{Ban: c.banFilter(ctx, api, c.Bans, list.interactive), Reason: c.Reason, Search: c.Search}
+	defer c.noteHiddenBans(t, f.Ban)
+	items := limited(t, c.Limit, recent(list.since, api.FilteredSchedule(ctx, f)))
 	return printList(t, items, head, func(d client.Due) []string {
 		text := map[string]string{"start": "starts", "end": "ends", "unconfirmed": "ends unless confirmed"}[d.What]
 		if d.Only != nil {

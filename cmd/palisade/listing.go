@@ -45,11 +45,14 @@ func (g *Globals) setUpListing(kctx *kong.Context) error {
 
 // listing has the flags that all lists share. A command that needs them takes it as a parameter of Run.
 type listing struct {
-	since *sinceFilter
-	csv   bool
+	since       *sinceFilter
+	csv         bool
+	interactive bool // the output is a table on a terminal
 }
 
-func (g *Globals) listing() listing { return listing{since: &g.since, csv: g.Output == "csv"} }
+func (g *Globals) listing() listing {
+	return listing{since: &g.since, csv: g.Output == "csv", interactive: g.Output == "text" && !g.JSON() && isTerminal(g.Stdout)}
+}
 
 // some joins the first items of a list for a table's cell. CSV has all of them.
 func (l listing) some(items []string, limit int) string {
