@@ -798,12 +798,14 @@ export interface components {
             always: boolean;
         };
         Counts: {
+            active_bans?: number;
             active_blocks: number;
             alive: number;
             blocks: number;
             guards: number;
             lost_vms: number;
             nodes: number;
+            pending_bans?: number;
             pending_blocks: number;
             vms: number;
             vms_archived?: number;
@@ -938,6 +940,7 @@ export interface components {
             list?: components["schemas"]["List"];
             node?: components["schemas"]["Node"];
             object?: components["schemas"]["Object"];
+            outside_ban?: boolean;
             session?: components["schemas"]["Session"];
             settings?: components["schemas"]["Settings"];
             token?: components["schemas"]["Token"];
@@ -2152,6 +2155,7 @@ export interface components {
         PageAccount: {
             items: components["schemas"]["Account"][];
             next: string | null;
+            total: number;
         };
         PageAuditRecord: {
             items: components["schemas"]["AuditRecord"][];
@@ -2874,6 +2878,7 @@ export interface components {
             items: components["schemas"]["ThresholdOverride"][];
         };
         Timeline: {
+            incomplete?: boolean;
             items: components["schemas"]["Moment"][];
             next: string | null;
             since: string;
