@@ -57,7 +57,9 @@
   }
   $effect(() => {
     void fleet.rev.settings;
-    if (!untrack(() => changed)) void load(); // unsaved changes are kept, but saving them is refused, because the settings have a newer revision
+    untrack(() => { // load reads the form and then replaces it, which must not run this effect again
+      if (!changed) void load(); // unsaved changes are kept, but saving them is refused, because the settings have a newer revision
+    });
   });
   async function save() {
     if (!s || !stored) return;
