@@ -98,6 +98,7 @@
 </div>
 
 <style>
+  li .grow { flex-basis: auto; }
   li { padding: 7px 14px; border-bottom: 1px solid var(--line); }
   li:last-child { border-bottom: 0; }
 </style>

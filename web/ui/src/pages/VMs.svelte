@@ -18,7 +18,7 @@
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { labelled, num, short, vmTitle } from '../lib/text';
+  import { labelled, num, short, visible, vmTitle } from '../lib/text';
   import type { VM, VMState } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
 
@@ -47,7 +47,7 @@
   let at = $state(-1);
   let box: HTMLDivElement | undefined = $state();
   let narrow = $state(false);
-  const rowH = $derived(narrow ? 62 : 38);
+  const rowH = $derived(narrow ? 92 : 48);
   const states: VMState[] = ['running', 'migrating', 'stopped', 'lost', 'gone', 'declared'];
   const sorts = ['name', 'state', 'node', 'owner', 'holds'] as const;
 
@@ -109,6 +109,8 @@
     else return;
     e.preventDefault();
   }
+  /** The column of addresses is as wide as its longest one, and names get the rest. */
+  const addressLength = $derived(list.items.flatMap((v) => v.addresses.slice(0, 2)).reduce((n, a) => Math.max(n, short(a).length), 18));
   const filtered = $derived(['search', 'node', 'owner', 'state', 'blocked'].some((k) => q.get(k)));
   const look = (v: VM) => ({ running: 'plain', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' })[v.state];
 </script>
@@ -137,7 +139,7 @@
         <Do look="main" scope={fleet.blockScope} onclick={() => ui.openSeveral({ choices: [...chosen.values()], unknown: [] })}><Icon name="ban" />{t().vms.blockChosen(chosen.size)}</Do>
         <button type="button" class="btn" onclick={() => chosen.clear()}>{t().blocks.unchoose}</button></div>
     {/if}
-    <div class="panel grid" class:ticks={fleet.sees(fleet.blockScope)} role="table" aria-label={t().nav.vms} aria-rowcount={list.total ?? -1}>
+    <div class="panel grid" style:--address={addressLength} style:--row="{rowH}px" class:ticks={fleet.sees(fleet.blockScope)} role="table" aria-label={t().nav.vms} aria-rowcount={list.total ?? -1}>
       <div role="rowgroup" class="headgroup">
         <div role="row" class="r head" aria-rowindex="1">
           {#if fleet.sees(fleet.blockScope)}<div role="columnheader" class="c-tick"><input type="checkbox" checked={all} aria-label={t().blocks.chooseAll} onchange={tickAll} /></div>{/if}
@@ -157,13 +159,17 @@
         {#each rows as v, i (v.id)}
           <div role="row" class="r" class:at={from + i === at} aria-rowindex={from + i + 2}>
             {#if fleet.sees(fleet.blockScope)}<div role="cell" class="c-tick"><input type="checkbox" checked={chosen.has(v.id)} aria-label={t().blocks.choose(vmTitle(v))} onchange={() => tick(v)} /></div>{/if}
-            <div role="cell" class="c-name" class:marked={alarm.byVM.has(v.id)}><a href={href('vms', v.id)}><Name text={vmTitle(v)} /></a>{#if alarm.byVM.has(v.id)}<IncidentBadge vm={v.id} />{:else if v.name && v.name !== v.id}{' '}<span class="muted small"><Name text={v.id} max={24} /></span>{/if}</div>
-            <div role="cell" class="c-addr mono">{v.addresses.slice(0, 2).map(short).join(', ')}{#if v.addresses.length > 2}{' '}<span class="muted">+{v.addresses.length - 2}</span>{/if}</div>
-            <div role="cell" class="c-state">{#if v.blocked}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && v.state === 'running'}>{t().vmStates[v.state]}</span></div>
+            <div role="cell" class="c-name" class:marked={alarm.byVM.has(v.id)}><a href={href('vms', v.id)} title={visible(vmTitle(v), 255)}><Name text={vmTitle(v)} /></a>{#if alarm.byVM.has(v.id)}<IncidentBadge vm={v.id} />{:else if v.name && v.name !== v.id}<span class="id muted small"><Name text={v.id} /></span>{/if}</div>
+            <div role="cell" class="c-addr mono" title={v.addresses.map(short).join('\n')}>
+              {#each v.addresses.slice(0, 2) as address, n (n)}
+                <div>{short(address)}{#if !n && v.addresses.length > 2}{' '}<span class="muted">+{v.addresses.length - 2}</span>{/if}</div>
+              {/each}
+            </div>
+            <div role="cell" class="c-state">{#if v.blocked}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && !['lost', 'gone', 'migrating'].includes(v.state)}>{t().vmStates[v.state]}</span></div>
             <div role="cell" class="c-node"><Name text={v.node} max={24} />{#if v.destination}{' '}<span class="move">→ <Name text={v.destination} max={20} /></span>{/if}</div>
-            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><Name text={labelled(v.owner, v.owner_label)} max={28} /></a>{/if}</div>
+            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><Name text={labelled(v.owner, v.owner_label)} max={80} /></a>{/if}</div>
             <div role="cell" class="c-holds"><Restriction of={v.restriction} /></div>
-            <div role="cell" class="c-act"><Do look="small quiet" scope={fleet.blockScope} label={t().vms.blockOne(vmTitle(v))} onclick={() => ui.openBlock({ vm: v.id }, vmTitle(v))}><Icon name="ban" />{t().block.open}</Do></div>
+            <div role="cell" class="c-act" title={t().block.open}><Do look="small quiet" scope={fleet.blockScope} label={t().vms.blockOne(vmTitle(v))} onclick={() => ui.openBlock({ vm: v.id }, vmTitle(v))}><Icon name="ban" />{t().block.open}</Do></div>
           </div>
         {/each}
         <svg class="pad" width="1" height={Math.max(0, list.items.length - to) * rowH} aria-hidden="true"></svg>
@@ -180,8 +186,21 @@
   .scroller { height: calc(100vh - 296px); min-height: 300px; overflow-y: auto; scrollbar-gutter: stable; contain: strict; }
   .scroller.few { height: auto; min-height: 0; contain: none; }
   .headgroup { overflow-y: hidden; scrollbar-gutter: stable; border-bottom: 1px solid var(--line); }
-  .r { display: grid; grid-template-columns: minmax(140px, 2fr) minmax(150px, 2fr) 104px minmax(80px, .8fr) minmax(80px, .8fr) minmax(150px, 1.6fr) 92px; align-items: center; height: 38px; padding: 0 6px; border-bottom: 1px solid var(--line); }
-  .ticks .r { grid-template-columns: 30px minmax(140px, 2fr) minmax(150px, 2fr) 104px minmax(76px, .8fr) minmax(76px, .8fr) minmax(186px, 1.6fr) 158px; }
+  .r {
+    --addresses: calc(var(--address) * .53rem + 14px);
+    --columns: minmax(170px, 3fr) minmax(130px, var(--addresses)) 108px minmax(76px, .8fr) minmax(120px, 2fr) var(--restriction, 160px) 48px;
+    display: grid; grid-template-columns: var(--columns); align-items: center; height: var(--row); padding: 0 6px;
+    border-bottom: 1px solid var(--line); line-height: 1.3;
+  }
+  .ticks .r { grid-template-columns: 30px var(--columns); }
+  .r:lang(ru) { --restriction: 190px; }
+  .id, .c-addr div { display: block; overflow: hidden; text-overflow: ellipsis; }
+  .c-addr div { font-size: .86rem; }
+  .r > .c-owner, .r > .c-node, .r > .c-holds { white-space: normal; overflow-wrap: anywhere; }
+  .c-owner a, .c-node { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; line-clamp: 2; overflow: hidden; }
+  .c-act :global(.btn) { font-size: 0; gap: 0; }
+  .c-act :global(.icon) { font-size: 1rem; }
+  .r > .c-act { text-overflow: clip; }
   .marked { display: flex; align-items: center; gap: 6px; }
   .marked > a { flex: none; max-width: calc(100% - 36px); overflow: hidden; text-overflow: ellipsis; }
   .c-tick { display: flex; }
@@ -194,12 +213,13 @@
   .head .c-addr { font-size: .82rem; font-weight: 600; color: var(--muted); }
   .pad { display: block; }
   .narrow { display: none; }
-  @media (max-width: 900px) {
-    .r { grid-template-columns: minmax(110px, 1.5fr) minmax(110px, 1.300fr) 100px minmax(64px, .8fr) minmax(130px, 1.5fr) 44px; }
-    .ticks .r { grid-template-columns: 30px minmax(110px, 1.5fr) minmax(110px, 1.300fr) 100px minmax(64px, .8fr) minmax(130px, 1.5fr) 44px; }
+  .c-owner a { word-break: break-all; }
+  /* A long name takes the line of the id. */
+  @media (min-width: 641px) { .r > .c-name:not(.marked) { white-space: normal; word-break: break-all; max-height: 2.6em; } }
+  .id { white-space: nowrap; }
+  @media (max-width: 1180px) {
+    .r { --columns: minmax(110px, 4fr) minmax(110px, 3fr) 104px minmax(64px, 1fr) minmax(130px, 2.8fr) 48px; }
     .c-owner { display: none; }
-    .c-act :global(.btn) { font-size: 0; gap: 0; }
-    .c-act :global(.icon) { font-size: 1rem; }
   }
   @media (max-width: 640px) {
     .headgroup { display: none; }
@@ -207,11 +227,12 @@
     .filters select { width: 100%; }
     .filters .wide { flex: 1 1 100%; }
     .scroller { height: calc(100dvh - 346px); }
-    .r { height: 62px; grid-template: 'name state act' 30px 'addr node act' 24px / minmax(0, 1fr) auto auto; align-content: center; padding: 0 4px; }
-    .ticks .r { grid-template: 'tick name state act' 30px 'tick addr node act' 24px / 30px minmax(0, 1fr) auto auto; }
+    .r { grid-template: 'name name name' 24px 'addr addr act' 36px 'state node act' 24px / minmax(0, 1fr) auto auto; align-content: center; padding: 0 4px; }
+    .ticks .r { grid-template: 'tick name name name' 24px 'tick addr addr act' 36px 'tick state node act' 24px / 30px minmax(0, 1fr) auto auto; }
     .c-tick { grid-area: tick; } .c-name { grid-area: name; } .c-addr { grid-area: addr; } .c-state { grid-area: state; } .c-node { grid-area: node; text-align: right; } .c-act { grid-area: act; }
-    .c-holds { display: none; }
+    .c-holds, .id { display: none; }
+    .r > .c-node { white-space: nowrap; }
     .narrow { display: inline; }
-    .spare { display: none; } /* that it runs matters less than that it is blocked */
+    .spare { display: none; } /* whether it runs matters less than that it is blocked */
   }
 </style>

@@ -93,7 +93,7 @@
           </a>
         {/if}
       </header>
-      {#if used.invoice.items.length}<Invoice lines={used.invoice.items} />
+      {#if used.invoice.items.length}<div class="scroll"><Invoice lines={used.invoice.items} /></div>
       {:else if used.counting}<p class="body muted">{texts.noTraffic}</p>{/if}
       {#if used.invoice.next}<p class="body muted">{texts.more}</p>{/if}
       {#if !used.counting}

@@ -47,3 +47,12 @@
     {/each}
   </tbody>
 </table>
+
+<style>
+  /* Long names wrap, rather than dates and amounts. */
+  @media (min-width: 641px) {
+    .num { white-space: nowrap; }
+    th:first-child { min-width: 180px; }
+    th:last-child { white-space: normal; overflow-wrap: normal; }
+  }
+</style>
