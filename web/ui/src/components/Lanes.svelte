@@ -32,7 +32,7 @@
 
 <style>
   /* The margins are those of the plot's axes. */
-  .lane { display: grid; grid-template-columns: 56px minmax(0, 1fr); padding-right: 18px; align-items: center; margin-top: 4px; }
+  .lane { display: grid; grid-template-columns: var(--axis) minmax(0, 1fr); padding-right: 18px; align-items: center; margin-top: 4px; }
   .label { justify-self: end; padding-right: 8px; line-height: 1; }
   svg { width: 100%; display: block; background: var(--raised); border-radius: 3px; }
   rect { fill: currentColor; opacity: .75; }

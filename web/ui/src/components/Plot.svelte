@@ -27,6 +27,9 @@
   const times = $derived((data[0] ?? []) as number[]);
   const ends = $derived.by((): [number, number] => (stretch ? stretch.window(times.at(-1)) : [times[0] ?? 0, times.at(-1) ?? 1]));
   const cursor = $derived(at === null ? null : (times[at] ?? null));
+  /** A short unit follows each number of the axis. A longer one stands above the axis. */
+  const axisUnit = $derived(unit.trim().length <= 5 ? unit.trim() : '');
+  const axisWidth = $derived(48 + 6 * axisUnit.length);
   const names = $derived(labels.join('\n'));
   $effect(() => {
     void ends;
@@ -35,6 +38,7 @@
   $effect(() => {
     void (look.theme + look.dark + language.lang);
     void names;
+    void axisUnit;
     return untrack(build);
   });
   function build(): () => void {
@@ -50,7 +54,7 @@
       scales: { x: { range: () => ends }, y: { range: (_u, _min, max) => [0, Math.max(4, max * 1.1)] } },
       axes: [
         { ...axis, size: 30, space: 70, incrs: [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400], values: (_u, v, _axis, _space, step) => axisTimes(v, step, language.lang) },
-        { ...axis, size: 56, values: (_u, v) => v.map((x) => si(x).trim()) },
+        { ...axis, size: axisWidth, values: (_u, v) => v.map((x) => (x ? si(x) + axisUnit : '0')) },
       ],
       series: [
         {},
@@ -104,7 +108,8 @@
   const words = $derived([when, ...labels.map((l, i) => `${visible(l, 40)}: ${shown(data[i + 1])}`), ...texts].join(', '));
 </script>
 
-<figure aria-label={title}>
+<figure aria-label={title} style:--axis="{axisWidth}px">
+  {#if !axisUnit}<p class="small muted">{unit}</p>{/if}
   <div bind:this={box} class="box" aria-hidden="true"></div>
   {#if times.length}
     <input class="sr" type="range" min={first} max={last} value={at ?? last} aria-label="{title}: {t().plot.cursor}" aria-valuetext={words} onfocus={() => point(last)} onblur={() => point(null)} oninput={(e) => point(e.currentTarget.valueAsNumber)} onkeydown={key} />
@@ -124,7 +129,7 @@
   .box { width: 100%; overflow: hidden; }
   /* A finger that moves sideways moves the cursor, and the page goes on scrolling up and down. */
   .box :global(.u-over) { touch-action: pan-y; }
-  .legend { display: flex; flex-wrap: wrap; gap: 4px 16px; padding: 6px 4px 0 56px; font-size: .86rem; }
+  .legend { display: flex; flex-wrap: wrap; gap: 4px 16px; padding: 6px 4px 0 var(--axis); font-size: .86rem; }
   svg { width: 10px; height: 10px; margin-right: 6px; fill: currentColor; }
   .bad { color: var(--bad); } .accent { color: var(--accent); } .warn { color: var(--warn); } .pending { color: var(--pending); }
   .ok { color: var(--ok); } .move { color: var(--move); } .lost { color: var(--lost); }
