@@ -31,7 +31,7 @@ func pages(vm, block string) map[string]string {
 		"lists":         "/lists", "list": "/lists/feed", "nodes": "/nodes", "node": "/nodes/node-1", "apps": "/apps", "audit": "/audit",
 		"access": "/access", "settings": "/settings", "explain": "/explain", "not-found": "/nowhere",
 		"accounts": "/accounts", "bills": "/bills", "reports": "/reports", "all-vms": "/all-vms", "exemptions": "/exemptions",
-		"networks": "/networks", "backups": "/backups",
+		"networks": "/networks", "backups": "/backups", "bans": "/bans",
 	}
 }
 
@@ -300,6 +300,8 @@ func TestSlowTheFirstPageOfManyVMsIsSmall(t *testing.T) {
 	b.go_("/")
 	const under = `document.querySelector('[data-under]')?.innerText`
 	b.until("there is a cell for each", fmt.Sprintf(`document.querySelector('canvas[data-cells="%d"]')`, many))
+	b.until("the page has not fetched VMs that it can't draw",
+		`!performance.getEntriesByType('resource').some(e => e.name.includes('/v1/vms?limit=1000'))`)
 	var x, y float64
 	b.js(`(c => (c.scrollIntoView({block: 'center'}), c.getBoundingClientRect().x + 3))(document.querySelector('canvas[data-cells]'))`, &x)
 	b.js(`document.querySelector('canvas[data-cells]').getBoundingClientRect().y + 3`, &y)

@@ -51,7 +51,7 @@
   // Changes that some kernels may not have. They are only read while a node has a problem, because otherwise all kernels have them at once.
   const well = $derived(fleet.members.every((n) => n.healthy && fleet.late(n) === 0));
   const mostWaiting = 4;
-  const changes = new Live<Block[]>(async (signal) => (well ? [] : (await get<Page<Block>>('/v1/blocks', { state: 'all', waits: true, order: 'desc', limit: 50 }, { signal })).items), {
+  const changes = new Live<Block[]>(async (signal) => (well ? [] : (await get<Page<Block>>('/v1/blocks', { state: 'all', waits: true, ban: false, order: 'desc', limit: 50 }, { signal })).items), {
     of: () => well, since: () => fleet.rev.blocks + fleet.rev.standing,
   });
   const waiting = (node: string) => (changes.value ?? []).filter((b) => waitsFor(b).includes(node));

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { alarm } from '../lib/alarm.svelte';
+  import { countBlocks } from '../lib/bans';
   import { language, t } from '../lib/i18n.svelte';
   import { entryOf, menu, title, type Nav } from '../lib/pages';
   import { fleet } from '../lib/state.svelte';
@@ -13,7 +14,7 @@
   const rest = $derived(allowed.filter((p) => !first.includes(p)));
   const unstopped = $derived(alarm.open.filter((i) => !i.blocked).length);
   let more = $state(false);
-  const counts = $derived<Partial<Record<Nav, number>>>(fleet.status ? { vms: fleet.status.counts.vms, blacklist: fleet.status.counts.active_blocks, nodes: fleet.status.counts.nodes } : {});
+  const counts = $derived<Partial<Record<Nav, number>>>(fleet.status ? { vms: fleet.status.counts.vms, blacklist: countBlocks(fleet.status, false).active, nodes: fleet.status.counts.nodes } : {});
 </script>
 
 <nav class="rail" aria-label={t().nav.label}>

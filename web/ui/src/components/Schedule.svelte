@@ -22,7 +22,7 @@
   import Time from './Time.svelte';
   const renews = watchRenewals();
   const list = new Paged<Due>('/v1/schedule', 200, () => fleet.rev.blocks);
-  void list.load({});
+  void list.load({ ban: false });
   const whatOf = (d: Due) => t().due[renews(d.block) ? 'renewed' : d.what];
   const words = (d: Due) => `${whatOf(d)}: ${visible(nameOf(d.block), 40)} · ${local(d.at, language.lang)}`;
   let editing = $state.raw<Block | null>(null);
@@ -49,7 +49,7 @@
   const tick = $derived(new Intl.DateTimeFormat(language.lang, reach > 24 ? { hourCycle: 'h23', month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' } : { hourCycle: 'h23', hour: '2-digit', minute: '2-digit' }));
 </script>
 
-{#if list.error}<Problem error={list.error} again={() => void list.load({})} />{/if}
+{#if list.error}<Problem error={list.error} again={() => void list.load({ ban: false })} />{/if}
 {#if !list.loaded}<Loading />
 {:else if !list.items.length && !list.error}
   <section class="panel"><Empty icon="clock" title={t().due.empty}>{t().due.emptyMore}</Empty></section>
@@ -62,8 +62,9 @@
     <svg class="line" viewBox="0 0 1000 120" role="group" aria-label={t().due.lineLabel(points.length)}>
       <line x1="20" x2="980" y1="92" y2="92" class="axis" />
       {#each ticks as k, i (i)}<line x1={20 + k.x * 960} x2={20 + k.x * 960} y1="88" y2="96" class="axis" /><text class:odd={i % 2} x={20 + k.x * 960} y="114" text-anchor={k.x === 0 ? 'start' : k.x === 1 ? 'end' : 'middle'}>{k.x === 0 ? t().time.now : tick.format(k.at)}</text>{/each}
+      {#each laid as p, i (i)}<line x1={20 + p.x * 960} x2={20 + p.x * 960} y1={80 - p.lane * 14} y2="92" class="stem" />{/each}
       {#each laid as p (p.d.block.id + p.d.what)}
-        <a href={href('blacklist', p.d.block.id)} aria-label="{words(p.d)}"><line x1={20 + p.x * 960} x2={20 + p.x * 960} y1={80 - p.lane * 14} y2="92" class="stem" /><circle cx={20 + p.x * 960} cy={80 - p.lane * 14} r="6" class={p.d.what}><title>{words(p.d)}</title></circle></a>
+        <a href={href('blacklist', p.d.block.id)} aria-label="{words(p.d)}"><circle cx={20 + p.x * 960} cy={80 - p.lane * 14} r="6" class={p.d.what}><title>{words(p.d)}</title></circle></a>
       {/each}
     </svg>
   </section>

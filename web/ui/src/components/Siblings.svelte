@@ -1,13 +1,21 @@
 <script lang="ts">
   // Links between the pages that share an entry of the menu.
+  import { language } from '../lib/i18n.svelte';
   import { entryOf, pagesOf, title, type Nav } from '../lib/pages';
+  import { fleet } from '../lib/state.svelte';
+  import { num } from '../lib/text';
   let { page }: { page: Nav } = $props();
   const pages = $derived(pagesOf(entryOf(page)));
+  const bans = $derived(fleet.status?.counts.active_bans);
 </script>
 
 {#if pages.length > 1}
   <nav aria-label={title(entryOf(page))}>
-    {#each pages as p (p.nav)}<a href={p.to} aria-current={p.nav === page ? 'page' : undefined}>{title(p.nav)}</a>{/each}
+    {#each pages as p (p.nav)}
+      <a href={p.to} aria-current={p.nav === page ? 'page' : undefined}>
+        {title(p.nav)}{#if p.nav === 'bans' && bans}{' '}<span class="small num" data-ban-count>{num(bans, language.lang)}</span>{/if}
+      </a>
+    {/each}
   </nav>
 {/if}
 

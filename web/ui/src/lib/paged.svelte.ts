@@ -17,6 +17,10 @@ export class Paged<T> {
   items = $state.raw<T[]>([]);
   total = $state<number | undefined>(undefined);
   next = $state<string | null>(null);
+  /** The node lacks some records of this history. */
+  incomplete = $state(false);
+  /** The user has asked for more than the first page. */
+  continued = false;
   error = $state.raw<ApiError | null>(null);
   /** The first page was read. */
   loaded = $state(false);
@@ -73,10 +77,12 @@ export class Paged<T> {
     const ctl = (this.ctl = new AbortController());
     this.busy = true;
     try {
-      const page = await get<Page<T>>(this.path, { ...this.query, limit, cursor }, { signal: ctl.signal });
+      const page = await get<Page<T> & { incomplete?: boolean }>(this.path, { ...this.query, limit, cursor }, { signal: ctl.signal });
       const items = this.kept(page.items);
       this.items = cursor ? this.joined(items) : items;
       this.next = page.next;
+      this.incomplete = !!page.incomplete || (!!cursor && this.incomplete);
+      this.continued = !!cursor;
       this.total = page.total;
       this.error = null;
       this.loaded = true;

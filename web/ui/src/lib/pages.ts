@@ -33,6 +33,7 @@ const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
   { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer' },
   { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', under: 'incidents' },
   { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing' },
+  { nav: 'bans', to: '/bans', icon: 'ban', scope: 'viewer', under: 'blacklist' },
   { nav: 'allVMs', to: '/all-vms', icon: 'ban', scope: 'viewer', under: 'blacklist' },
   { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing' },
   { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing' },
@@ -138,6 +139,8 @@ function find(parts: string[]): Shown {
       return shown('messages', Later, { load: later.messages });
     case 'blacklist':
       return shown('blacklist', Blacklist);
+    case 'bans':
+      return shown('bans', Blacklist, { tab: 'bans' });
     case 'nodes':
       return shown('nodes', Later, { load: later.nodes });
     case 'all-vms':

@@ -45,9 +45,13 @@ class FleetStore {
   due = $state.raw<Due[]>([]);
   /**
    * Each number grows with the events of its kind, and pages then read again what they show. standing grows when the stream reports changes
-   * of nodes, and reset when everything must be read again.
+   * of nodes, and reset when everything must be read again. Bans of outside addresses count only in bans, because they can arrive every
+   * second; all other events also count in others. roles grows when a node's health or role changes.
    */
-  rev = $state({ blocks: 0, vms: 0, nodes: 0, standing: 0, lists: 0, access: 0, guards: 0, settings: 0, objects: 0, reset: 0 });
+  rev = $state({
+    blocks: 0, bans: 0, others: 0, vms: 0, nodes: 0, standing: 0, roles: 0, lists: 0, access: 0, guards: 0, settings: 0, objects: 0,
+    reset: 0,
+  });
   /**
    * Why the page has read everything again, until the user closes the message. restored: the fleet has another epoch. gap: the node no
    * longer had all events.
@@ -252,12 +256,13 @@ class FleetStore {
   private async readPicture(): Promise<number> {
     const meanwhile: FleetEvent[] = (this.meanwhile = []);
     const shown = this.shown;
+    const tooMany = (this.status?.counts.vms ?? 0) > maxDrawn; // then one VM is enough to learn the total
     const [vms, due] = await Promise.all([
-      readPages<VM>('/v1/vms', {}, maxDrawn, (total) => total > maxDrawn),
-      readPages<Due>('/v1/schedule', {}, 50),
+      readPages<VM>('/v1/vms', {}, tooMany ? 1 : maxDrawn, (total) => total > maxDrawn),
+      readPages<Due>('/v1/schedule', { ban: false }, 50),
       this.pagesToo ? this.readNode() : this.readStatus(),
     ]);
-    const drawn = (vms.total ?? 0) <= maxDrawn;
+    const drawn = !vms.next;
     const counts = drawn ? null : await get<{ index: number; nodes: NodeCounts[] }>('/v1/overview');
     const index = Math.min(vms.index, due.index, counts?.index ?? Infinity);
     this.loadError = null;
@@ -302,6 +307,7 @@ class FleetStore {
       if (alive === false) merged.healthy = false;
       if (merged.leader) merged.role = 'leader';
       else merged.role = merged.voter ? 'voter' : 'follower';
+      if (merged.role !== n.role || merged.healthy !== n.healthy) this.rev.roles++;
       return merged;
     });
     const known = new Set(this.nodes.map((n) => n.id));
@@ -344,6 +350,11 @@ class FleetStore {
     let nodes = false;
     for (const e of batch) {
       this.shown = Math.max(this.shown, e.index);
+      if (e.outside_ban) {
+        this.rev.bans++;
+        continue;
+      }
+      this.rev.others++;
       if (e.vm) {
         this.rev.vms++;
         this.reread.soon();

@@ -11,8 +11,10 @@
   import AuditSubject from '../features/exemptions/AuditSubject.svelte';
   import { get } from '../lib/api';
   import { actionText, subjectOf } from '../lib/audit';
+  import { findsBans } from '../lib/bans';
   import { diff } from '../lib/diff';
   import { language, t } from '../lib/i18n.svelte';
+  import { onChange } from '../lib/live.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -20,9 +22,22 @@
   import type { AuditCheck, AuditRecord } from '../lib/types';
   import { actions, success, translated } from '../texts/audit';
   const q = $derived(router.query);
-  const query = $derived({ search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
-  // If the list begins with the oldest records, new ones belong at its end. So it is only read again if it begins with the newest.
-  const list = new Paged<AuditRecord>('/v1/audit', 100, () => (query.order === 'newest' ? (fleet.status?.index ?? 0) : 0));
+  const searchesBans = $derived(findsBans(q.get('search') ?? '') || !!q.get('object') || !!q.get('actor'));
+  const withBans = $derived(searchesBans || q.has('bans'));
+  const query = $derived({ ban: withBans ? undefined : false, search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
+  const list = new Paged<AuditRecord>('/v1/audit', 100, () => 0);
+  let readIndex = fleet.status?.index;
+  /** Shows new records, if they belong at the top. Reading again would lose how far back the user has searched. */
+  function refresh() {
+    readIndex = fleet.status?.index;
+    if (query.order === 'newest' && !list.continued) list.soon();
+  }
+  onChange(() => fleet.rev.others + (withBans ? fleet.rev.bans : 0), refresh);
+  $effect(() => {
+    // A refused request has a record, but no event.
+    const timer = setInterval(() => !document.hidden && fleet.status?.index !== readIndex && refresh(), 30_000);
+    return () => clearInterval(timer);
+  });
   let open = $state(0);
   let check = $state.raw<AuditCheck | null>(null);
   let checking = $state(false);
@@ -56,6 +71,10 @@
     {#each fields as f (f)}<label class="f"><span class="sr">{t().audit.columns[f]}</span><input type="search" placeholder={t().audit.columns[f]} title={t().audit.hints[f]} list={f === 'action' ? 'audit-actions' : undefined} value={q.get(f) ?? ''} maxlength="255" onchange={(e) => router.filter({ [f]: e.currentTarget.value.trim() })} /></label>{/each}
     <datalist id="audit-actions">{#each Object.entries(actions) as [code, text] (code)}<option value={code}>{translated(text)}</option>{/each}</datalist>
     <label><span class="sr">{t().audit.order}</span><select value={query.order} onchange={(e) => router.filter({ order: e.currentTarget.value })}><option value="newest">{t().audit.newest}</option><option value="oldest">{t().audit.oldest}</option></select></label>
+    <label class="check">
+      <input type="checkbox" checked={withBans} disabled={searchesBans} onchange={() => router.filter({ bans: withBans ? '' : 'true' })} />
+      {t().bans.include}
+    </label>
   </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}<Loading />
@@ -100,6 +119,7 @@
       </table></div>
       <More {list} />
     </section>
+  {:else if list.next}<section class="panel"><More {list} /></section>
   {:else if !list.error}<section class="panel"><Empty icon="audit" title={t().audit.none} /></section>{/if}
 </div>
 

@@ -15,6 +15,7 @@
   import TargetName from '../components/TargetName.svelte';
   import Time from '../components/Time.svelte';
   import Waits from '../components/Waits.svelte';
+  import { countBlocks, findsBans } from '../lib/bans';
   import { reasons } from '../lib/blockForm';
   import { ofBlocks, ofSchedule } from '../lib/columns';
   import { later } from '../lib/later';
@@ -31,13 +32,17 @@
   let { tab = '' }: { tab?: string } = $props();
   const renews = watchRenewals();
 
-  const list = new Paged<Block>('/v1/blocks', 100, () => fleet.rev.blocks);
-  const shown = new Gradual(() => list.items, (b) => b.id);
   const chosen = new SvelteSet<string>();
   const q = $derived(router.query);
   const state = $derived(q.get('state') ?? 'active');
   const search = $derived(q.get('search')?.trim() ?? '');
+  const onlyBans = $derived(tab === 'bans');
+  const ban = $derived(onlyBans || (findsBans(search) ? undefined : false));
+  const changes = () => (tab === 'schedule' ? 0 : fleet.rev.blocks + (ban === false ? 0 : fleet.rev.bans));
+  const list = new Paged<Block>('/v1/blocks', 100, changes);
+  const shown = new Gradual(() => list.items, (b) => b.id);
   const query = $derived({
+    ban,
     state, order: 'desc', search: q.get('search') ?? undefined, reason: q.get('reason') ?? undefined, actor: q.get('actor') ?? undefined, kind: q.get('kind') ?? undefined, target_gone: q.get('target_gone') ?? undefined,
     target_archived: ['active', 'pending'].includes(state) && !q.get('search') && !q.get('target_gone') ? 'false' : undefined,
   });
@@ -46,6 +51,7 @@
     if (tab !== 'schedule') void list.load(query);
   });
   $effect(() => {
+    if (tab === 'schedule') return;
     // Counters change without an event.
     const every = setInterval(() => !document.hidden && state === 'active' && list.items.length <= 200 && list.soon(), 5000);
     return () => clearInterval(every);
@@ -56,9 +62,7 @@
     typing = window.setTimeout(() => router.filter({ search }), 200);
   }
   const states = ['active', 'pending', 'lifted', 'ended', 'all'] as const;
-  const counts: Record<string, number | undefined> = $derived({
-    active: fleet.status?.counts.active_blocks, pending: fleet.status?.counts.pending_blocks,
-  });
+  const counts: Record<string, number | undefined> = $derived(countBlocks(fleet.status, onlyBans));
   const open = $derived(list.items.filter((b) => b.state === 'active' || b.state === 'pending'));
   const all = $derived(open.length > 0 && open.every((b) => chosen.has(b.id)));
   const picked = $derived(list.items.filter((b) => chosen.has(b.id)));
@@ -67,10 +71,10 @@
 
 <div class="page">
   <div class="title">
-    <h1>{tab === 'schedule' ? t().due.title : t().nav.blacklist}</h1>
+    <h1>{tab === 'schedule' ? t().due.title : onlyBans ? t().nav.bans : t().nav.blacklist}</h1>
     {#if !tab && fleet.sees('viewer')}<a class="btn" href="/blacklist/schedule"><Icon name="clock" />{t().due.title}</a>{/if}
-    {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule')} columns={ofSchedule} />
-    {:else}<SaveCSV name="blocks" read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
+    {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule', { ban: false })} columns={ofSchedule} />
+    {:else}<SaveCSV name={tab || 'blocks'} read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
     {#if fleet.sees('viewer')}<a class="btn" href="/explain"><Icon name="route" />{t().explain.open}</a>{/if}
   </div>
   {#if tab === 'schedule'}
@@ -85,10 +89,12 @@
           {/each}
         </select>
       </label>
-      <label class="grow"><span class="sr">{t().blocks.target}</span><input type="search" placeholder={t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
-      <label><span class="sr">{t().blocks.reason}</span><select value={q.get('reason') ?? ''} onchange={(e) => router.filter({ reason: e.currentTarget.value })}><option value="">{t().blocks.anyReason}</option>{#each reasons as r (r)}<option value={r}>{t().reasons[r]}</option>{/each}</select></label>
-      <label><span class="sr">{t().blocks.kind}</span><select value={q.get('kind') ?? ''} onchange={(e) => router.filter({ kind: e.currentTarget.value })}><option value="">{t().blocks.anyKind}</option>{#each kinds as k (k)}<option value={k}>{t().kinds[k]}</option>{/each}</select></label>
-      <label class="check"><input type="checkbox" checked={q.get('target_gone') === 'true'} onchange={(e) => router.filter({ target_gone: e.currentTarget.checked ? 'true' : '' })} />{t().blocks.gone}</label>
+      <label class="grow"><span class="sr">{t().blocks.target}</span><input type="search" placeholder={onlyBans ? t().bans.search : t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
+      {#if !onlyBans}
+        <label><span class="sr">{t().blocks.reason}</span><select value={q.get('reason') ?? ''} onchange={(e) => router.filter({ reason: e.currentTarget.value })}><option value="">{t().blocks.anyReason}</option>{#each reasons as r (r)}<option value={r}>{t().reasons[r]}</option>{/each}</select></label>
+        <label><span class="sr">{t().blocks.kind}</span><select value={q.get('kind') ?? ''} onchange={(e) => router.filter({ kind: e.currentTarget.value })}><option value="">{t().blocks.anyKind}</option>{#each kinds as k (k)}<option value={k}>{t().kinds[k]}</option>{/each}</select></label>
+        <label class="check"><input type="checkbox" checked={q.get('target_gone') === 'true'} onchange={(e) => router.filter({ target_gone: e.currentTarget.checked ? 'true' : '' })} />{t().blocks.gone}</label>
+      {/if}
       <label class="actor"><span class="sr">{t().blocks.actor}</span><input type="search" placeholder={t().blocks.actor} value={q.get('actor') ?? ''} maxlength="128" onchange={(e) => router.filter({ actor: e.currentTarget.value.trim() })} /></label>
     </div>
     {#if looksLikePrefix(search) && fleet.sees('viewer')}{#key search}<Later load={later.address} {search} />{/key}{/if}
@@ -98,7 +104,9 @@
       <section class="panel">
         {#if !list.items.length}
           {#if list.error}{''}
-          {:else if filtered}<Empty icon="search" title={t().blocks.none}><a href="/blacklist?state={state}">{t().vms.clear}</a></Empty>
+          {:else if filtered}<Empty icon="search" title={t().blocks.none}><a href="/{tab || 'blacklist'}?state={state}">{t().vms.clear}</a></Empty>
+          {:else if onlyBans}<Empty icon="shield" title={t().bans.empty}>{t().bans.emptyMore}</Empty>
+          {:else if state === 'active' && fleet.status?.counts.active_bans}<Empty icon="shield" title={t().bans.nothingElse} />
           {:else if state === 'active'}<Empty icon="shield" title={t().blocks.empty}>{t().blocks.emptyMore}</Empty>
           {:else}<Empty icon="shield" title={t().blocks.emptyOther} />{/if}
         {:else}
@@ -176,6 +184,7 @@
   @media (max-width: 640px) {
     .filters .grow { flex-basis: 40%; }
     .filters label { min-width: 0; }
+    .tick + td:not(:has(:global(.long))) > span { padding-right: 24px; }
     .title :global(.btn) { padding-inline: 8px; font-size: .86rem; }
   }
 </style>

@@ -24,7 +24,7 @@
   import type { Node, Page, VM } from '../lib/types';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => get<Node>(path('nodes', id), undefined, { signal }), {
-    of: () => id, since: () => fleet.rev.nodes + fleet.rev.standing, everyMs: 5000,
+    of: () => id, since: () => fleet.rev.nodes + fleet.rev.roles, everyMs: 5000,
   });
   const here = new Live(async (signal) => (await get<Page<VM>>('/v1/vms', { node: id, limit: 200 }, { signal })).items, { of: () => id, since: () => fleet.rev.vms });
   const vms = $derived(here.value ?? []);

@@ -7,6 +7,7 @@ const traffic = { both: 'traffic', in: 'incoming traffic', out: 'outgoing traffi
 
 export const en = {
   common: {
+    unsearched: 'Nothing so far, but not all records have been searched yet.', searchOn: 'Search further',
     csv: 'Save as CSV', notLoaded: 'This part of the page could not be loaded.',
     actions: 'Actions', again: 'Try again', all: 'All', back: 'Back', cancel: 'Cancel', close: 'Close', copied: 'Copied', copy: 'Copy', delete: 'Delete', deleteTitle: (name: string) => `Delete ${name}?`,
     edit: 'Edit', loading: 'Loading …', slow: 'This takes longer than it should. The node may be busy or out of reach.', messages: 'Status messages', more: 'Show more', never: 'never', save: 'Save', schedule: 'the schedule',
@@ -14,8 +15,9 @@ export const en = {
   },
   nav: {
     label: 'Pages', skip: 'Skip to content', more: 'More', keys: 'Shortcuts: ?',
+    bans: 'Bans',
     overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Fleet defaults', nodes: 'Nodes', audit: 'Audit log', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
-    short: { overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Fleet defaults', nodes: 'Nodes', audit: 'Audit log', access: 'Access', settings: 'Settings' },
+    short: { bans: 'Bans', overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Fleet defaults', nodes: 'Nodes', audit: 'Audit log', access: 'Access', settings: 'Settings' },
   },
   missing: { title: 'Page not found', go: 'Go to the overview' },
   notAllowed: { title: (scope: string) => `Your role is ${scope}`, scrape: 'A monitoring system reads /metrics with a token of its own: an admin makes it with palisade token create NAME --role metrics.' },
@@ -406,7 +408,13 @@ export const en = {
     title: 'Protected: never blocked', all: 'Show built-in entries', add: 'Add protection', what: 'Target', who: 'By', empty: 'No protected addresses or VMs', emptyMore: 'Nobody can block a protected address or VM: your monitoring, your own shop, a payment provider. The nodes’ own addresses are always protected.',
     which: 'Choose a VM or an address.', added: 'Protection added.', remove: (x: string) => `End the protection of ${x}?`, removeAsk: 'It can be blocked again. Blocks that cover it take effect at once.',
   },
+  bans: {
+    search: 'Address, network or jail', empty: 'No bans', nothingElse: 'Only bans are active', include: 'With bans',
+    emptyMore: 'Addresses that a program such as fail2ban bans are listed here. CrowdSec’s are under Lists.',
+  },
   accounts: {
+    blocked: { '': 'All accounts', true: 'blocked', false: 'not blocked' },
+    orders: { 'id asc': 'A to Z', 'id desc': 'Z to A', 'vms desc': 'Most VMs first', 'vms asc': 'Fewest VMs first' },
     search: 'Search accounts', empty: 'No accounts yet', emptyMore: 'An account appears as soon as a VM or an app has it as its owner. Billing sets that, or Edit on the page of a VM.',
     use: 'Monthly usage',
     noVMs: 'No VM has this owner.', services: 'Apps',

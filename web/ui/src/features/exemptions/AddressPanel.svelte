@@ -33,7 +33,7 @@
   const address = $derived(found.value?.addresses[0]);
   const prefix = $derived(address?.prefix ?? '');
   const outside = $derived(!address?.vms.length);
-  const bans = new Paged<Block>('/v1/blocks', 10, () => (prefix ? fleet.rev.blocks : 0));
+  const bans = new Paged<Block>('/v1/blocks', 10, () => (prefix ? fleet.rev.blocks + fleet.rev.bans : 0));
   $effect(() => {
     if (prefix) void bans.load({ bans: prefix });
   });

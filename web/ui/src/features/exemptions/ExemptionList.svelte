@@ -21,7 +21,7 @@
   import { exemptionTexts } from './texts';
   import { write } from './write';
   interface Props {
-    /** The filter of GET /v1/exemptions: a vm, an account, a prefix or a block. */
+    /** The filter of GET /v1/exemptions: a vm, an account, a prefix, a block or a search. */
     of: Record<string, string>;
     title?: string;
     /** Shown instead of an empty list. */

@@ -4,7 +4,7 @@ import { en } from './en';
 export const feature: Feature = {
   icon: 'shield',
   scope: 'viewer',
-  after: 'blacklist',
+  after: 'bans',
   under: 'blacklist',
   letter: 'x',
   page: () => import('./Exemptions.svelte'),

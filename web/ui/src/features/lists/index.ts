@@ -4,7 +4,7 @@ import { en } from './en';
 export const feature: Feature = {
   icon: 'list',
   scope: 'viewer',
-  after: 'blacklist',
+  after: 'bans',
   under: 'blacklist',
   letter: 'l',
   page: () => import('./Lists.svelte'),

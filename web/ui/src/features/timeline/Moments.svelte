@@ -37,8 +37,10 @@
       </li>
     {/each}
   </ol>
-  {#if list.next}<More {list} />{/if}
-{:else if list.loaded && !list.error}<p class="muted body">{x.empty}</p>{/if}
+{/if}
+{#if list.next}<More {list} />
+{:else if list.incomplete}<p class="muted body">{x.incomplete}</p>
+{:else if list.loaded && !list.error && !list.items.length}<p class="muted body">{x.empty}</p>{/if}
 
 <style>
   ol { padding: 6px 0; }

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The events in a time range, which can be filtered by a VM, an account, an address or a person.
   import { untrack } from 'svelte';
+  import { findsBans } from '../../lib/bans';
   import { own } from '../../lib/i18n.svelte';
   import Loading from '../../components/Loading.svelte';
   import TimeField from '../../components/TimeField.svelte';
@@ -16,8 +17,10 @@
   const since = $derived(q.get('since') ?? '12h');
   const until = $derived(q.get('until') ?? '');
   const search = $derived(q.get('search') ?? '');
-  const list = new Paged<Moment>('/v1/timeline', 200, () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access);
-  $effect(() => void list.load({ since, until, search, group: true }));
+  const withBans = $derived(findsBans(search));
+  const changes = () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access + (withBans ? fleet.rev.bans : 0);
+  const list = new Paged<Moment>('/v1/timeline', 200, changes);
+  $effect(() => void list.load({ since, until, search, group: true, ban: withBans ? undefined : false }));
   const ranges = ['1h', '12h', '1d', '7d'];
   let other = $state(false);
   const given = $derived(other || !!until || !ranges.includes(since));

@@ -4,6 +4,7 @@ import { SUBJECT as S } from './subject';
 export const en = {
   nav: 'Activity', short: 'Activity', title: 'Activity', search: 'VM, account, address or person', range: 'Time', own: 'Custom', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now',
   ranges: { '1h': '1 hour', '12h': '12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
+  incomplete: 'This node’s audit log lacks some records of this period, so activity may be missing.',
   empty: 'No activity in this period', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
   blocked: {
     drop: (why) => `${S} was blocked ${why}.`, reject: (why) => `${S} was blocked ${why}.`, limit: (why) => `${S} was slowed down ${why}.`,
