@@ -7,34 +7,41 @@
   import Problem from '../components/Problem.svelte';
   import Restriction from '../components/Restriction.svelte';
   import SaveCSV from '../components/SaveCSV.svelte';
+  import SearchField from '../components/SearchField.svelte';
   import { ofAccounts } from '../lib/columns';
-  import { t } from '../lib/i18n.svelte';
+  import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { labelled, oneLine } from '../lib/text';
+  import { labelled, num, oneLine } from '../lib/text';
   import type { Account } from '../lib/types';
   const list = new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks);
   const search = $derived(router.query.get('search') ?? '');
-  const query = $derived({ all: true, search });
+  const blocked = $derived(router.query.get('blocked') ?? '');
+  const sort = $derived(router.query.get('sort') ?? 'id');
+  const order = $derived(router.query.get('order') ?? 'asc');
+  const query = $derived({ all: true, search, blocked, sort, order });
   $effect(() => void list.load(query));
-  let typing = 0;
-  function typed(text: string) {
-    clearTimeout(typing);
-    typing = window.setTimeout(() => router.filter({ search: text }), 200);
+  function sortBy(choice: string) {
+    const [sort = '', order = ''] = choice.split(' ');
+    router.filter({ sort, order });
   }
-  $effect(() => () => clearTimeout(typing));
 </script>
 
 <div class="page">
   <div class="title">
-    <h1>{t().nav.accounts}</h1>
+    <h1>{t().nav.accounts} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
     <SaveCSV name="accounts" read={() => readAllPages<Account>('/v1/accounts', query)} columns={ofAccounts} />
   </div>
-  <label role="search">
-    <span class="sr">{t().accounts.search}</span>
-    <input type="search" placeholder={t().accounts.search} value={search} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} />
-  </label>
+  <div class="row" role="search">
+    <SearchField label={t().accounts.search} />
+    <select aria-label={t().vms.holds} value={blocked} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}>
+      {#each Object.entries(t().accounts.blocked) as [value, text] (value)}<option {value}>{text}</option>{/each}
+    </select>
+    <select aria-label={t().audit.order} value="{sort} {order}" onchange={(e) => sortBy(e.currentTarget.value)}>
+      {#each Object.entries(t().accounts.orders) as [value, text] (value)}<option {value}>{text}</option>{/each}
+    </select>
+  </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}<Loading />
   {:else if list.items.length}
@@ -58,11 +65,12 @@
       <More {list} />
     </section>
   {:else if !list.error}
-    <section class="panel"><Empty icon="user" title={search ? t().search.none : t().accounts.empty}>{search ? '' : t().accounts.emptyMore}</Empty></section>
+    <section class="panel"><Empty icon="user" title={search || blocked ? t().search.none : t().accounts.empty}>{search || blocked ? '' : t().accounts.emptyMore}</Empty></section>
   {/if}
 </div>
 
 <style>
+  select { width: auto; }
   /* A table becomes cards on a phone; a note that is empty needs no line there. */
   @media (max-width: 640px) { td:not(:has(*)):not(.num) { display: none; } }
 </style>
