@@ -28,7 +28,7 @@ func countRequests(tabs []*tab, step func()) []map[string]int {
 	}
 	for range 6 {
 		step()
-		time.Sleep(500 * time.Millisecond) // real time: the absence of requests is no event to wait for
+		time.Sleep(500 * time.Millisecond) // the absence of requests is no event to wait for
 	}
 	counts := make([]map[string]int, len(tabs))
 	for i, b := range tabs {
