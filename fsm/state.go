@@ -60,6 +60,7 @@ type state struct {
 	vmLengths prefixLengths // of the addresses of VMs
 	guarded   *guardSet
 	networks  *networkSet
+	bans      banCounts
 
 	results table[*remembered] // by actor and key
 	order   []*remembered      // by seq
@@ -213,6 +214,7 @@ func (a *applier) setBlock(old, block *Block) {
 	if lengths != nil && block.Target.Prefix.IsValid() {
 		lengths.add(block.Target.Prefix)
 	}
+	a.bans.add(block, 1)
 	if block.State.Over() && block.IsBan() {
 		a.endedBans.put(key, block)
 	}
@@ -231,6 +233,7 @@ func (s *state) unindexBlock(b *Block) {
 	if lengths != nil && b.Target.Prefix.IsValid() {
 		lengths.remove(b.Target.Prefix)
 	}
+	s.bans.add(b, -1)
 	if b.State.Over() && b.IsBan() {
 		s.endedBans.remove(key)
 	}

@@ -21,6 +21,7 @@ func TestListsFilterBansAndSearch(t *testing.T) {
 		f.Apply(fsm.AddBlock{Target: target, Reason: fsm.ReasonAttack, Note: bans.Note("sshd"), Duration: time.Hour})
 	}
 	s := newServer(t, f)
+	get := func(path string) request { return request{method: http.MethodGet, path: path} }
 	for path, want := range map[string]int{
 		"blocks": 3, "blocks?ban=true": 2, "blocks?ban=false": 1,
 		"schedule": 3, "schedule?ban=true": 2, "schedule?ban=false": 1, "schedule?reason=unpaid": 1, "schedule?search=198.18.0.5": 1,
@@ -33,5 +34,24 @@ func TestListsFilterBansAndSearch(t *testing.T) {
 	}
 	if n := decode[wire.Status](t, s.do(t, get("/v1/status")), http.StatusOK).Counts; n.ActiveBlocks != 3 || n.ActiveBans != 2 {
 		t.Errorf("%d of %d blocks count as bans, want 2 of 3", n.ActiveBans, n.ActiveBlocks)
+	}
+}
+
+func TestBanCountsFollowChangesAndSnapshots(t *testing.T) {
+	f := newFleet(t)
+	target := fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.9/32")}
+	ban := fsm.AddBlock{Target: target, Reason: fsm.ReasonAttack, Note: bans.Note("sshd")}
+	f.Apply(fsm.Batch{Ops: []fsm.Op{ban, ban, ban, ban, fsm.LiftBlock{ID: "b1"}, fsm.PatchBlock{ID: "b2", Note: new("keep it")}}})
+	ban.StartsAt = time.Now().Add(time.Hour)
+	f.Apply(ban)
+	restored, err := f.View().Clone()
+	if err != nil {
+		t.Fatal(err)
+	}
+	aborted := fsm.Command{Actor: "test", Time: time.Now(), Op: fsm.Batch{Ops: []fsm.Op{ban, fsm.LiftBlock{ID: "b99"}}, Atomic: true}}
+	for i, v := range []*fsm.View{f.View(), restored.View(), f.View().After(aborted)} {
+		if active, pending := v.CountBans(); active != 2 || pending != 1 {
+			t.Errorf("view %d has %d active and %d pending bans, want 2 and 1", i, active, pending)
+		}
 	}
 }

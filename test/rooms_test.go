@@ -228,7 +228,7 @@ func mayImport() map[string][]string {
 			"internal/syncstate", "httpapi/internal/receipts", "internal/retention", "internal/causes", "internal/fanout"},
 		"httpapi/internal/receipts": {"fsm", "httpapi/wire", "internal/vmdevice"},
 		"httpapi/internal/events":   {"fsm", "internal/bans", "httpapi/wire", "httpapi/internal/api"},
-		"httpapi/internal/fleet": {"fsm", "internal/bans", "pki", "internal/retention", "httpapi/wire", "httpapi/internal/api", "internal/text",
+		"httpapi/internal/fleet": {"fsm", "pki", "internal/retention", "httpapi/wire", "httpapi/internal/api", "internal/text",
 			"httpapi/internal/receipts", "internal/fanout"},
 		"httpapi/internal/vms": {"fsm", "httpapi/wire", "httpapi/internal/api", "httpapi/internal/lookup", "internal/text",
 			"httpapi/internal/receipts", "internal/when", "internal/causes", "internal/idscope"},

@@ -45,7 +45,7 @@ func (s *Resource) Status(ctx context.Context, in *api.ReadInput) (*api.StateOut
 		body.Counts.LostVMs++
 	}
 	countVMs(v, &body.Counts)
-	countBans(v, &body.Counts)
+	body.Counts.ActiveBans, body.Counts.PendingBans = v.CountBans()
 	for range v.Guards() {
 		body.Counts.Guards++
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/retention"
 )
 
@@ -29,18 +28,6 @@ func countVMs(v *fsm.View, counts *wire.Counts) {
 			counts.VMsGoneKept++
 		default:
 			counts.VMsGoneExpiring++
-		}
-	}
-}
-
-func countBans(v *fsm.View, counts *wire.Counts) {
-	for b := range v.Blocks("") {
-		switch {
-		case !bans.Is(b):
-		case b.State == fsm.BlockActive:
-			counts.ActiveBans++
-		case b.State == fsm.BlockPending:
-			counts.PendingBans++
 		}
 	}
 }
