@@ -13,7 +13,7 @@ func TestABusyRecipientDoesNotDisplaceOthersMessages(t *testing.T) {
 	now, messages := time.Now(), make([]stored, maxKept+1)
 	for i := range messages {
 		m := &messages[i]
-		m.ID, m.State, m.Done, m.Recipient = strconv.Itoa(i), failed, now, "staff"
+		m.Object, m.State, m.Done, m.Recipient = &fsm.Object{ID: strconv.Itoa(i)}, failed, now, "staff"
 	}
 	messages[0].Recipient = "customer"
 	if got, want := old(messages, now), []fsm.Op{kindMessage.Delete("1", 0)}; !reflect.DeepEqual(got, want) {
