@@ -33,7 +33,7 @@ type Config struct {
 
 const (
 	defaultMaxImage  = 4 << 30
-	defaultMaxCopies = 20 << 30
+	defaultMaxCopies = 64 << 30
 )
 
 func defaultNetwork() netip.Prefix {
