@@ -49,7 +49,7 @@ type Options struct {
 	// file that is read half written counts as bad until it is complete.
 	Dir string
 	// Rescan is how often the whole directory is read again in case a notification was lost. Default 5 s. A directory with
-	// hundreds of files is read less often while no file is added, renamed or removed.
+	// hundreds of files is read up to six times less often while no file is added, renamed or removed.
 	Rescan time.Duration
 	Logger *slog.Logger // default slog.Default
 }
@@ -175,8 +175,8 @@ func (d *Driver) follow(ctx context.Context, w *fsnotify.Watcher, tick <-chan ti
 // rescanDue reports whether to read the directory again, some ticks after the last scan. While its stamp is the same, a scan can only find
 // files that were edited in place without a notification.
 func (d *Driver) rescanDue(ticks int) bool {
-	const filesPerTick = 250
-	return ticks*filesPerTick >= len(d.files) || !unchanged(d.dir, d.scanned)
+	const filesPerTick, mostTicks = 250, 6
+	return ticks >= mostTicks || ticks*filesPerTick >= len(d.files) || !unchanged(d.dir, d.scanned)
 }
 
 // judge updates the driver's Health by whether all VMs are known. err is the error of reading the directory. A bad file whose earlier
