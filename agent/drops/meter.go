@@ -32,7 +32,8 @@ const (
 // target is a list are read in every scrape.
 //
 // The kernel can't say which counters have changed, and most bans drop nothing for hours. So a block that had no new drops at its last
-// reading counts as quiet, and a scrape reads only a few of those. Their packets are counted later, but are not lost.
+// reading counts as quiet, and a scrape reads only a few of those. Their packets are counted later, unless the agent restarts or the
+// element leaves the kernel first.
 type Meter struct {
 	Source
 	blocks, packets, bytes *prometheus.Desc
