@@ -77,11 +77,11 @@ func (p *realProvider) write(t *testing.T, name string, content []byte) {
 // example returns the config below a heading of the manual, with this provider in place of the real one.
 func (p *realProvider) example(t *testing.T, heading, secretFile string) OIDCConfig {
 	t.Helper()
-	manual, err := os.ReadFile("../docs/guides/sso.md")
+	manual, err := os.ReadFile("../docs/guides/access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(manual), "\n## "+heading+"\n")
+	_, section, _ := strings.Cut(string(manual), "\n### "+heading+"\n")
 	_, section, _ = strings.Cut(section, "```toml")
 	section, _, _ = strings.Cut(section, "```")
 	cfg, err := parseConfig([]byte(goodConfig + section))

@@ -98,7 +98,7 @@ func (s *panelShop) cron(wantBlocked, wantLog string) {
 // example returns the first code block in a language below a heading of the manual.
 func (s *panelShop) example(heading, language string) string {
 	s.t.Helper()
-	page, err := os.ReadFile("../docs/guides/billing-panels.md")
+	page, err := os.ReadFile("../docs/guides/billing.md")
 	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
 	_, rest, _ := strings.Cut(section, "```"+language+"\n")
 	code, _, found := strings.Cut(rest, "```")
@@ -114,7 +114,7 @@ func testProxmoxInWHMCS(s *panelShop) {
 		INSERT INTO tblservers VALUES (1, 'pvewhmcs'), (9, 'cpanel');
 		INSERT INTO tblhosting VALUES (100, 7, 2, 1, 'Suspended', ''), (101, 8, 2, 1, 'Active', ''), (102, 9, 1, 9, 'Suspended', '');
 		INSERT INTO mod_pvewhmcs_vms VALUES (100, 101, NULL, 7), (101, 100, NULL, 8)`)
-	s.install("whmcs", s.example("Panels", "php"))
+	s.install("whmcs", s.example("Which VM a service has", "php"))
 	s.cron("pve-101", "")
 
 	// A second server makes VM 100 ambiguous, but a payment still takes effect.

@@ -302,7 +302,7 @@ func (s *stuckStream) Receive() (*peerpb.FollowUp, error) {
 }
 
 // TestANodeWithoutAVoteCanMakeAnAdmin shows that whoever has stolen a non-voter can create an admin's token. Therefore
-// docs/guides/theft.md asks for more than retiring the node. Update that guide if the fleet ever refuses such a token.
+// docs/reference/security.md asks for more than retiring the node. Update that guide if the fleet ever refuses such a token.
 func TestANodeWithoutAVoteCanMakeAnAdmin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := treeFleet(t, 1, 1)

@@ -44,7 +44,7 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 		return files
 	}
 	run("node-1", "palisade block add 203.0.113.7 --reason abuse --wait")
-	d.follow(read(t, "../docs/guides/backups.md"))
+	d.follow(sectionOf(t, "../docs/guides/backups.md", "Set a schedule"))
 	awaitBackups("*.age", 3)
 
 	// A second key makes a backup due, which the remaining voters write.

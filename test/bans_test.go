@@ -119,7 +119,7 @@ func (b *banBed) stopAtEnd(script string) {
 
 // recipe returns the commands of a section of the manual. replacements are pairs of an example address and the real one.
 func (b *banBed) recipe(section string, replacements ...string) string {
-	_, text, _ := strings.Cut(read(b.t, "../docs/guides/bans.md"), "\n## "+section+"\n")
+	_, text, _ := strings.Cut(read(b.t, "../docs/guides/lists.md"), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	var commands strings.Builder
 	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {

@@ -20,49 +20,77 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// manual has the pages with commands for a running fleet, in the order in which they run, and the blocks that each page leaves.
-var manual = []struct{ page, leaves string }{
-	{"getting-started/install.md", "abuse drop lifted"},
-	{"guides/operating.md", ""},
-	{"reference/api.md", "unpaid drop active"},
-	{"monitoring.md", ""},
-	{"guides/blocks.md", "unpaid drop lifted, abuse ports lifted, attack limit lifted, unpaid redirect lifted, attack drop active"},
-	{"guides/lists.md", "attack drop active"},
-	{"reference/blocks.md", "abuse drop lifted, abuse drop active, abuse drop active, abuse limit lifted, abuse ports lifted, " +
-		"attack drop active, abuse drop active, abuse drop active, abuse limit lifted"},
-	{"guides/support.md", ""},
-	{"guides/policies.md", ""},
-	{"guides/access.md", "unpaid drop lifted"},
-	{"guides/theft.md", ""},
+// recipes has the manual's sections with commands for a running fleet, in the order in which they run.
+var recipes = []struct {
+	page, heading string
+	before, after string // shell commands for the set-up, and for checks and cleaning up
+	leaves        string // the new blocks
+}{
+	{page: "getting-started/install.md", heading: "Set owners and addresses"},
+	{page: "getting-started/install.md", heading: "The first block", after: "palisade explain guest1",
+		leaves: "abuse drop lifted, unpaid drop lifted"},
+	{page: "getting-started/install.md", heading: "Configure the fleet"},
+	{page: "reference/security.md", heading: "Replace the CA and the gossip key"},
+	{page: "monitoring.md", heading: "Debug bundle"},
+	{page: "monitoring.md", heading: "Node health"},
+	{page: "monitoring.md", heading: "Prometheus"},
+	{page: "reference/api.md", heading: "The HTTP API", leaves: "unpaid drop lifted"},
+	{page: "guides/blocks.md", heading: "Block", after: "palisade block lift guest1 --reason unpaid --wait", leaves: "unpaid drop lifted"},
+	{page: "guides/blocks.md", heading: "Close ports, or limit the rate", after: "palisade unblock 10.90.1.1 --reason attack",
+		leaves: "abuse ports active, attack limit lifted"},
+	{page: "guides/unblocking.md", heading: "End a block", after: "refused palisade block show guest1"},
+	{page: "guides/blocks.md", heading: "Block a customer later", leaves: "unpaid redirect pending"},
+	{page: "guides/unblocking.md", heading: "Give time to pay", after: "check_grace_period"},
+	{page: "guides/blocks.md", heading: "Block an outside network", after: "palisade block receipts 198.18.0.0/15 --wait 5s",
+		leaves: "attack drop active"},
+	{page: "guides/blocks.md", heading: "Close a port for all VMs", leaves: "no-mail ports active"},
+	{page: "guides/unblocking.md", heading: "Open a port for one customer", after: "check_open_ports"},
+	{page: "guides/lists.md", heading: "Block a list", leaves: "attack drop active"},
+	{page: "guides/lists.md", heading: "Load a feed"},
+	{page: "guides/unblocking.md", heading: "Let an address in", after: "palisade unblock 203.0.113.65 --only --for 30d"},
+	{page: "guides/unblocking.md", heading: "Keep policies from acting"},
+	{page: "reference/api.md", heading: "Many blocks at once",
+		before: "palisade block add 203.0.113.99 --reason abuse", after: "use_api_with_curl",
+		leaves: "abuse drop lifted, abuse drop active, abuse drop active, abuse limit lifted, abuse ports lifted, " +
+			"attack drop active, abuse drop active, abuse drop active, abuse limit lifted"},
+	{page: "guides/support.md", heading: "Support"},
+	{page: "guides/support.md", heading: "The VM is not blocked"},
+	{page: "guides/incidents.md", heading: "Policies"},
+	{page: "guides/incidents.md", heading: "SYN proxy"},
+	{page: "guides/access.md", heading: "Users", before: "type_password 'correct horse battery'"},
+	{page: "guides/access.md", heading: "A forgotten password", before: "type_password 'another plum orchard'"},
+	{page: "guides/access.md", heading: "A person leaves", after: "palisade session ls --user ann"},
+	{page: "guides/access.md", heading: "Tokens", after: "use_billing_token", leaves: "unpaid drop lifted"},
+	{page: "reference/security.md", heading: "A token is stolen", after: "lock_out_thief"},
 }
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// commandsOf returns the commands of a page in their order. If the page has a part with worked examples, only those count.
-func commandsOf(t *testing.T, page string) string {
+// sectionOf returns the text of a page from a heading to the next heading of any level.
+func sectionOf(t *testing.T, page, heading string) string {
 	t.Helper()
-	b, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
+	_, text, ok := strings.Cut(read(t, page), "# "+heading+"\n")
+	if !ok {
+		t.Fatalf("%s has no heading %q", page, heading)
 	}
-	text := string(b)
-	for _, heading := range []string{"\n## Worked examples\n", "\n## Put it to use\n"} {
-		if _, examples, ok := strings.Cut(text, heading); ok {
-			text = examples
-		}
-	}
+	text, _, _ = strings.Cut(text, "\n##")
+	return text
+}
+
+// commandsOf returns the commands below a heading in their order.
+func commandsOf(t *testing.T, page, heading string) string {
+	t.Helper()
 	var commands strings.Builder
-	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {
+	for _, block := range shellBlock.FindAllStringSubmatch(sectionOf(t, page, heading), -1) {
 		commands.WriteString(block[1])
 	}
 	if commands.Len() == 0 {
-		t.Fatalf("%s has no commands", page)
+		t.Fatalf("%s has no commands below %q", page, heading)
 	}
 	return commands.String()
 }
 
-// TestTheManualOnTheDemo follows the manual as a new reader does: it starts the demo, and then runs the commands of each page, unchanged.
-// A command that fails ends the page, unless the page marks it with "!" as refused.
+// TestTheManualOnTheDemo follows the manual as a new reader does: it starts the demo, and then runs each recipe unchanged.
 func TestTheManualOnTheDemo(t *testing.T) {
 	t.Parallel()
 	testenv.Take(t, testenv.Fleet)
@@ -99,14 +127,9 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkSample(t, f)
-	// The pages expect a reader who works in a checkout, after "make demo". So the commands run in a directory that has the docs, and the
-	// paths of the demo are replaced by those of this one.
+	// The commands run in a directory that has the manual's example files, and the paths of the demo are replaced by those of this one.
 	here := t.TempDir()
-	docs, err := filepath.Abs("../docs")
-	if err == nil {
-		err = os.Symlink(docs, filepath.Join(here, "docs"))
-	}
-	if err != nil {
+	if err := os.CopyFS(here, os.DirFS("../docs/api-examples")); err != nil {
 		t.Fatal(err)
 	}
 	readme, err := os.ReadFile("../README.md")
@@ -135,8 +158,9 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		seen = len(blocks)
 	}
 	follow("README.md", strings.Replace(first[2], "# no answer", "&& exit 1", 1), "abuse drop lifted")
-	for _, m := range manual {
-		follow(m.page, commandsOf(t, filepath.Join(docs, m.page)), m.leaves)
+	helpers := read(t, "testdata/recipes.sh")
+	for _, r := range recipes {
+		follow(r.page+": "+r.heading, helpers+r.before+"\n"+commandsOf(t, "../docs/"+r.page, r.heading)+r.after, r.leaves)
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// TestSlowDrillLostDisk follows docs/guides/keys.md. The lost voter's disk holds the key that signs customers' URLs, so a URL from before
-// the loss stands for all that a thief can sign.
+// TestSlowDrillLostDisk follows docs/reference/security.md. The lost voter's disk holds the key that signs customers' URLs,
+// so a URL from before the loss stands for all that a thief can sign.
 func TestSlowDrillLostDisk(t *testing.T) {
 	t.Parallel()
 	d := drillOn(t, fleet.Options{GuestsPerNode: 1, Config: "[customer]\nlisten = \"127.0.0.1:8443\"\n"})
@@ -45,11 +45,7 @@ func TestSlowDrillLostDisk(t *testing.T) {
 		return nil
 	})
 
-	page, err := os.ReadFile("../docs/guides/keys.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.follow(string(page))
+	d.follow(sectionOf(t, "../docs/reference/security.md", "Replace all keys"))
 	d.saw("palisade node retire node-3 --force", "NOT WIPED")
 	d.saw("palisade keys rotate", "(?s)Rotation 2 .*replaced +key that signs.*URLs of feeds: feed\n")
 	d.Eventually(t, "a new URL opens", func() error {

@@ -24,7 +24,7 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// startMailbox sets up Postfix by the code blocks of docs/guides/mailbox.md, in which only paths and URLs are replaced. shell runs further
+// startMailbox sets up Postfix by the code blocks of docs/guides/reports.md, in which only paths and URLs are replaced. shell runs further
 // commands like those blocks.
 func startMailbox(t *testing.T, r *rig.Rig) (server *postfixtest.Server, shell func(script string) string) {
 	t.Helper()
@@ -50,11 +50,8 @@ func startMailbox(t *testing.T, r *rig.Rig) (server *postfixtest.Server, shell f
 			"PALISADE_SOCKET="+node.Socket, "sh", "-ec", local.Replace(script))
 	}
 	awaitOutput(t, r, shell, "cat data/log || true", "daemon started")
-	page, err := os.ReadFile("../docs/guides/mailbox.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, block := range regexp.MustCompile("(?s)```(?:sh|\n# (\\S+))\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+	page := sectionOf(t, "../docs/guides/reports.md", "Postfix")
+	for _, block := range regexp.MustCompile("(?s)```(?:sh|\n# (\\S+))\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		file, lines := block[1], block[2]
 		if file != "" {
 			lines = "cat >> " + file + " <<'END'\n" + lines + "END"

@@ -14,7 +14,7 @@ import (
 
 const wireGuardPort = 51820
 
-// TestSlowLinksRunThroughWireGuard sets up the nodes as docs/reference/migrations.md says: a WireGuard network between them, and each
+// TestSlowLinksRunThroughWireGuard sets up the nodes as docs/guides/move.md says: a WireGuard network between them, and each
 // node's address in it in [move]. The links also get another port than the default.
 //
 // It does not run in parallel: beside three other fleets, wireguard-go is too slow for the clients' traffic.

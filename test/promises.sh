@@ -4,7 +4,7 @@
 #
 #   test/promises.sh COMMIT
 #
-# If test/broken/COMMIT.txt exists, its lines are the known differences, which docs/upgrade.md explains. COMMIT has seven digits there.
+# If test/broken/COMMIT.txt exists, its lines are the known differences, which its README explains. COMMIT has seven digits there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# = 1 ] || { sed -n '2,7p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }

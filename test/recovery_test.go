@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,7 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// drill runs the commands of the manual's drills on the nodes of a fleet. In their text, it replaces only addresses, paths and ids.
+// drill runs the manual's recipes and their drills on the nodes of a fleet. In their text, it replaces only addresses, paths and ids.
 type drill struct {
 	*lab
 	t       *testing.T
@@ -28,23 +29,33 @@ type drill struct {
 	outputs map[string]string // output of each command, by its text
 }
 
-// drillText returns the text below a heading of docs/guides/recovery.md or docs/guides/node-repair.md.
-func drillText(t *testing.T, heading string) string {
-	t.Helper()
-	pages := read(t, "../docs/guides/recovery.md") + read(t, "../docs/guides/node-repair.md")
-	_, text, ok := strings.Cut(pages, "\n### "+heading+"\n")
-	if !ok {
-		t.Fatalf("there is no drill %q", heading)
+const drillsMD = "testdata/drills.md"
+
+func TestDrillsRunTheRecipes(t *testing.T) {
+	link := regexp.MustCompile(`\[(.*)\]\(\.\./\.\./docs/(.*)\)`)
+	for _, text := range strings.Split(read(t, drillsMD), "\n## ")[1:] {
+		name, _, _ := strings.Cut(text, "\n")
+		var recipes strings.Builder
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			recipes.WriteString(sectionOf(t, "../docs/"+m[2], m[1]))
+		}
+		remaining := drillCommands(t, text)
+		for _, want := range drillCommands(t, recipes.String()) {
+			// A drill may add arguments, for example in place of an answer on the terminal.
+			i := slices.IndexFunc(remaining, func(c [3]string) bool { return strings.HasPrefix(c[1]+" ", want[1]+" ") })
+			if i < 0 {
+				t.Errorf("%q lacks the manual's command %q, or has it too early", name, want[1])
+			}
+			remaining = remaining[i+1:]
+		}
 	}
-	text, _, _ = strings.Cut(text, "\n## ")
-	text, _, _ = strings.Cut(text, "\n### ")
-	return text
 }
 
-// drillCommands returns the lines of the code blocks in a text: the node, the command, and its comment.
+// drillCommands returns the lines of the code blocks in a text: the node, the command, and its comment. A line without a prompt
+// is for node-1.
 func drillCommands(t *testing.T, text string) [][3]string {
 	t.Helper()
-	line := regexp.MustCompile(`^(node-\d)# (.*?)(?:\s+# (.*))?$`)
+	line := regexp.MustCompile(`^(?:(node-\d)# )?(.+?)(?:\s+# (.*))?$`)
 	var out [][3]string
 	for _, fence := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		for l := range strings.Lines(fence[1]) {
@@ -52,7 +63,7 @@ func drillCommands(t *testing.T, text string) [][3]string {
 			if m == nil {
 				t.Fatalf("this line of the drill is not a command: %q", l)
 			}
-			out = append(out, [3]string{m[1], m[2], m[3]})
+			out = append(out, [3]string{cmp.Or(m[1], "node-1"), m[2], m[3]})
 		}
 	}
 	if len(out) == 0 {
@@ -110,7 +121,7 @@ func (d *drill) stub(n fleet.Node) error {
 // run runs the commands below a heading. If the agent of a command's node runs, it waits until the agent is ready.
 func (d *drill) run(heading string) {
 	d.t.Helper()
-	d.follow(drillText(d.t, heading))
+	d.follow(sectionOf(d.t, drillsMD, heading))
 }
 
 func (d *drill) follow(text string) {
@@ -336,6 +347,10 @@ func TestSlowDrillLeaving(t *testing.T) {
 		t.Fatalf("guest5 is on %s: %v", g.Node, err)
 	}
 	d.Block(t, "node-1", client.Target{VM: "guest5"})
+	d.run("Drill: a node is down for maintenance")
+	if got := d.blocked("node-3"); len(got) != 2 {
+		t.Errorf("after its maintenance, node-3 has the blocks %v", got)
+	}
 	d.run("Drill: a node leaves")
 	d.saw("palisade node drain node-3", `2 VMs there`)
 	d.saw("palisade node retire node-3", `guest5 +lost`)
@@ -395,7 +410,7 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.run("Drill: make a backup and look at it")
+	d.follow(sectionOf(t, "../docs/guides/backups.md", "Back up by hand"))
 	d.saw("palisade backup show /root/fleet.age --passphrase-file /root/backup.pass", "1 active block")
 	d.run("Drill: two of three nodes are lost")
 	d.saw("palisade recover </dev/null", "becomes the only voter, under epoch 2")

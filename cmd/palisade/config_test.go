@@ -197,12 +197,8 @@ func TestConfigExampleOfTheManual(t *testing.T) {
 		t.Fatal(err)
 	}
 	newConfigFleet(t).apply(string(regexp.MustCompile("(?s)```toml\n(.*?)```").FindSubmatch(page)[1]), `create \[blocks.scanners\]`)
-	reference, err := os.ReadFile("../../docs/reference/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, s := range objects.Sections() {
-		if !bytes.Contains(reference, []byte("`["+s.Name)) {
+		if !bytes.Contains(page, []byte("`["+s.Name)) {
 			t.Errorf("the manual lacks the section %s", s.Name)
 		}
 	}

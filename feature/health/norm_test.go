@@ -80,7 +80,7 @@ func TestEveryProblem(t *testing.T) {
 		"conntrack_full":  {func(f *Figures) { f.Conntrack.Entries = 262_000 }, "100 %"},
 		"service_down":    {func(f *Figures) { f.Services[0] = Service{Name: "libvirtd", State: "failed", Down: true} }, "libvirtd is failed"},
 	}
-	problemsMD, healthMD := read(t, "../../docs/problems.md"), read(t, "../../docs/guides/nodes.md")
+	problemsMD, healthMD := read(t, "../../docs/problems.md"), read(t, "../../docs/monitoring.md")
 	norms := defaults().Norms
 	f := figures()
 	byDefault := map[string]bool{}
@@ -96,10 +96,10 @@ func TestEveryProblem(t *testing.T) {
 			limit = "off"
 		}
 		if line := fmt.Sprintf("| `%s` | %s", r.code, limit); !strings.Contains(healthMD, line) {
-			t.Errorf("docs/guides/nodes.md does not say %q", line)
+			t.Errorf("docs/monitoring.md does not say %q", line)
 		}
 		if lasting := " | " + strings.TrimSuffix(r.norm.For.String(), "0s") + " |"; !strings.Contains(healthMD, lasting) {
-			t.Errorf("docs/guides/nodes.md does not say %q", lasting)
+			t.Errorf("docs/monitoring.md does not say %q", lasting)
 		}
 		if !strings.Contains(problemsMD, "\n| `"+r.code+"` | warning | ") || !strings.Contains(problemsMD, "| "+r.advice+" |\n") {
 			t.Errorf("docs/problems.md does not have %s, or not its advice: %s", r.code, r.advice)

@@ -17,7 +17,7 @@ import (
 // The manual has an example in Python that checks the signature of a webhook.
 func TestTheExampleChecksSignatures(t *testing.T) {
 	testenv.NeedPrograms(t, "python3")
-	manual, err := os.ReadFile("../../docs/reference/notifications.md")
+	manual, err := os.ReadFile("../../docs/guides/messages.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestWhatARuleWants(t *testing.T) {
 }
 
 // TestTheEndOfABlockConcernsWhoSetIt: a rule for the blocks of a caller also covers the end of one that nobody has lifted, as the example
-// for a billing system in docs/reference/notifications.md needs.
+// for a billing system in docs/guides/messages.md needs.
 func TestTheEndOfABlockConcernsWhoSetIt(t *testing.T) {
 	b := newBed(t)
 	block := *b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "acct"}}).Block

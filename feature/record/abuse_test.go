@@ -14,10 +14,10 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// example returns the SQL query that comes after the given sentence in docs/reference/database.md.
+// example returns the SQL query that comes after the given sentence in docs/guides/database.md.
 func example(t testing.TB, sentence string) string {
 	t.Helper()
-	docs, err := os.ReadFile("../../docs/reference/database.md")
+	docs, err := os.ReadFile("../../docs/guides/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func example(t testing.TB, sentence string) string {
 	_, after, _ = strings.Cut(after, "```sql\n")
 	query, _, ended := strings.Cut(after, "```")
 	if !found || !ended {
-		t.Fatalf("docs/reference/database.md has no query after %q", sentence)
+		t.Fatalf("docs/guides/database.md has no query after %q", sentence)
 	}
 	return query
 }

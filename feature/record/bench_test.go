@@ -54,7 +54,7 @@ func BenchmarkRecord(b *testing.B) {
 	}
 }
 
-// BenchmarkTopSenders asks for the top senders of the last week, as docs/reference/database.md does, with 200 VMs and two million rows.
+// BenchmarkTopSenders asks for the top senders of the last week, as docs/guides/database.md does, with 200 VMs and two million rows.
 func BenchmarkTopSenders(b *testing.B) {
 	s := newServer(b, b.TempDir())
 	if err := migrate(b.Context(), s.root); err != nil {

@@ -62,7 +62,7 @@ func TestSlowASoldVMIsBilledToWhoeverHadIt(t *testing.T) {
 	s.has("i1|seller\ni2|buyer", "SELECT id, owner FROM incidents ORDER BY id")
 	s.has(block.ID+"|third", "SELECT block, owner FROM owner_blocks")
 
-	docs, err := os.ReadFile("../../docs/reference/database.md")
+	docs, err := os.ReadFile("../../docs/guides/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}

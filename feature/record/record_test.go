@@ -286,7 +286,7 @@ func TestSlowTheExamplesOfTheDocsRun(t *testing.T) {
 		})
 	}
 	s.has("vm101|100", "SELECT vm, COUNT(*) FROM traffic GROUP BY vm")
-	docs, err := os.ReadFile("../../docs/reference/database.md")
+	docs, err := os.ReadFile("../../docs/guides/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +305,7 @@ func TestSlowTheExamplesOfTheDocsRun(t *testing.T) {
 	}
 }
 
-// TestSlowTheUserForReportsReadsNoNotes creates the user for reports as docs/reference/database.md says, and reads every table that this
+// TestSlowTheUserForReportsReadsNoNotes creates the user for reports as docs/guides/database.md says, and reads every table that this
 // user may read.
 func TestSlowTheUserForReportsReadsNoNotes(t *testing.T) {
 	t.Parallel()

@@ -180,10 +180,10 @@ func (m *machine) uninstall(warning string) {
 	}
 }
 
-// remove retires the node, runs the commands of "By hand" in docs/reference/node.md, and checks that nothing is left in the kernel.
+// remove retires the node, runs the commands of "By hand" in docs/guides/nodes.md, and checks that nothing is left in the kernel.
 func (m *machine) remove(member *machine, id string) {
 	m.t.Helper()
-	page, err := os.ReadFile("../../docs/reference/node.md")
+	page, err := os.ReadFile("../../docs/guides/nodes.md")
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
-var update = flag.Bool("update", false, "write the table of networks into docs/reference/migrations.md")
+var update = flag.Bool("update", false, "write the table of networks into docs/guides/move.md")
 
 // TestTheManualHasTheTable compares the manual with what the other tests of this file check.
 func TestTheManualHasTheTable(t *testing.T) {
-	const path, head = "../../docs/reference/migrations.md", "| network | tunnel | after the move | after a restart there | after the old node has failed |\n"
+	const path = "../../docs/guides/move.md"
+	const head = "| network | tunnel | after the move | after a restart there | after the old node has failed |\n"
 	var rows strings.Builder
 	for _, k := range kinds {
 		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s |\n", k.name, map[bool]string{true: "yes", false: "no"}[k.link],
@@ -36,7 +37,7 @@ func TestTheManualHasTheTable(t *testing.T) {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("docs/reference/migrations.md lacks this table; run go test ./test/networks -run Manual -update\n%s", table)
+		t.Errorf("docs/guides/move.md lacks this table; run go test ./test/networks -run Manual -update\n%s", table)
 	}
 }
 

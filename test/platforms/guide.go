@@ -15,12 +15,19 @@ import (
 	"github.com/palisade/palisade/test/internal/debroot"
 )
 
-// The headings that every guide has.
+// The headings that the guide of every platform has.
 const (
-	FleetSection     = "Form a fleet"
 	OwnersSection    = "Owners"
 	AddressesSection = "Addresses"
-	blockSection     = "The first block"
+)
+
+// The guide that all platforms share, and its headings.
+const (
+	InstallGuide Guide = "install.md"
+
+	FleetSection  = "Form a fleet"
+	lookupSection = "Set owners and addresses"
+	blockSection  = "The first block"
 )
 
 // Guide is the file name of a platform's guide in the manual.
@@ -55,7 +62,7 @@ type Walkthrough struct {
 	Shell        func(t *testing.T, script string) // runs a script on a node, and fails the test if a command fails
 }
 
-// Finish runs the rest of a guide after the rig has set up owners and addresses: the look-up that ends the section on addresses, and the
+// Finish continues with InstallGuide after the rig has set up owners and addresses: it runs the look-up of an address, and the
 // first blocks. Each block must stop the target's packets, and none of the bystander's. The target is unblocked when Finish returns.
 func (w Walkthrough) Finish(t *testing.T, p Platform) {
 	t.Helper()
@@ -68,12 +75,13 @@ func (w Walkthrough) Finish(t *testing.T, p Platform) {
 		}
 		return err
 	})
-	scripts := w.Guide.Scripts(t, AddressesSection, w.Replacements...)
+	scripts := InstallGuide.Scripts(t, lookupSection, "192.0.2.7", address)
 	w.Shell(t, scripts[len(scripts)-1])
 
 	s := startSuite(t, p)
-	replacements := append([]string{"--wait", "--wait --timeout 60s"}, w.Replacements...) // the default is too short for a busy machine
-	for pair := range slices.Chunk(w.Guide.Scripts(t, blockSection, replacements...), 2) {
+	// The default timeout is too short for a busy machine.
+	replacements := []string{"--wait", "--wait --timeout 60s", "guest1", p.Target.ID, "acct-42", w.Owner}
+	for pair := range slices.Chunk(InstallGuide.Scripts(t, blockSection, replacements...), 2) {
 		block, lift := pair[0], pair[1]
 		w.Shell(t, block)
 		s.recordCounters(t)

@@ -2,7 +2,6 @@ package platforms
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -18,16 +17,17 @@ const (
 
 // The rigs pick shell blocks by position, and some run only before a release. This test notices at once if a guide gains or loses a block.
 func TestGuidesHaveTheStepsThatTheRigsRun(t *testing.T) {
-	for guide, want := range map[Guide][]int{
-		proxmoxGuide: {3, 2, 2, 4}, incusGuide: {3, 1, 2, 4}, libvirtGuide: {3, 1, 2, 4}, "openstack.md": {3, 1, 4, 4},
+	for guide, sections := range map[Guide]map[string]int{
+		InstallGuide:   {FleetSection: 3, lookupSection: 2, blockSection: 4},
+		proxmoxGuide:   {OwnersSection: 2, AddressesSection: 1},
+		incusGuide:     {OwnersSection: 1, AddressesSection: 1},
+		libvirtGuide:   {OwnersSection: 1, AddressesSection: 1},
+		"openstack.md": {OwnersSection: 1, AddressesSection: 3},
 	} {
-		for i, heading := range []string{FleetSection, OwnersSection, AddressesSection, blockSection} {
-			if got := len(guide.Scripts(t, heading)); got != want[i] {
-				t.Errorf("%s has %d shell blocks below %q, but its rig runs %d", guide, got, heading, want[i])
+		for heading, want := range sections {
+			if got := len(guide.Scripts(t, heading)); got != want {
+				t.Errorf("%s has %d shell blocks below %q, but the rigs expect %d", guide, got, heading, want)
 			}
-		}
-		if !slices.Equal(guide.Scripts(t, FleetSection), proxmoxGuide.Scripts(t, FleetSection)) {
-			t.Errorf("%s forms a fleet with other commands than node.enroll", guide)
 		}
 	}
 }

@@ -158,11 +158,11 @@ func (n *node) awaitVM(t *testing.T, id, state string) {
 	})
 }
 
-// enroll runs "palisade init" on the site's first node and "palisade join" on any other, as all guides do, and returns the output.
+// enroll runs "palisade init" on the site's first node and "palisade join" on any other, as the manual does, and returns the output.
 func (n *node) enroll(t *testing.T) string {
 	t.Helper()
 	first := n.site.nodes[0]
-	scripts := proxmoxGuide.Scripts(t, FleetSection, "10.0.0.1", first.address(), "TOKEN", `"$0"`)
+	scripts := InstallGuide.Scripts(t, FleetSection, "10.0.0.1", first.address(), "TOKEN", `"$0"`)
 	create, invite, join := scripts[0], scripts[1], scripts[2]
 	if n == first {
 		return n.Must(t, "sh", "-ec", create)

@@ -39,8 +39,7 @@ func (s *scene) testGuide(t *testing.T) {
 	project := s.target.show(t).TenantID
 	platforms.Walkthrough{
 		Guide: guide, Owner: "openstack:" + project,
-		Replacements: []string{"SERVER_ID", s.target.ID, "PROJECT_ID", project, "203.0.113.7", s.target.Addresses[0].String()},
-		Shell:        func(t *testing.T, script string) { t.Log("\n" + s.nodes[0].must(t, "sh", "-ec", script)) },
+		Shell: func(t *testing.T, script string) { t.Log("\n" + s.nodes[0].must(t, "sh", "-ec", script)) },
 	}.Finish(t, platforms.Platform{API: s.api, Outside: outside, Target: &s.target.Guest, Bystander: &s.bystander.Guest})
 }
 

@@ -22,7 +22,8 @@ func (c *cloud) formFleet(t *testing.T) {
 	check(t, err)
 	hook := built.Dir + "/hook"
 	command.Must(t, testenv.Online("env", "CGO_ENABLED=0", "go", "build", "-o", hook, "github.com/palisade/palisade/cmd/libvirt-hook")...)
-	scripts := guide.Scripts(t, platforms.FleetSection, " --address 10.0.0.1", "", "TOKEN", `"$0"`) // the rig's config has the address
+	// The rig's config has the address.
+	scripts := platforms.InstallGuide.Scripts(t, platforms.FleetSection, " --address 10.0.0.1", "", "TOKEN", `"$0"`)
 	create, invite, join := scripts[0], scripts[1], scripts[2]
 	for i, n := range c.nodes {
 		command.Must(t, "install", built.Palisade, n.path("/usr/bin/palisade"))

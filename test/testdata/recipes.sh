@@ -1,0 +1,60 @@
+# shellcheck shell=bash
+# Set-up and checks around the manual's recipes, for TestTheManualOnTheDemo.
+
+# Unlike "!", this ends a script under "set -e" if the command succeeds.
+refused() { ! "$@"; }
+
+# Later commands get this password, which a reader would type.
+type_password() {
+	password=$1
+	palisade() { command palisade "$@" --password-file - <<< "$password"; }
+}
+
+check_grace_period() {
+	refused palisade block add guest1 --reason unpaid
+	palisade exemption rm "$(palisade -o json exemption ls acct-42 --account | jq -r '.items[0].id')"
+	palisade block edit acct-42 --at +10d --for 28d
+	palisade account set acct-42 --do-not-block-until +14d --note 'promised to pay'
+	refused palisade block add guest1 --reason unpaid
+	palisade unblock acct-42 --account --reason unpaid
+	palisade account set acct-42 --no-protection
+}
+
+check_open_ports() {
+	id=$(palisade -o json block ls --reason no-mail | jq -r '.items[0].id')
+	palisade -o json exemption ls --block "$id" | jq -e '.items | length == 2'
+	palisade unblock "$id"
+}
+
+use_api_with_curl() {
+	api() { curl -sS --fail-with-body --unix-socket "${PALISADE_SOCKET:-/run/palisade/palisade.sock}" "$@"; }
+	id=$(api 'http://palisade/v1/blocks?wait=enforced' --json '{"target": {"vm": "guest1"}, "reason": "abuse",
+		"kind": "ports", "ports": ["tcp/25"], "direction": "out", "duration": "2h"}' | jq -r .id)
+	tag=$(api -o /dev/null -D - "http://palisade/v1/blocks/$id" | tr -d '\r' | sed -n 's/^ETag: //Ip')
+	api -X PATCH "http://palisade/v1/blocks/$id" -H "If-Match: $tag" --json '{"ends_at": null, "note": "ticket 4711"}'
+	api -X PUT 'http://palisade/v1/lists/mine' -H 'Content-Type: text/plain' --data-binary @feed.txt
+	api 'http://palisade/v1/blocks' --json '{"target": {"list": "mine"}, "direction": "out", "reason": "attack", "duration": "30d"}'
+	api 'http://palisade/v1/blocks/bulk' -H 'Content-Type: application/jsonl' --data-binary @holds.jsonl
+	api -X DELETE 'http://palisade/v1/blocks?vm=guest1&reason=abuse'
+}
+
+use_billing_token() {
+	palisade keys ca show --pem > ca.pem
+	palisade token create billing --role billing --expires +365d > billing.token
+	chmod 600 billing.token
+	billing() { palisade --server https://127.0.0.1:18441 --ca ca.pem --token-file billing.token "$@"; }
+	billing block add acct-42 --account --reason unpaid --key invoice-17
+	billing block lift acct-42 --account --reason unpaid --actor token:billing
+	billing account set acct-42 --do-not-block-until +7d
+	billing account set acct-42 --no-protection
+	billing vm set guest1 --owner acct-43
+}
+
+# The steps that "After a theft" gives in sentences.
+lock_out_thief() {
+	palisade token rm billing
+	palisade keys rotate
+	palisade keys ca show
+	for id in $(palisade -o json join-token ls | jq -r '.items[].id'); do palisade join-token rm "$id"; done
+	palisade node retire node-3 --force
+}
