@@ -129,7 +129,7 @@ final class Palisade
 
     /**
      * Reports the states of services. The fleet blocks the VMs of suspended ones and unblocks those of active ones, as
-     * docs/reference/billing-services.md describes. It needs Palisade 0.7.
+     * docs/reference/billing-api.md describes. It needs Palisade 0.7.
      *
      * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string}> $services
      *     state: "active", "suspended", "ended" or "unmanaged".

@@ -4,7 +4,7 @@ require_once __DIR__ . '/PalisadeModule.php';
 
 /**
  * The presets for 'panel' in config.php. A preset adds to the billing system's services the VMs that the panel's module has stored in its
- * own table, which customers can't write. See docs/guides/billing-panels.md.
+ * own table, which customers can't write. See docs/guides/billing.md.
  */
 final class PalisadePanels implements PalisadeServices
 {
@@ -195,6 +195,6 @@ final class PalisadePanels implements PalisadeServices
 
     private static function refusal(string $reason): PalisadeSetupError
     {
-        return new PalisadeSetupError("nothing is blocked or unblocked, because $reason (see docs/guides/billing-panels.md)");
+        return new PalisadeSetupError("nothing is blocked or unblocked, because $reason (see docs/guides/billing.md)");
     }
 }

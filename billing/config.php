@@ -18,7 +18,7 @@ return [
     'event_timeout' => 5,
 
     // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'.
-    // See docs/guides/billing-panels.md, also for other panels.
+    // See docs/guides/billing.md, also for other panels.
     // "php check.php" in this folder shows what would be blocked.
     'panel' => '',
 
@@ -44,7 +44,7 @@ return [
     // With set_owners, a VM without addresses gets those in these fields, which are named like 'field'. Customers must not be able to
     // write them. For WHMCS: ['dedicatedip', 'assignedips'].
     'address_fields' => [],
-    // Setting addresses needs a second token, of the scope operator. Read in docs/reference/billing-modules.md what that allows.
+    // Setting addresses needs a second token, of the scope operator. Read in docs/guides/billing.md what that allows.
     'address_token' => '',
 
     // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/guides/quotas.md. For example:
@@ -55,7 +55,7 @@ return [
     'quotas' => [],
 
     // Only for WHMCS: 'out', 'in', 'both' or 'larger' writes that traffic into each service's bandwidth usage, FROM WHICH WHMCS BILLS OVERAGE.
-    // A product with a quota counts the directions of its quota. Read "Overage in WHMCS" in docs/reference/billing-modules.md first.
+    // A product with a quota counts the directions of its quota. Read "Overage in WHMCS" in docs/guides/billing.md first.
     'usage' => false,
 
     // So many services may vanish from the database at once. If more do, and they are more than half, their blocks and quotas stay, because

@@ -1,5 +1,5 @@
 // Package allvms enforces blocks on all VMs, such as port 25 closed for everybody, and keeps the exceptions from them. See
-// docs/guides/all-vms.md.
+// docs/guides/blocks.md.
 package allvms
 
 import (

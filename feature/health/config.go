@@ -44,7 +44,7 @@ type Norm struct {
 	For     configtype.Duration `toml:"for"` // how long the value must have been beyond the limit
 }
 
-// defaults returns norms that a busy host meets as long as it has no fault. docs/guides/nodes.md has them, too.
+// defaults returns norms that a busy host meets as long as it has no fault. docs/monitoring.md has them, too.
 func defaults() *Config {
 	norm := func(limit float64, lasting time.Duration) Norm {
 		return Norm{Limit: limit, For: configtype.Duration{Duration: lasting}}

@@ -12,7 +12,7 @@ import (
 // rule finds one kind of problem.
 type rule struct {
 	code   string
-	figure string // name of its value for other features, see docs/guides/nodes.md; "" if they do not get it
+	figure string // name of its value for other features, see docs/monitoring.md; "" if they do not get it
 	norm   Norm
 	low    bool // small values are bad
 	advice string

@@ -14,7 +14,7 @@ import (
 )
 
 const putDescription = "The body has an address, a CIDR or a range on each line, with comments after #. It can also be a table, the output of a " +
-	"firewall, or JSON, see docs/reference/lists.md, and can be packed with gzip. Repeated entries, and entries inside others, are " +
+	"firewall, or JSON, see docs/guides/lists.md, and can be packed with gzip. Repeated entries, and entries inside others, are " +
 	"merged. The new content replaces the old one at one log index. The same content again changes nothing, so a retry needs " +
 	"no Idempotency-Key. The response names the first 100 bad lines."
 

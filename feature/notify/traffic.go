@@ -52,7 +52,7 @@ type traffic struct {
 	sum series.Ring[Bytes]
 }
 
-// take adds the traffic of a minute, as docs/reference/database.md describes it.
+// take adds the traffic of a minute, as docs/guides/database.md describes it.
 func (t *traffic) take(s *feature.Samples) {
 	if s.Kind != "traffic" {
 		return

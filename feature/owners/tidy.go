@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Limits of the history, see docs/reference/addresses.md. The present owner, name and addresses of a VM are never forgotten.
+// Limits of the history, see docs/design/performance.md. The present owner, name and addresses of a VM are never forgotten.
 const (
 	keepFor   = 180 * 24 * time.Hour
 	keepOfVM  = 100    // past periods of one VM, so that a VM that keeps changing displaces only its own periods

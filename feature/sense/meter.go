@@ -95,7 +95,7 @@ func newMeter(log *slog.Logger, view func() *fsm.View, counters string) *meter {
 
 // giveUp ends counting by eBPF programs. Only the statistics of interfaces are left.
 func (m *meter) giveUp(err error) {
-	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not (see counters in docs/guides/traffic.md)",
+	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not (see docs/reference/detection.md)",
 		"err", err)
 	m.Close()
 	m.counter, m.counts, m.why = nil, nil, "its log says why"

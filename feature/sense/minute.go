@@ -35,7 +35,7 @@ func (m *minute) add(vm string, s *detect.Sample) {
 	m.of[vm] = all
 }
 
-// samples returns the traffic as docs/reference/database.md describes it.
+// samples returns the traffic as docs/guides/database.md describes it.
 func (m *minute) samples() *feature.Samples {
 	out := &feature.Samples{
 		Kind: "traffic", Begin: m.begin, Length: time.Minute,

@@ -21,7 +21,7 @@ import (
 
 // Config is the section [sense] of the config file.
 type Config struct {
-	// Counters is "ebpf", "tc" or "interfaces"; see docs/guides/traffic.md.
+	// Counters is "ebpf", "tc" or "interfaces"; see docs/reference/detection.md.
 	Counters string `toml:"counters"`
 	// EvidenceMaxBytes limits the packets of incidents that this node keeps, 0: none.
 	EvidenceMaxBytes int64 `toml:"evidence_max_bytes"`

@@ -18,7 +18,7 @@ const listTimeout = 10 * time.Minute
 // ListPut has the options of PutList.
 type ListPut struct {
 	Origin      string // where the content comes from, for people
-	Column      string // name or number of a table's column with the addresses, see docs/reference/lists.md; if empty, the server finds it
+	Column      string // name or number of a table's column with the addresses, see docs/guides/lists.md; if empty, the server finds it
 	IfMatch     uint64 // revision that the list must have; 0 for any
 	SkipInvalid bool   // leave bad lines out
 	Force       bool   // accept a content that would be refused, because it shrinks a blocked list or blocks too much; needs the scope admin

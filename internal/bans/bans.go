@@ -1,4 +1,4 @@
-// Package bans defines what programs such as fail2ban and CrowdSec may block: only addresses outside the fleet. See docs/guides/bans.md.
+// Package bans defines what programs such as fail2ban and CrowdSec may block: only addresses outside the fleet. See docs/guides/lists.md.
 package bans
 
 import (

@@ -1,4 +1,4 @@
-// Package forms reads lists of networks in the formats of feeds, firewalls and spreadsheets. docs/reference/lists.md names these formats.
+// Package forms reads lists of networks in the formats of feeds, firewalls and spreadsheets. docs/guides/lists.md names these formats.
 package forms
 
 import (

@@ -78,7 +78,7 @@ CREATE TABLE IF NOT EXISTS traffic (
   PRIMARY KEY (vm, seconds, began, node)
 ) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
 
--- The health of each node in a minute; NULL where unknown. docs/guides/nodes.md explains the figures.
+-- The health of each node in a minute; NULL where unknown. docs/monitoring.md explains the figures.
 CREATE TABLE IF NOT EXISTS health (
   node            VARCHAR(255) NOT NULL,
   began           DATETIME     NOT NULL,

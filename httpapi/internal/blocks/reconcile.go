@@ -50,7 +50,7 @@ func (s *Resource) reconcileRoute() api.Route {
 	}
 	return api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/billing/services", ID: "reconcile-services", Scope: api.ScopeOperator,
 		Summary: "Block the VMs of suspended services, and unblock those of active ones",
-		Description: "The body has one service on each line; see docs/reference/billing-services.md. A line with a problem affects no other. " +
+		Description: "The body has one service on each line; see docs/reference/billing-api.md. A line with a problem affects no other. " +
 			"A retry needs no Idempotency-Key.",
 		Codes: []wire.Code{wire.CodeConflict, wire.CodeUpgrade}, MaxBody: maxSyncBytes, NoSideEffects: true},
 		s.reconcile, api.BillingInPart, api.ReadsItself(body))

@@ -75,7 +75,7 @@ func (c *checker) platform(ctx context.Context, driver inventory.Driver) {
 		c.add("platform", OK, "%s names the owners of the VMs", found)
 	default:
 		c.add("platform", Warning, "%s names the owners of the VMs; to use them, set platform = %[1]q in [inventory]. "+
-			"A billing module can't suspend VMs with such owners, so with one, leave it out; see docs/getting-started/opennebula.md", found)
+			"A billing module can't suspend VMs with such owners, so with one, leave it out; see docs/reference/hypervisors.md", found)
 	}
 }
 
