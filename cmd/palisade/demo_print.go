@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 func printDemo(t feature.Terminal, s fleet.Status) error {
@@ -56,7 +57,8 @@ func printPage(t feature.Terminal, self string, s fleet.Status) {
 func printSample(t feature.Terminal, self, state string, out demoUpOutput) {
 	n := out.Nodes[0]
 	if demo.Rootless() {
-		printf(t, "\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (docs/getting-started/demo.md).\n")
+		printf(t, "\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (%s).\n",
+			manual.Locate("docs/getting-started/demo.md"))
 	}
 	printf(t, "\nCommands:      export PATH=%s:$PATH PALISADE_SOCKET=%s\n", filepath.Dir(self), n.Socket)
 	printf(t, "To remove it:  palisade demo down --state %s\n", state)

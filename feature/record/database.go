@@ -12,6 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 const (
@@ -86,7 +87,7 @@ func migrate(ctx context.Context, db *sql.DB) error {
 	version, err := schemaVersion(ctx, db)
 	for n := version + 1; n <= newest && err == nil; n++ {
 		if err = apply(ctx, db, n); err != nil {
-			err = fmt.Errorf("migration %d of the schema (see docs/guides/database.md for the rights that it needs): %w", n, err)
+			err = fmt.Errorf("migration %d of the schema (see %s for the rights that it needs): %w", n, manual.Locate("docs/guides/database.md"), err)
 		}
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/manual"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
@@ -68,7 +69,7 @@ func (k *announcer) take(ctx context.Context, id, vm, parameter string) error {
 
 func first[A, B any](a A, _ B) A { return a }
 
-var errNoSpeaker = errors.New("no node that answers speaks BGP with a router; see docs/guides/upstream.md")
+var errNoSpeaker = errors.New(manual.Locate("no node that answers speaks BGP with a router; see docs/guides/upstream.md"))
 
 // askWait is how long the leader waits for the other nodes before a step.
 const askWait = time.Second
