@@ -161,6 +161,7 @@ export interface components {
             /** @enum {string} */
             state: "waiting" | "ready" | "blocked";
             vm: string;
+            worker?: string;
         };
         AppList: {
             items: components["schemas"]["AppStatus"][];
@@ -203,6 +204,7 @@ export interface components {
             fronts?: number;
             health?: string;
             image?: string;
+            image_source?: string;
             link?: components["schemas"]["LinkRequest"][] | null;
             listen?: number;
             memory?: number;
@@ -238,6 +240,7 @@ export interface components {
             fronts: number;
             health: string;
             image: string;
+            image_source?: string;
             limits: components["schemas"]["Limits"];
             links?: components["schemas"]["AppLink"][] | null;
             name: string;
@@ -285,6 +288,7 @@ export interface components {
         };
         AppVersion: {
             image: string;
+            image_source?: string;
             since?: string;
             version: number;
         };
@@ -1211,6 +1215,7 @@ export interface components {
             timeout?: number;
             tunnel: number;
             worker?: boolean;
+            workers?: components["schemas"]["WorkerRoute"][] | null;
         };
         FrontPeer: {
             addresses: string[] | null;
@@ -1298,6 +1303,12 @@ export interface components {
             digest: string;
             size: number;
             unpacked?: number;
+        };
+        ImageRequirements: {
+            arch: string;
+            max_image_bytes: number;
+            port: boolean;
+            records_source: boolean;
         };
         Impact: {
             addresses: number;
@@ -2265,6 +2276,7 @@ export interface components {
             version?: number;
             volume?: components["schemas"]["VolumeState"];
             volume_use?: components["schemas"]["VolumeUse"];
+            workers?: components["schemas"]["WorkerRoute"][] | null;
         };
         Policies: {
             items: components["schemas"]["NamedPolicy"][];
@@ -2514,6 +2526,10 @@ export interface components {
         };
         RotationRequest: {
             again?: boolean;
+        };
+        RouteLimit: {
+            bits: number;
+            packets: number;
         };
         RouterRoute: {
             at?: string;
@@ -3380,6 +3396,14 @@ export interface components {
             vm?: string;
             why?: string;
         };
+        WorkerRoute: {
+            address: string;
+            alias: string;
+            front: string;
+            in: components["schemas"]["RouteLimit"];
+            out: components["schemas"]["RouteLimit"];
+            ports: number[] | null;
+        };
         Would: {
             account?: string;
             began: string;
@@ -3693,6 +3717,7 @@ export type IDScope = components["schemas"]["IDScope"];
 export type IgnoredDestination = components["schemas"]["IgnoredDestination"];
 export type IgnoredList = components["schemas"]["IgnoredList"];
 export type Image = components["schemas"]["Image"];
+export type ImageRequirements = components["schemas"]["ImageRequirements"];
 export type Impact = components["schemas"]["Impact"];
 export type Incident = components["schemas"]["Incident"];
 export type Incidents = components["schemas"]["Incidents"];
@@ -3836,6 +3861,7 @@ export type RestrictionDetails = components["schemas"]["RestrictionDetails"];
 export type ResumeRequest = components["schemas"]["ResumeRequest"];
 export type RetireRequest = components["schemas"]["RetireRequest"];
 export type RotationRequest = components["schemas"]["RotationRequest"];
+export type RouteLimit = components["schemas"]["RouteLimit"];
 export type RouterRoute = components["schemas"]["RouterRoute"];
 export type Rule = components["schemas"]["Rule"];
 export type Seen = components["schemas"]["Seen"];
@@ -3938,5 +3964,6 @@ export type WatchOnly = components["schemas"]["WatchOnly"];
 export type WatchOnlyRequest = components["schemas"]["WatchOnlyRequest"];
 export type Whoami = components["schemas"]["Whoami"];
 export type WholeReport = components["schemas"]["WholeReport"];
+export type WorkerRoute = components["schemas"]["WorkerRoute"];
 export type Would = components["schemas"]["Would"];
 export type WouldBlock = components["schemas"]["WouldBlock"];
