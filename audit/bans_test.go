@@ -27,6 +27,9 @@ func banFlood(t *testing.T, n int) [][]byte {
 		case 50:
 			c.Actor = "user:ann"
 		}
+		if i == 150 {
+			c.Actor, c.Op = "token:operator", fsm.LiftBlock{ID: "b1"}
+		}
 		data, err := fsmtest.Marshal(c)
 		if err != nil {
 			t.Fatal(err)

@@ -71,10 +71,12 @@ func (r *record) byStaff() bool {
 	return !slices.Contains([]string{"node", "schedule", "policy", "host", "customer"}, sort)
 }
 
-// automaticBan reports whether a program has added, changed or ended a ban. Strangers can cause any number of such records.
+// automaticBan reports whether a program has added, changed or ended its own ban. Strangers can cause any number of such records.
 func (r *record) automaticBan(line []byte) bool {
 	_, isBan := bans.InRecord(line)
-	return isBan && (strings.HasPrefix(r.Actor, "token:") || !r.byStaff())
+	_, after, _ := bytes.Cut(line, []byte(`"after":{`))
+	ownBan := strings.HasPrefix(r.Actor, "token:") && bytes.Contains(after, []byte(`"actor":"`+r.Actor+`"`)) // staff have tokens too
+	return isBan && (ownBan || !r.byStaff())
 }
 
 // isBrief reports whether the content of a line was left out. In such a line, left_out follows prev. In a complete one, index does.

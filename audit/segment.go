@@ -33,7 +33,6 @@ type segment struct {
 
 const (
 	segmentSuffix = ".jsonl"
-	noBansSuffix  = ".nobans.jsonl"
 	briefSuffix   = ".brief.jsonl"
 	peopleSuffix  = ".people.jsonl"
 	damagedSuffix = ".damaged"
@@ -49,7 +48,7 @@ func shortenedPath(dir string, s *segment) string {
 }
 
 func suffixes() map[level]string {
-	return map[level]string{whole: segmentSuffix, withoutBans: noBansSuffix, brief: briefSuffix, people: peopleSuffix}
+	return map[level]string{whole: segmentSuffix, brief: briefSuffix, people: peopleSuffix}
 }
 
 // parseName reads the name of a file. ours is false if the file does not belong to the audit.

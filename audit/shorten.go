@@ -65,11 +65,12 @@ func (l *Log) hasBans(s *segment) bool {
 func (l *Log) shorten(i int, to level) error {
 	all, _ := l.snapshot()
 	from := all[i : i+1]
-	if before := all[max(0, i-1)]; i > 0 && before.level == to && before.last+1 == all[i].first && before.size < l.opts.FileBytes/2 &&
-		!before.damaged {
+	stored := max(to, brief) // 0.7 would ignore a file with a new kind of name, and with it the records of staff
+	if before := all[max(0, i-1)]; i > 0 && before.level == stored && before.last+1 == all[i].first &&
+		before.size < l.opts.FileBytes/2 && !before.damaged {
 		from = all[i-1 : i+1]
 	}
-	short := segment{first: from[0].first, begins: from[0].begins, level: to}
+	short := segment{first: from[0].first, begins: from[0].begins, level: stored}
 	temporary := segmentPath(l.opts.Dir, short.first) + ".new"
 	err := files.Replace(temporary, func(w io.Writer) error {
 		out := bufio.NewWriter(w)
