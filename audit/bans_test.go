@@ -59,6 +59,9 @@ func TestAFullAuditDropsBansFirst(t *testing.T) {
 	reopened := open(t, dir)
 	verify(t, reopened, n)
 	left := read(t, reopened, 0)
+	if bans.DroppedRun(left[1]) == 0 {
+		t.Errorf("this line does not say that it stands for bans: %s", left[1])
+	}
 	for i := 0; i < n; i += 50 {
 		if !slices.ContainsFunc(left, func(line []byte) bool { return bytes.Equal(line, lines[i]) }) {
 			t.Errorf("record %d has given way to bans", i+1)

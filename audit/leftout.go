@@ -19,8 +19,9 @@ import (
 // staff. The hash chain continues after it, because LeftOut has the hash of the last record that the line replaces.
 type LeftOut struct {
 	Records uint64 `json:"records"`
-	Bytes   int    `json:"bytes"`  // of the replaced lines
-	SHA256  string `json:"sha256"` // of the last replaced line
+	Bytes   int    `json:"bytes"`          // of the replaced lines
+	SHA256  string `json:"sha256"`         // of the last replaced line
+	Bans    bool   `json:"bans,omitempty"` // all replaced records were of automatic bans
 }
 
 // record has the short fields of a line, in the order in which they are written.

@@ -146,6 +146,9 @@ func copyShortened(out io.Writer, from []segment, to level) (last uint64, size i
 		if err == nil {
 			err = json.Unmarshal(line, &r)
 		}
+		if err == nil && to < people && (r.Seq-1)%bans.RunBoundary == 0 {
+			err = end()
+		}
 		switch {
 		case err != nil:
 			return 0, 0, err
@@ -168,11 +171,14 @@ func copyShortened(out io.Writer, from []segment, to level) (last uint64, size i
 // join adds a record to run, the line that stands for several records. If run is nil, it returns a new line for this record.
 func (run *record) join(r *record, line []byte) *record {
 	more := r.standsFor(line)
+	more.Bans = more.Bans || r.automaticBan(line)
 	if run == nil {
 		r.LeftOut = more
 		return r
 	}
-	run.LeftOut = &LeftOut{Records: run.LeftOut.Records + more.Records, Bytes: run.LeftOut.Bytes + more.Bytes, SHA256: more.SHA256}
+	run.LeftOut.Records += more.Records
+	run.LeftOut.Bytes += more.Bytes
+	run.LeftOut.SHA256, run.LeftOut.Bans = more.SHA256, run.LeftOut.Bans && more.Bans
 	run.Action, run.Actor, run.From, run.Node = actionShortened, "", "", ""
 	run.Object = fmt.Sprintf("%d-%d", run.Seq, run.Seq+run.LeftOut.Records-1)
 	return run

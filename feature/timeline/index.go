@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	windowSize    = 4096     // records
-	maxIndexBytes = 64 << 20 // above it, the oldest windows are dropped
+	windowSize    = bans.RunBoundary // records
+	maxIndexBytes = 64 << 20         // above it, the oldest windows are dropped
 	// recheckGapsAfter is how long a window with missing records is trusted. The node may still fetch them from others.
 	recheckGapsAfter = time.Minute
 )
@@ -38,8 +38,9 @@ type window struct {
 	entries []entry   // the records with moments, except those of bans
 	banned  []uint32  // the networkKey of each ban, sorted
 
-	missingUntil time.Time // the latest time at which a record is missing or has lost its content
-	readAt       time.Time
+	missingUntil  time.Time // the latest time at which a record is missing or has lost its content
+	bansDroppedAt time.Time // the time of the last line that stands for dropped bans
+	readAt        time.Time
 }
 
 // entry has the fields of a record's moment that subject.includes looks at.
@@ -159,7 +160,8 @@ func (win *window) add(w *walk, line []byte, end uint64) error {
 	if err != nil {
 		return err
 	}
-	if afterGap || r.LeftOut != nil {
+	dropped := bans.DroppedRun(line)
+	if afterGap || r.LeftOut != nil && dropped == 0 {
 		win.missingUntil = r.Time
 	}
 	if r.Seq > end {
@@ -167,6 +169,10 @@ func (win *window) add(w *walk, line []byte, end uint64) error {
 	}
 	if win.oldest.IsZero() {
 		win.oldest = r.Time
+	}
+	if dropped > 0 {
+		win.last, win.bansDroppedAt = before.Seq+dropped, r.Time
+		return nil
 	}
 	if moments := w.moments(r, line); len(moments) > 0 && !isBan {
 		win.entries = append(win.entries, entryOf(&moments[0])) // a record's moments have one subject

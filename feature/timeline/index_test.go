@@ -90,3 +90,18 @@ func TestBansNeitherHideNorSlowDownTheActivityOfAVM(t *testing.T) {
 		cache = new(index)
 	}
 }
+
+func TestDroppedBansLeaveTheRestOfTheActivityComplete(t *testing.T) {
+	const block = `{"seq":%d,"prev":"%064d","time":"2026-12-21T12:00:00Z","action":"block.add","after":{"kind":"drop"},"outcome":"done"}`
+	const run = `{"seq":%d,"prev":"%064d","left_out":{"records":%d,"bans":true},"index":1,"time":"2026-12-21T12:00:00Z"}`
+	audit := lines{
+		fmt.Sprintf(block, 1, 0), fmt.Sprintf(run, 2, 0, 8), fmt.Sprintf(block, 10, 0), fmt.Sprintf(run, 11, 0, windowSize-10),
+		fmt.Sprintf(run, windowSize+1, 0, 9), fmt.Sprintf(block, windowSize+10, 0),
+	}
+	for filter, incomplete := range map[bans.Filter]bool{"false": false, "": true} {
+		w := walk{audit: audit, index: new(index), view: newBed(t).View(), until: time.Now(), limit: 10, bans: filter}
+		if _, err := w.back(t.Context(), windowSize+10); err != nil || len(w.items) != 3 || w.incomplete != incomplete {
+			t.Errorf("ban=%s: %d moments, incomplete %t: %v", filter, len(w.items), w.incomplete, err)
+		}
+	}
+}

@@ -53,7 +53,7 @@ func (w *walk) back(ctx context.Context, end uint64) (next uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		w.incomplete = w.incomplete || win.missingUntil.After(w.since)
+		w.incomplete = w.incomplete || win.missingUntil.After(w.since) || w.asksForBans() && win.bansDroppedAt.After(w.since)
 		if next, err := w.collect(ctx, w.candidates(&win, begin, end)); next > 0 || err != nil {
 			return next, err
 		}
@@ -67,6 +67,11 @@ func (w *walk) back(ctx context.Context, end uint64) (next uint64, err error) {
 		end = begin
 	}
 	return end, nil
+}
+
+// asksForBans reports whether the answer could have bans. Those are of strangers, so they are no part of a customer's activity.
+func (w *walk) asksForBans() bool {
+	return w.bans.Selects(true) && len(w.about.vms) == 0 && w.about.account == ""
 }
 
 func (w *walk) hasRecordsUpTo(ctx context.Context, seq uint64) (found bool, err error) {
@@ -135,8 +140,9 @@ func (w *walk) read(ctx context.Context, seqs []uint64) (found []Moment, err err
 			r, _ := readHead(line)
 			w.incomplete = w.incomplete || r.Time.After(w.since)
 		}
-		previous = before.Seq + 1
-		if _, wanted := slices.BinarySearch(seqs, previous); wanted {
+		dropped := bans.DroppedRun(line)
+		previous = before.Seq + max(dropped, 1)
+		if _, wanted := slices.BinarySearch(seqs, previous); wanted && dropped == 0 {
 			var moments []Moment
 			moments, broken = w.selected(line)
 			found = append(found, moments...)

@@ -2,6 +2,7 @@ package bans
 
 import (
 	"bytes"
+	"encoding/json"
 	"net/netip"
 
 	"github.com/palisade/palisade/fsm"
@@ -25,4 +26,19 @@ func InRecord(line []byte) (prefix netip.Prefix, isBan bool) {
 	text, _, _ := bytes.Cut(target, []byte(`"`))
 	prefix, err := netip.ParsePrefix(string(text))
 	return prefix, err == nil
+}
+
+// RunBoundary bounds the lines that replace dropped bans in the audit log: none stands for records on both sides of a multiple of it. So a
+// reader that starts there can tell dropped bans from missing records.
+const RunBoundary = 4096
+
+// DroppedRun returns for how many dropped records of bans a line of the audit log stands, 0 if it is any other line.
+func DroppedRun(line []byte) uint64 {
+	var run struct {
+		LeftOut struct{ Records uint64 } `json:"left_out"`
+	}
+	if !bytes.Contains(line, []byte(`,"bans":true},"index":`)) || json.Unmarshal(line, &run) != nil {
+		return 0
+	}
+	return run.LeftOut.Records
 }
