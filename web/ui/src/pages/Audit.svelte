@@ -26,11 +26,13 @@
   const withBans = $derived(searchesBans || q.has('bans'));
   const query = $derived({ ban: withBans ? undefined : false, search: q.get('search') ?? undefined, order: q.get('order') ?? 'newest', actor: q.get('actor') ?? undefined, object: q.get('object') ?? undefined, action: q.get('action') ?? undefined, outcome: q.get('outcome') ?? undefined });
   const list = new Paged<AuditRecord>('/v1/audit', 100, () => 0);
+  let outdated = $state(false);
   let readIndex = fleet.status?.index;
   /** Shows new records, if they belong at the top. Reading again would lose how far back the user has searched. */
   function refresh() {
     readIndex = fleet.status?.index;
-    if (query.order === 'newest' && !list.continued) list.soon();
+    outdated = query.order === 'newest' && list.continued;
+    if (query.order === 'newest' && !outdated) list.soon();
   }
   onChange(() => fleet.rev.others + (withBans ? fleet.rev.bans : 0), refresh);
   $effect(() => {
@@ -42,7 +44,11 @@
   let check = $state.raw<AuditCheck | null>(null);
   let checking = $state(false);
   let checkError = $state.raw<unknown>(null);
-  $effect(() => void list.load(query));
+  function load() {
+    outdated = false;
+    void list.load(query);
+  }
+  $effect(load);
   async function verify() {
     checking = true;
     checkError = null;
@@ -58,6 +64,7 @@
 
 <div class="page">
   <div class="title"><h1>{t().nav.audit}</h1>
+    {#if outdated}<button type="button" class="btn" onclick={load}>{t().audit.showNew}</button>{/if}
     <a class="btn" href="/v1/audit/export" download="palisade-audit.jsonl"><Icon name="down" />{t().audit.export}</a>
     <button type="button" class="btn main" aria-busy={checking} onclick={() => !checking && void verify()}><Icon name="shield" />{checking ? t().audit.checking : t().audit.verify}</button></div>
   {#if checkError}<Problem error={checkError} />{/if}

@@ -382,7 +382,7 @@ export const en = {
   },
   audit: {
     search: 'Name, address, account, text', columns: { actor: 'Actor', action: 'Action', object: 'Object', outcome: 'Result' }, hints: { actor: 'For example user:ann, token:billing, unix:0', action: 'For example block.add', object: 'Id of a block, VM, list …', outcome: 'done, or the code of a refusal' },
-    time: 'Time', order: 'Order', newest: 'Newest first', oldest: 'Oldest first', details: 'Details of', asked: 'Request', none: 'No matching records', export: 'Export', verify: 'Verify integrity', checking: 'Checking …',
+    time: 'Time', order: 'Order', newest: 'Newest first', oldest: 'Oldest first', details: 'Details of', asked: 'Request', none: 'No matching records', export: 'Export', showNew: 'Show new records', verify: 'Verify integrity', checking: 'Checking …',
     ok: (n: string) => `The audit log is intact: ${n} records verified.`, broken: 'The integrity check failed.', range: (a: number, b: number, node: string) => `Records ${a} to ${b} on ${node}, head`, gaps: (n: number) => `${n} ${plural(n, 'gap', 'gaps')}`,
   },
   access: {

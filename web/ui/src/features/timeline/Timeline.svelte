@@ -1,7 +1,7 @@
 <script lang="ts">
   // The events in a time range, which can be filtered by a VM, an account, an address or a person.
   import { untrack } from 'svelte';
-  import { findsBans } from '../../lib/bans';
+  import { isAddress } from '../../lib/bans';
   import { own } from '../../lib/i18n.svelte';
   import Loading from '../../components/Loading.svelte';
   import TimeField from '../../components/TimeField.svelte';
@@ -17,7 +17,7 @@
   const since = $derived(q.get('since') ?? '12h');
   const until = $derived(q.get('until') ?? '');
   const search = $derived(q.get('search') ?? '');
-  const withBans = $derived(findsBans(search));
+  const withBans = $derived(isAddress(search));
   const changes = () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access + (withBans ? fleet.rev.bans : 0);
   const list = new Paged<Moment>('/v1/timeline', 200, changes);
   $effect(() => void list.load({ since, until, search, group: true, ban: withBans ? undefined : false }));

@@ -1,10 +1,11 @@
+import { isAddress } from '../../lib/bans';
 import { serviceHref } from '../../lib/services';
 import { language, own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import type { IconName } from '../../lib/icons';
 import { withoutCommands } from '../../lib/needs';
 import { effectOf, isAutomatic, reasonOf } from '../../lib/restriction';
-import { href } from '../../lib/router.svelte';
+import { href, router } from '../../lib/router.svelte';
 import { bytes, oneLine, short, targetOf, visible } from '../../lib/text';
 import { local } from '../../lib/time';
 import type { Kind, Moment } from '../../lib/types';
@@ -97,7 +98,9 @@ export function sentenceOf(m: Moment): Sentence {
   const sentence = line(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', m.block ?? ''), note);
   if (!m.count) return sentence;
   const state = { block_lifted: 'lifted', block_ended: 'ended' }[m.type as string] ?? 'all';
-  return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}`, text: x.bulk(m.type, why), more: '' };
+  const search = router.query.get('search') ?? '';
+  const within = isAddress(search) ? `&search=${encodeURIComponent(search)}` : ''; // or the list would leave out bans
+  return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}${within}`, text: x.bulk(m.type, why), more: '' };
 }
 
 function subjectOf(m: Moment): Pick<Sentence, 'subject' | 'to'> {
