@@ -13,7 +13,7 @@ func TestAdviceLeadsToTheInstalledPage(t *testing.T) {
 		if err := os.CopyFS(root, fstest.MapFS{docs + "/problems.md": {}}); err != nil {
 			t.Fatal(err)
 		}
-		const rest = "/problems.md), not docs/absent.md or /srv/docs/problems.md."
+		const rest = "/problems.md), not docs/upgrade.md or /srv/docs/problems.md."
 		if got, want := locate("See (docs"+rest, filepath.Join(root, programDir)), "See ("+filepath.Join(root, docs)+rest; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
