@@ -3,6 +3,7 @@ package guests
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,6 +101,17 @@ func (h *hosting) report(deleted ...string) {
 		synctest.Wait()
 	}
 	h.t.Fatal("the observer keeps writing")
+}
+
+// currentObserver copies the fleet's state into the observer's own store, from which it reads its problems.
+func (h *hosting) currentObserver() *Observer {
+	h.t.Helper()
+	var snapshot bytes.Buffer
+	h.observer.store = fsm.NewStore()
+	if err := errors.Join(h.View().WriteSnapshot(&snapshot), h.observer.store.Restore(&snapshot)); err != nil {
+		h.t.Fatal(err)
+	}
+	return h.observer
 }
 
 func (h *hosting) vm(id string) *fsm.VM {

@@ -169,7 +169,7 @@ func TestAVMOfAnotherClusterIsNotArchived(t *testing.T) {
 		if b, _ := h.View().Block("b1"); b.Target.VM != reusedID {
 			h.t.Errorf("the block has moved to %s", b.Target)
 		}
-		if got := h.observer.TakenIDs(); !strings.Contains(got, "n2 also has the id "+reusedID) {
+		if got := h.currentObserver().TakenIDs(); !strings.Contains(got, "n2 also has the id "+reusedID) {
 			h.t.Errorf("the problem is %q", got)
 		}
 
@@ -205,7 +205,7 @@ func TestAnOldTagDoesNotFreeAVMThatWasDestroyedAndRestored(t *testing.T) {
 		restored := machine(reusedID, "seller", 1)
 		restored.OwnerDoubt = inventory.OwnerUnobserved
 		h.start(restored)
-		if !h.cutOff(reusedID) || h.observer.DoubtedOwners(time.Now()) == "" {
+		if !h.cutOff(reusedID) || h.currentObserver().DoubtedOwners(time.Now()) == "" {
 			h.t.Errorf("the VM is %+v", h.vm(reusedID))
 		}
 	})

@@ -3,8 +3,10 @@ package main
 import (
 	"archive/tar"
 	"cmp"
+	"compress/gzip"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -39,7 +41,7 @@ type writeWalk struct {
 
 func newWriteWalk(t *testing.T) *writeWalk {
 	w := &writeWalk{Fleet: apitest.NewUpgraded(t, 12), t: t, answers: map[string]fsm.Answerer{}, variables: map[string]string{
-		"image": imageArchive(t), "now": time.Now().UTC().Format(time.RFC3339),
+		"image": imageArchive(t), "volume": volumeArchive(t), "now": time.Now().UTC().Format(time.RFC3339),
 		"host_hash": fmt.Sprintf("%x", sha256.Sum256([]byte(walkHostKey))),
 	}}
 	w.Admit("n2")
@@ -157,4 +159,15 @@ func imageArchive(t *testing.T) string {
 		`"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`, sha256.Sum256(layer))
 	return pack(fstest.MapFS{"layer.tar": {Data: layer}, "config.json": {Data: config},
 		"manifest.json": {Data: []byte(`[{"Config":"config.json","RepoTags":["shop:latest"],"Layers":["layer.tar"]}]`)}})
+}
+
+// volumeArchive returns the copy of an empty volume.
+func volumeArchive(t *testing.T) string {
+	var b strings.Builder
+	w := gzip.NewWriter(&b)
+	files := tar.NewWriter(w)
+	if err := errors.Join(files.WriteHeader(&tar.Header{Name: "./", Typeflag: tar.TypeDir}), files.Close(), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
 }
