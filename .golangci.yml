@@ -104,6 +104,8 @@ linters:
         linters: [gochecknoglobals]
       - source: '= (sealed\.)?Declare\((sealed\.)?Kind\{' # and so are kinds of sealed secrets
         linters: [gochecknoglobals]
+      - text: 'Poll` should pass the context' # follow.Feed.Poll never waits
+        linters: [contextcheck]
       - path: (^|/)(test|internal/testutil/probe|deploy/fleet)/
         linters: [forbidigo]
       # A string, a struct tag or an explanation of an exception can't go on in the next line.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// PausePerRoute, times the number of routes, is the time between two dumps. So dumps take the same share of the CPU on every node.
+	// PausePerRoute times the number of routes is the time between two dumps. So dumps take the same share of the CPU on every node.
 	PausePerRoute = 2 * time.Millisecond
 	// pauseAfterLoss replaces PausePerRoute if notifications were lost, as when a BGP session loads its table.
 	pauseAfterLoss = 30 * time.Microsecond

@@ -24,7 +24,7 @@ func TestACommandRunsInALiveContainer(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	r, w := io.Pipe()
-	defer r.Close()
+	defer func() { _ = r.Close() }()
 	go func() {
 		_, _ = r.Read(make([]byte, 100))
 		cancel()

@@ -37,7 +37,7 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 	p := &pendingRequest{Request: r, small: small, body: onceBody{ReadCloser: r.Body}, visitor: t.affinityOf(r), arrived: time.Now()}
 	for wasReset := false; ; {
 		retry := t.retrySignal()
-		answer, err := t.tryBacks(p)
+		answer, err := t.tryBacks(p) //nolint:contextcheck // p has the request's context
 		switch {
 		case err == nil:
 			return answer, nil
