@@ -187,7 +187,9 @@ func replicatedFields() map[string][]string {
 		"/v1/apps/mailer": {
 			"account", "worker", "command", "tasks", "links.name", "links.vm", "links.address", "links.ports", "links.from",
 		},
-		"/v1/apps/wiki": {"account", "image", "limits", "variables", "sticky", "volume", "places.id", "places.host"},
+		"/v1/apps/wiki": {
+			"account", "image", "limits", "variables", "sticky", "volume.path", "volume.size", "volume.last", "places.id", "places.host",
+		},
 	}
 }
 
@@ -248,6 +250,10 @@ func (a releaseAnswers) compareExemptionsAndGoneVMs(t *testing.T, api fixtureAPI
 		fields["/v1/billing/services"] = []string{"items"}
 		fields["/v1/vms?archived=true"] = []string{"items.id", "items.original_id", "items.owner", "items.archived_at"}
 		fields["/v1/blocks?state=all&reason=attack"] = []string{"items.target", "items.state", "items.ends_at", "items.lifted_at"}
+	}
+	if a.Answers["/v1/apps/store"] != nil { // from format 15 on
+		fields["/v1/apps/store"] = []string{"args", "volume_folders", "volume.daily_copy", "volume.copied", "volume.last_copy_job"}
+		fields["/v1/apps/mailer"] = []string{"links.worker"}
 	}
 	for path := range a.Answers {
 		if gone, ok := strings.CutPrefix(path, "/v1/vms/"); ok {
