@@ -35,8 +35,8 @@ func pages(vm, block string) map[string]string {
 	}
 }
 
-// shade is a JavaScript expression: the brightness of the plot's lines and letters, 0 to 255.
-const shade = `(c => { const d = c.getContext('2d').getImageData(0, 0, c.width, c.height).data; let n = 0, sum = 0; for (let i = 0; i < d.length; i += 4) if (d[i + 3] > 200) { n++; sum += (d[i] + d[i + 1] + d[i + 2]) / 3 } return n > 100 ? Math.round(sum / n) : -1 })(document.querySelector('main canvas'))`
+// shade is a JavaScript expression: the brightness of the labels below the plot, 0 to 255. That of the whole plot changes with its data.
+const shade = `(c => { const d = c.getContext('2d').getImageData(0, c.height - 26, c.width, 26).data; let n = 0, sum = 0; for (let i = 0; i < d.length; i += 4) if (d[i + 3] > 128) { n++; sum += (d[i] + d[i + 1] + d[i + 2]) / 3 } return n > 10 ? Math.round(sum / n) : -1 })(document.querySelector('main canvas'))`
 
 // TestSlowPlotsFollowTheLook changes the system's colours from light to dark while the page is open.
 func TestSlowPlotsFollowTheLook(t *testing.T) {
