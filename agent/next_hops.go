@@ -15,7 +15,7 @@ import (
 const assignableGatewaysFormat = 15
 
 // addGateways fills in the gateways of this node's entry, and returns their hops. A next hop is a gateway unless the hoster has given its
-// address to a VM. It is one even then if a default route or a peer lies behind it.
+// address to a VM. The next hop of a default route, or of the route to a peer, is always a gateway.
 func (r *registrar) addGateways(n *fsm.Node, view *fsm.View) (hops []routes.Hop, err error) {
 	summary, err := r.routes.Summary()
 	if err != nil {

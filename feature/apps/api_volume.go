@@ -50,7 +50,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 	return out
 }
 
-// changeVolume applies the fields about the volume in a request, after all others.
+// changeVolume applies a request's volume settings to an app. Call it after the request's other fields are applied.
 func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App, b *AppRequest) error {
 	before, asked := *a, cmp.Or(b.Volume, &state.VolumeSpec{})
 	if b.Volume != nil {

@@ -29,7 +29,7 @@ func (s *service) roomForCopies(v *state.Volume) int64 {
 	return s.catalogs.Now().RoomForCopies(v, state.CopyBudget(s.node.View(), s.cfg.MaxCopyBytes))
 }
 
-// copyVolume has a copy of a volume made now. It replaces a job that is under way, whose data would be older than the request.
+// copyVolume starts a job that copies a volume. It replaces a job that is under way, whose data would be older than the request.
 func (s *service) copyVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*volumeOutput, error) {
 	a, v, err := s.idleVolume(ctx, f, in.Name)
 	if err != nil {
@@ -100,7 +100,7 @@ type restoreInput struct {
 	Body apitypes.VolumeRestore
 }
 
-// restoreVolume has a copy loaded into a new volume. The present one becomes a kept volume, whether or not its host works.
+// restoreVolume starts a job that loads a copy into a new volume. The old volume is kept, even if its host is down.
 func (s *service) restoreVolume(ctx context.Context, f httpapi.Fleet, in *restoreInput) (*volumeOutput, error) {
 	a, v, err := s.idleVolume(ctx, f, in.Name)
 	if err != nil {

@@ -99,7 +99,7 @@ var synonyms = regexp.MustCompile(`\([a-z]+(, [a-z]+)*\)`)
 
 func hasSynonym(help, word string) bool { return mentions(synonyms.FindString(help), word) }
 
-// FlagHint lists the flags of a command, and says which may be meant by one that it lacks: a mistyped or shortened one, or a synonym.
+// FlagHint returns the hint for an unknown flag: the command's valid flags, and any that match it as a typo, a prefix or a synonym.
 func FlagHint(n *kong.Node, name string) string {
 	usual := map[string]string{"limit": "rate", "comment": "note", "duration": "for", "end": "until", "expires": "until", "status": "state"}
 	var valid, lines []string

@@ -49,7 +49,7 @@ func TestWhatMayBeAFileIsNeverPulled(t *testing.T) {
 	}
 }
 
-// slowLine is a fleet that begins to read an upload after a while. It answers the check with refusal.
+// slowLine imitates an API that waits before it reads an upload. Its check of an app's options returns the field refusal.
 type slowLine struct {
 	feature.Terminal
 
