@@ -179,6 +179,9 @@ func message(err error, names typedNames) string {
 	}
 	var b strings.Builder
 	b.WriteString(names.in(problem.Detail))
+	if hint, ok := strings.CutPrefix(err.Error(), problem.Detail+"; "); ok { // added by the command
+		b.WriteString("; " + hint)
+	}
 	for _, f := range problem.Errors {
 		if !strings.Contains(problem.Detail, f.Message) {
 			b.WriteString("\n  " + names.in(f.Location+": "+f.Message))
