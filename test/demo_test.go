@@ -97,7 +97,7 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 	if out, _ := u.try(ping + "1"); !strings.Contains(out, " 0 received") {
 		t.Errorf("the blocked VM answers:\n%s", out)
 	}
-	u.run("block lift guest1 --reason abuse --wait")
+	u.run("unblock guest1 --reason abuse --wait")
 	wait.Succeeds(t, "the VM answers again", func() error { _, err := u.try(ping + "2"); return err })
 
 	if out, err := u.try("demo up"); err == nil || !strings.Contains(out, "is up already") {

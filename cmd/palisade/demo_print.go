@@ -117,7 +117,7 @@ func printTries(t feature.Terminal, self, state string, s fleet.Status) {
 		fmt.Sprintf("%s ping -c 3 %s", outside, guest.Addresses[0]),
 		migrate,
 		fmt.Sprintf("%s explain --vm %s", self, guest.Name),
-		fmt.Sprintf("%s block lift %s --reason abuse --wait", self, guest.Name),
+		fmt.Sprintf("%s unblock %s --reason abuse --wait", self, guest.Name),
 		misbehave,
 		suspend,
 		self + " events",

@@ -77,7 +77,11 @@ func (c *UnblockCmd) choose(ctx context.Context, t feature.Terminal, api *client
 			return "", err
 		}
 	}
-	return "", usagef("%d blocks are on %s, and none was lifted; choose with --reason, or: palisade unblock ID", len(exact), name)
+	hint := "name those to lift"
+	if slices.ContainsFunc(exact, func(b client.Block) bool { return b.Reason != exact[0].Reason }) {
+		hint = "choose with --reason, or"
+	}
+	return "", usagef("%d blocks are on %s, and none was lifted; %s: palisade unblock ID...", len(exact), name, hint)
 }
 
 // candidates returns the blocks with the wanted reason that are on exactly the target, and those that are on more.

@@ -31,7 +31,6 @@ func Details() map[string]string {
     palisade block add feed --list --direction out --reason attack --dry-run`,
 		"block lift": `Examples:
 
-    palisade block lift b17 b18 --wait
     palisade block lift web --reason unpaid
     palisade block lift acct-42 --account --reason unpaid`,
 		"exemption add": `Examples:
