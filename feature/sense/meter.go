@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/manual"
 	"github.com/palisade/palisade/internal/netdump"
 )
 
@@ -95,8 +96,8 @@ func newMeter(log *slog.Logger, view func() *fsm.View, counters string) *meter {
 
 // giveUp ends counting by eBPF programs. Only the statistics of interfaces are left.
 func (m *meter) giveUp(err error) {
-	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not (see docs/reference/detection.md)",
-		"err", err)
+	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not",
+		"err", err, "see", manual.Locate("docs/reference/detection.md"))
 	m.Close()
 	m.counter, m.counts, m.why = nil, nil, "its log says why"
 }
