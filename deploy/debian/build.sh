@@ -49,9 +49,10 @@ pack() { # PACKAGER FILE UNITS GROUP ZSH: UNITS is the directory of the units, G
 	mv "$work/package.$1" "$dist/$2"
 	files="$2 $files"
 }
-manual() { # DIRECTORY: copies the manual there. Links to files that are not a part of it then lead to the repository
+manual() { # DIRECTORY: copies the manual, the alert rules and the dashboard there. Links to other files then lead to the repository
 	local source=https://github.com/palisade/palisade/blob/main
 	cp -r docs "$1"
+	install -D -t "$1/docs/examples" deploy/prometheus/palisade.rules.yml deploy/grafana/palisade.json -m 644
 	sed -i "s|](\.\./|]($source/|g" "$1"/docs/*.md
 	sed -i "s|](\.\./\.\./|]($source/|g" "$1"/docs/*/*.md
 	chmod -R u=rwX,go=rX "$1/docs"

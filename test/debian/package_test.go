@@ -283,6 +283,7 @@ func (m *machine) files() {
 	if out := m.must("getent", "passwd", "palisade"); !strings.Contains(out, "nologin") {
 		m.t.Errorf("the user is %q", out)
 	}
+	m.must("ls", "/usr/share/doc/palisade/docs/examples/palisade.rules.yml", "/usr/share/doc/palisade/docs/examples/palisade.json")
 	licenses := m.must("cat", "/usr/share/doc/palisade/THIRD-PARTY-LICENSES")
 	for _, want := range []string{"hashicorp/raft@", "Mozilla Public License, version 2.0", ": NOTICE\n", "svelte, in the web page"} {
 		if !strings.Contains(licenses, want) {
