@@ -52,6 +52,7 @@ moved_types() {
 go_names() { # apidiff leaves out packages below internal. fsm.Format, wire.Kinds and hostapi.Level grow by design
 	(cd "$source" && without_inlining "$apidiff" -m -w "$work/api" "$module")
 	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
+		sed -E '/^! second, different message for obj \w+ (test|cmd)[/.]/,+2d' |
 		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds|feature\/apps\/hostapi\.Level): value changed/d' || { cat "$work/log" >&2; return 1; }
 }
 
