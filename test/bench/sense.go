@@ -44,7 +44,8 @@ func (b *bench) sense(ctx context.Context) (err error) {
 }
 
 const (
-	countingWith1000 = "counting a packet, udp/interfaces=1000"
+	countingPrefix   = "counting a packet (empty: the kernel's share), "
+	countingWith1000 = countingPrefix + "udp/interfaces=1000"
 	copying          = "copying a packet to a program, as FastNetMon lets the kernel do"
 )
 
@@ -59,7 +60,7 @@ func (b *bench) counting(ctx context.Context) (map[string]float64, error) {
 		{
 			"counting packets in the kernel", "./feature/sense/count", "^BenchmarkPacket$/^(udp|one-source|empty)$", "2000x",
 			regexp.MustCompile(`(?m)^BenchmarkPacket/(\S+?)(?:-\d+)?\s.*?([-\d.]+) ns/packet-cost`),
-			"counting a packet (empty: the kernel's share), ", "ns", "",
+			countingPrefix, "ns", "",
 		},
 		{
 			"copying packets", "./feature/sense/count", "^BenchmarkCopy$", "2000x",
