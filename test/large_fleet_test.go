@@ -1,7 +1,6 @@
 package test
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -62,7 +61,9 @@ func TestReleaseALargeFleetLosesNothing(t *testing.T) {
 	l.kill(t, killed...)
 	awaitEvents("problem")
 	writes.awaitProgress(t)
-	l.start(t, killed...)
+	for _, node := range killed { // all at once would starve each other of CPU time, and rightly report that they are slow
+		l.startUntilReady(t, node)
+	}
 	awaitEvents("problem_over")
 
 	var slowest time.Duration
@@ -80,10 +81,7 @@ func TestReleaseALargeFleetLosesNothing(t *testing.T) {
 	flows.Silent(cut, since)
 	l.Lift(t, leader, block.ID)
 	flows.Passing(cut)
-	got := webhook.counts()
-	// Like the problems in largeFleetConfig, this one is true when eleven agents start at once on one machine. But it has no setting.
-	maps.DeleteFunc(got, func(e nodeEvent, _ int) bool { return e.Kind == "store_slow" })
-	if !maps.Equal(got, want) {
+	if got := webhook.counts(); !maps.Equal(got, want) {
 		t.Errorf("the webhook got\n%v, want\n%v", got, want)
 	}
 	var incidents struct{ Items []any }
@@ -96,11 +94,20 @@ func TestReleaseALargeFleetLosesNothing(t *testing.T) {
 func (l *lab) restartAgent(t *testing.T, node string) time.Duration {
 	t.Helper()
 	began := time.Now()
-	if err := errors.Join(l.KillAgent(t.Context(), node, syscall.SIGTERM), l.StartAgent(t.Context(), node)); err != nil {
+	if err := l.KillAgent(t.Context(), node, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	l.startUntilReady(t, node)
+	return time.Since(began)
+}
+
+// startUntilReady starts an agent and waits until it is ready. Other agents may be down.
+func (l *lab) startUntilReady(t *testing.T, node string) {
+	t.Helper()
+	if err := l.StartAgent(t.Context(), node); err != nil {
 		t.Fatal(err)
 	}
 	l.Eventually(t, node+" is ready", func() error { return l.Call(t.Context(), node, http.MethodGet, "/readyz", nil, nil) })
-	return time.Since(began)
 }
 
 func (l *lab) awaitEqualHashes(t *testing.T) {
