@@ -47,6 +47,9 @@ func (f *NonVoter) scout(ctx context.Context) {
 			if len(k.Path) > 1 && searches.allows(k.Path, f.liveVoters()) {
 				ask = f.nearer(ctx, len(k.Path))
 			}
+			if len(ask) > 0 { // there is a place, so go on even if this request is refused: a voter may lag behind this node for a moment
+				searches = searchBudget{}
+			}
 		}
 		if len(ask) == 0 {
 			continue
@@ -66,8 +69,8 @@ func (f *NonVoter) scout(ctx context.Context) {
 	}
 }
 
-// searchBudget ends the search for a nearer upstream while the tree stays as it is. Each search calls all voters, whose load would
-// otherwise grow with the fleet.
+// searchBudget ends the search for a nearer upstream while there is none and the tree stays as it is. Each search calls all voters, whose
+// load would otherwise grow with the fleet.
 type searchBudget struct {
 	path, voters []string
 	left         int

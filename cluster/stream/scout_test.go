@@ -1,0 +1,52 @@
+package stream
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/palisade/palisade/cluster/internal/peerpb"
+	"github.com/palisade/palisade/cluster/peer"
+)
+
+type failingCaller struct{ peer.Caller }
+
+func (failingCaller) Follow(context.Context, string, *peerpb.FollowUp) (peer.Upstream, error) {
+	return nil, peer.ErrNotSent
+}
+
+// countSearches runs a non-voter at depth 3 for ten minutes. Its voter reports this room, but never admits it.
+func countSearches(t *testing.T, room uint32) (searches int) {
+	f := &NonVoter{
+		opts: Options{
+			Heartbeat: time.Hour,
+			Server:    NewServer("self", time.Second, func() int { return FanOut }),
+			Voters:    func() []string { return []string{"voter"} },
+			Alive:     func(string) bool { return true },
+			Room: func(context.Context, string) (uint32, error) {
+				searches++
+				return room, nil
+			},
+		},
+		log:    &localLog{},
+		view:   &leaderView{state: Leader{Attached: true, Contact: time.Now(), Path: []string{"voter", "a", "b"}}},
+		finder: &upstreamFinder{self: "self", rpc: failingCaller{}},
+	}
+	f.log.last.Store(&position{})
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer cancel()
+	f.scout(ctx)
+	return searches
+}
+
+func TestTheSearchEndsOnlyIfNoPlaceIsNearer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if n := countSearches(t, 2); n != searchesAfterChange {
+			t.Errorf("%d searches without a nearer place, want %d", n, searchesAfterChange)
+		}
+		if n := countSearches(t, 1); n < 10 {
+			t.Errorf("only %d searches, although a nearer place is free", n)
+		}
+	})
+}
