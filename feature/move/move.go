@@ -82,7 +82,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	// These parts work on the state of the whole fleet, so each node has them, even one that makes no links.
 	p := feature.Parts{
 		Leading: []feature.Loop{
-			{Name: "old links", Run: reconcile.Loop{Node: &m.node, Reconcile: m.tidy, Every: checkInterval, While: hasHomes}.Run},
+			{Name: "old links", Run: m.runTidy},
 			{Name: "old offers", Run: reconcile.Loop{
 				Node: &m.node, Reconcile: m.tidyOffers, Every: migrate.TidyInterval, While: reconcile.HasObjects(state.OfferKind.Name()),
 				Delay: migrate.TidyInterval,

@@ -1,6 +1,7 @@
 package cleanup
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -9,9 +10,34 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
+// LastRuns holds, for each VM with a home, the last log index at which it may have run. The state does not have that: a stopped VM's
+// revision changes again, for example when it counts as deleted, and by then its replacement may be running.
+type LastRuns map[string]uint64
+
+// Updated returns the indexes for a newer view.
+func (r LastRuns) Updated(view *fsm.View, all []state.StoredLink) LastRuns {
+	updated := LastRuns{}
+	add := func(id string) {
+		if vm, known := view.VM(id); known && state.Runs(vm) {
+			updated[id] = view.Index()
+		} else if known {
+			updated[id] = r.of(vm)
+		}
+	}
+	for i := range all {
+		add(all[i].VM)
+	}
+	for o := range state.NoteKind.Objects(view) {
+		add(o.ID)
+	}
+	return updated
+}
+
+func (r LastRuns) of(vm *fsm.VM) uint64 { return cmp.Or(r[vm.ID], vm.Revision-1) }
+
 // inherit returns a home as that of the running VM that has taken the place of its VM, as after a reinstallation. That may be the same VM
 // with a new card.
-func inherit(view *fsm.View, l *state.Link) (inherited state.Link, found bool) {
+func inherit(view *fsm.View, l *state.Link, runs LastRuns) (inherited state.Link, found bool) {
 	old, known := view.VM(l.VM)
 	if !known {
 		return inherited, false
@@ -22,7 +48,7 @@ func inherit(view *fsm.View, l *state.Link) (inherited state.Link, found bool) {
 			cards = []fsm.MAC{only}
 		}
 	} else if heir, cards = successorOf(view, l); heir == nil {
-		heir, cards = sameCards(view, old, l)
+		heir, cards = sameCards(view, old, l, runs.of(old))
 	}
 	if len(cards) == 0 || !l.Wanted && state.ManagerOf(view, feature.Guest{ID: heir.ID}, cards[0]) != "" {
 		return inherited, false
@@ -46,7 +72,7 @@ func successorOf(view *fsm.View, l *state.Link) (*fsm.VM, []fsm.MAC) {
 
 // sameCards returns the VM that has begun to run with the cards of an old one. A MAC address alone proves too little, because another
 // customer's VM may have the same: it must also have the same IP address or, if none is known, run on the same node.
-func sameCards(view *fsm.View, old *fsm.VM, l *state.Link) (*fsm.VM, []fsm.MAC) {
+func sameCards(view *fsm.View, old *fsm.VM, l *state.Link, lastRun uint64) (*fsm.VM, []fsm.MAC) {
 	others := slices.DeleteFunc(state.VMsWithMAC(view, l.MACs[0]), func(vm *fsm.VM) bool { return !state.Runs(vm) })
 	if len(others) != 1 {
 		return nil, nil
@@ -55,7 +81,7 @@ func sameCards(view *fsm.View, old *fsm.VM, l *state.Link) (*fsm.VM, []fsm.MAC) 
 	cards := cardsOf(heir, l.MACs)
 	otherOwner := old.Owner != "" && heir.Owner != "" && old.Owner != heir.Owner
 	unknown := len(l.Addresses) == 0 || len(state.AddressesOf(view, heir.ID, cards)) == 0
-	if heir.Revision < old.Revision || otherOwner || !sharesAddress(view, heir.ID, cards, l) && (!unknown || heir.Node != l.Away.Node) {
+	if heir.Revision <= lastRun || otherOwner || !sharesAddress(view, heir.ID, cards, l) && (!unknown || heir.Node != l.Away.Node) {
 		return nil, nil
 	}
 	return heir, cards

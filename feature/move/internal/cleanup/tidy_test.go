@@ -3,6 +3,7 @@ package cleanup
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,9 +129,51 @@ func TestWhoInheritsAHome(t *testing.T) {
 		if c.successor {
 			s.Apply(feature.PutObject(feature.ObjectSuccessor, "web", map[string]string{"state": "followed", "vm": c.id}, 0))
 		}
-		got, found := inherit(s.View(), &l.Link)
+		got, found := inherit(s.View(), &l.Link, nil)
 		if found != c.want || found && (got.VM != c.id || !slices.Equal(got.MACs, []fsm.MAC{c.mac})) {
 			t.Errorf("%s: inherits %v: %+v", name, found, got)
+		}
+	}
+}
+
+func TestAHomeIsInheritedInAnyOrderOfReports(t *testing.T) {
+	for steps, want := range map[string]bool{ // "round" is a round of the leader's clean-up
+		"round stop remove start":       true,
+		"round stop start remove":       true,
+		"round start stop remove":       true, // one list of the hypervisor has both changes
+		"stop round start remove":       true,
+		"start round stop remove":       false, // both ran at the same time
+		"round start round stop remove": false,
+		"start stop remove":             false, // a new leader can't tell
+	} {
+		for _, kept := range []bool{false, true} {
+			s, l := fsmtest.New(t), linktest.LinkTo(7, "b", 1)
+			report := func(id string, phase fsm.Phase) {
+				s.Apply(fsm.ObserveVM{ID: id, Kind: "kvm", Node: "b", Phase: phase, Epoch: 1, NICs: []fsm.NIC{{MAC: linktest.Web}}})
+			}
+			s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
+			report("web", fsm.PhaseRunning)
+			if kept {
+				s.Apply(keepOp(s.View(), &l.Link))
+			} else {
+				s.Apply(l.Put())
+			}
+			var runs LastRuns
+			for step := range strings.FieldsSeq(steps + " round") {
+				switch step {
+				case "round":
+					runs = runs.Updated(s.View(), state.Links(s.View()))
+				case "stop":
+					report("web", fsm.PhaseGone)
+				case "remove":
+					report("web", fsm.PhaseRemoved)
+				case "start":
+					report("new", fsm.PhaseRunning)
+				}
+			}
+			if _, found := inherit(s.View(), &l.Link, runs); found != want {
+				t.Errorf("%s (kept home: %v): inherits %v, want %v", steps, kept, found, want)
+			}
 		}
 	}
 }
@@ -142,7 +185,7 @@ func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
 	f.Apply(fsm.ObserveVM{ID: "new", Node: "a", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
 	for _, wanted := range []bool{false, true} {
 		if _, found := inherit(f.View(), &state.Link{VM: "old", MACs: []fsm.MAC{linktest.Web}, Away: state.End{Node: "a"},
-			Wanted: wanted}); found != wanted {
+			Wanted: wanted}, nil); found != wanted {
 			t.Errorf("requested: %v, inherited: %v", wanted, found)
 		}
 	}
