@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// loadMeter tells whether the machine has CPU time left. Time for processes with a low priority, such as the linter, counts as left.
+// loadMeter tells whether the machine has CPU time left. Processes with a low priority count as load too: the kernel may divide the
+// CPU between sessions first (see isolate.sh), and then they don't give way to an agent.
 type loadMeter struct {
 	since       time.Time
 	left, total uint64 // clock ticks of all cores since the boot; 0 if they can't be read
@@ -16,8 +17,8 @@ func newLoadMeter() *loadMeter {
 	var user, nice, system, idle, iowait, irq, softirq, steal uint64
 	stat, _ := os.ReadFile("/proc/stat")
 	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal)
-	left := nice + idle + iowait
-	return &loadMeter{since: time.Now(), left: left, total: left + user + system + irq + softirq + steal}
+	left := idle + iowait
+	return &loadMeter{since: time.Now(), left: left, total: left + user + nice + system + irq + softirq + steal}
 }
 
 // wasLow reports whether a second has just ended in which more than a fifth of the CPU time was left.
