@@ -13,16 +13,16 @@ set -eu
 netns="iproute2:ip nftables:nft iputils-ping:ping util-linux:nsenter mount hostname procps:sysctl"
 qemu="qemu-system-x86:qemu-system-x86_64 libvirt-daemon-system:libvirtd libvirt-daemon-driver-qemu: libvirt-clients:virsh
   dnsmasq-base:dnsmasq busybox-static:busybox linux-image-cloud-amd64:/boot/vmlinuz-*cloud* kmod:modprobe cpio gzip"
-common="$qemu runc curl chromium fonts-dejavu-core: iptables mariadb-server:mariadbd nginx-light:nginx"
+common="$qemu runc curl fonts-dejavu-core: iptables mariadb-server:mariadbd nginx-light:nginx"
 quick="$netns busybox-static:busybox runc crun e2fsprogs:mkfs.ext4 curl jq netcat-openbsd:nc conntrack iptables ca-certificates: git
   man-db:man python3 php-cli:php php-curl: php-sqlite3: openvswitch-switch:ovs-vsctl bird2:bird"
 tests="$common $quick protobuf-compiler:protoc gcc libc6-dev: debootstrap systemd-container:systemd-nspawn systemd:systemctl
   apparmor:apparmor_parser prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix
   gammu-smsd rpm php-mysql: frr:vtysh wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz
-  liblzo2-2: rrdtool strace keepalived ufw docker-registry"
+  liblzo2-2: rrdtool strace keepalived ufw docker-registry chromium-headless-shell"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
 command -v npm > /dev/null || tests="$tests nodejs:node npm"
-bench="$netns $common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset nsd rsyslog:rsyslogd bsdutils:logger socat"
+bench="$netns $common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset nsd rsyslog:rsyslogd bsdutils:logger socat chromium"
 # If Docker's own packages are installed, they are used: Debian's package would conflict with them.
 command -v dockerd > /dev/null || bench="$bench docker.io:dockerd"
 

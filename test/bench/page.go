@@ -118,7 +118,7 @@ type watched struct {
 func openPage(ctx context.Context, base, actor string, nodes int, keep string) (*page, error) {
 	p := &page{base: base, keep: keep, began: time.Now(), traces: make(chan *tracing.EventTracingComplete, 1)}
 	var err error
-	if p.browser, err = chromium.Start(ctx, pagePatience, func(ev any) {
+	if p.browser, err = chromium.StartFull(ctx, pagePatience, func(ev any) {
 		if e, ok := ev.(*tracing.EventTracingComplete); ok {
 			p.traces <- e
 		}

@@ -27,10 +27,25 @@ type Browser struct {
 
 // Start starts a browser, which must be ready within wait, and is killed when the context ends. listen receives the events of its page. It
 // may be nil, and must not block.
+//
+// It prefers Debian's headless shell, which has the same engine. The full browser spends seconds of CPU time on each window's toolbar.
 func Start(ctx context.Context, wait time.Duration, listen func(any)) (*Browser, error) {
-	binary, err := exec.LookPath("chromium")
+	const shell = "/usr/lib/chromium/chromium-headless-shell" // the script in /usr/bin does not pass signals on
+	if _, err := os.Stat(shell); err != nil {
+		return StartFull(ctx, wait, listen)
+	}
+	return start(ctx, shell, wait, listen)
+}
+
+// StartFull is Start with the browser that people use, for measurements.
+func StartFull(ctx context.Context, wait time.Duration, listen func(any)) (*Browser, error) {
+	return start(ctx, "chromium", wait, listen)
+}
+
+func start(ctx context.Context, program string, wait time.Duration, listen func(any)) (*Browser, error) {
+	binary, err := exec.LookPath(program)
 	if err != nil {
-		return nil, fmt.Errorf("chromium is not installed; deploy/install-deps.sh test does that: %w", err)
+		return nil, fmt.Errorf("chromium is not installed; deploy/install-deps.sh test (or bench) does that: %w", err)
 	}
 	profile, err := os.MkdirTemp("", "palisade-browser-")
 	if err != nil {
