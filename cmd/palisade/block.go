@@ -25,7 +25,7 @@ type BlockCmd struct {
 	Show     BlockShowCmd     `cmd:"" several:"" help:"Show a block, where it is in force and what it dropped."`
 	Edit     BlockEditCmd     `cmd:"" several:"" help:"Change when a block starts or ends, or its note."`
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
-	Lift     BlockLiftCmd     `cmd:"" help:"Lift all blocks of a target that have one --reason. For a single block, use unblock."`
+	Lift     BlockLiftCmd     `cmd:"" help:"Lift all blocks of a target with the given --reason. For a single block, use unblock."`
 	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`
 	Resume   BlockResumeCmd   `cmd:"" several:"" hidden:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
 	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes enforce the block's last change, and wait for them."`

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/palisade/palisade/feature"
@@ -171,6 +172,9 @@ func (c *ExemptionRmCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 		return err
 	}
 	w, err := api.RemoveExemption(ctx, id, report.write)
+	if isNotFound(err) && !blockOrExceptionID.MatchString(id) {
+		return fmt.Errorf("%w; nor does a VM or an account of that name have one of its own. See: palisade exemption ls", err)
+	}
 	return report.finish(ctx, &w, err)
 }
 

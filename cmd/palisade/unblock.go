@@ -77,7 +77,7 @@ func (c *UnblockCmd) choose(ctx context.Context, t feature.Terminal, api *client
 			return "", err
 		}
 	}
-	hint := "name those to lift"
+	hint := "choose by id"
 	if slices.ContainsFunc(exact, func(b client.Block) bool { return b.Reason != exact[0].Reason }) {
 		hint = "choose with --reason, or"
 	}
