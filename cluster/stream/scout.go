@@ -47,8 +47,8 @@ func (f *NonVoter) scout(ctx context.Context) {
 			if len(k.Path) > 1 && searches.allows(k.Path, f.liveVoters()) {
 				ask = f.nearer(ctx, len(k.Path))
 			}
-			if len(ask) > 0 { // there is a place, so go on even if this request is refused: a voter may lag behind this node for a moment
-				searches = searchBudget{}
+			if len(ask) > 0 {
+				searches.foundPlace()
 			}
 		}
 		if len(ask) == 0 {
@@ -69,14 +69,18 @@ func (f *NonVoter) scout(ctx context.Context) {
 	}
 }
 
-// searchBudget ends the search for a nearer upstream while there is none and the tree stays as it is. Each search calls all voters, whose
-// load would otherwise grow with the fleet.
+// searchBudget ends the search for a nearer upstream while the tree stays as it is. Each search calls all voters, whose load would
+// otherwise grow with the fleet.
 type searchBudget struct {
 	path, voters []string
 	left         int
+	retries      int
 }
 
-const searchesAfterChange = 3
+const (
+	searchesAfterChange = 3
+	maxSearchRetries    = 20
+)
 
 // allows reports whether another search is due, and counts it.
 func (b *searchBudget) allows(path, liveVoters []string) bool {
@@ -85,6 +89,15 @@ func (b *searchBudget) allows(path, liveVoters []string) bool {
 	}
 	b.left--
 	return b.left >= 0
+}
+
+// foundPlace allows one more search, because the place may be refused: a voter often lags behind this node for a moment. There is a limit,
+// because some places can never be taken, such as those behind a firewall.
+func (b *searchBudget) foundPlace() {
+	if b.retries < maxSearchRetries {
+		b.retries++
+		b.left++
+	}
 }
 
 func (f *NonVoter) liveVoters() []string {

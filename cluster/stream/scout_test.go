@@ -16,7 +16,7 @@ func (failingCaller) Follow(context.Context, string, *peerpb.FollowUp) (peer.Ups
 	return nil, peer.ErrNotSent
 }
 
-// countSearches runs a non-voter at depth 3 for ten minutes. Its voter reports this room, but never admits it.
+// countSearches runs a non-voter at depth 3 for an hour. Its voter reports this room, but never admits it.
 func countSearches(t *testing.T, room uint32) (searches int) {
 	f := &NonVoter{
 		opts: Options{
@@ -34,19 +34,19 @@ func countSearches(t *testing.T, room uint32) (searches int) {
 		finder: &upstreamFinder{self: "self", rpc: failingCaller{}},
 	}
 	f.log.last.Store(&position{})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	f.scout(ctx)
 	return searches
 }
 
-func TestTheSearchEndsOnlyIfNoPlaceIsNearer(t *testing.T) {
+func TestARefusedSearchIsRetriedUpToALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if n := countSearches(t, 2); n != searchesAfterChange {
 			t.Errorf("%d searches without a nearer place, want %d", n, searchesAfterChange)
 		}
-		if n := countSearches(t, 1); n < 10 {
-			t.Errorf("only %d searches, although a nearer place is free", n)
+		if n := countSearches(t, 1); n != searchesAfterChange+maxSearchRetries {
+			t.Errorf("%d searches with a nearer place, want %d", n, searchesAfterChange+maxSearchRetries)
 		}
 	})
 }
