@@ -79,7 +79,8 @@ func sameCards(view *fsm.View, old *fsm.VM, l *state.Link, lastRun uint64) (*fsm
 	}
 	heir := others[0]
 	cards := cardsOf(heir, l.MACs)
-	otherOwner := old.Owner != "" && heir.Owner != "" && old.Owner != heir.Owner
+	oldOwner, newOwner := cmp.Or(old.Owner, old.LastOwner), cmp.Or(heir.Owner, heir.LastOwner)
+	otherOwner := oldOwner != "" && newOwner != "" && oldOwner != newOwner
 	unknown := len(l.Addresses) == 0 || len(state.AddressesOf(view, heir.ID, cards)) == 0
 	if heir.Revision <= lastRun || otherOwner || !sharesAddress(view, heir.ID, cards, l) && (!unknown || heir.Node != l.Away.Node) {
 		return nil, nil

@@ -178,6 +178,21 @@ func TestAHomeIsInheritedInAnyOrderOfReports(t *testing.T) {
 	}
 }
 
+func TestTheNextCustomerInheritsNoHomeAfterATermination(t *testing.T) {
+	for owner, want := range map[string]bool{"alice": true, "bob": false} {
+		s, l, nics := fsmtest.New(t), linktest.LinkTo(7, "b", 1), []fsm.NIC{{MAC: linktest.Web}}
+		s.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
+		s.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
+		s.Apply(fsm.ObserveVM{ID: "web", Node: "b", Phase: fsm.PhaseStopped, Epoch: 1, NICs: nics})
+		s.Apply(fsm.DeclareVM{ID: "web"})
+		s.Apply(fsm.DeclareVM{ID: "new", Owner: owner})
+		s.Apply(fsm.ObserveVM{ID: "new", Node: "b", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
+		if _, found := inherit(s.View(), &l.Link, nil); found != want {
+			t.Errorf("the VM of %s inherits: %v", owner, found)
+		}
+	}
+}
+
 func TestAManagedNICInheritsOnlyARequestedHome(t *testing.T) {
 	f := apitest.New(t, "a")
 	nics := []fsm.NIC{{MAC: linktest.Web, ManagedBy: "proxmox", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}}}
