@@ -19,7 +19,7 @@ quick="$netns busybox-static:busybox runc crun e2fsprogs:mkfs.ext4 curl jq netca
 tests="$common $quick protobuf-compiler:protoc gcc libc6-dev: debootstrap systemd-container:systemd-nspawn systemd:systemctl
   apparmor:apparmor_parser prometheus:promtool firewalld dbus:dbus-daemon clang llvm:llvm-strip postfix
   gammu-smsd rpm php-mysql: frr:vtysh wireguard-go wireguard-tools:wg gunicorn ansible-core:ansible-playbook rsync xz-utils:xz
-  liblzo2-2: rrdtool strace keepalived ufw docker-registry chromium-headless-shell"
+  liblzo2-2: rrdtool strace keepalived ufw docker-registry chromium-headless-shell:chromium"
 # Any Node.js from version 18 on can build the page, so an installed one is used.
 command -v npm > /dev/null || tests="$tests nodejs:node npm"
 bench="$netns $common etcd-server:etcd etcd-client:etcdctl fastnetmon ipset nsd rsyslog:rsyslogd bsdutils:logger socat chromium"
