@@ -48,7 +48,7 @@ func (f *NonVoter) scout(ctx context.Context) {
 				ask = f.nearer(ctx, len(k.Path))
 			}
 			if len(ask) > 0 {
-				searches.foundPlace()
+				searches.addRetry()
 			}
 		}
 		if len(ask) == 0 {
@@ -91,9 +91,9 @@ func (b *searchBudget) allows(path, liveVoters []string) bool {
 	return b.left >= 0
 }
 
-// foundPlace allows one more search, because the place may be refused: a voter often lags behind this node for a moment. There is a limit,
-// because some places can never be taken, such as those behind a firewall.
-func (b *searchBudget) foundPlace() {
+// addRetry allows one more search. It is called when a nearer upstream has free capacity, because that upstream refuses this node if its
+// own log is briefly behind. Retries are limited, because an upstream behind a firewall would be tried forever.
+func (b *searchBudget) addRetry() {
 	if b.retries < maxSearchRetries {
 		b.retries++
 		b.left++

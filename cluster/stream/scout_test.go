@@ -16,7 +16,8 @@ func (failingCaller) Follow(context.Context, string, *peerpb.FollowUp) (peer.Ups
 	return nil, peer.ErrNotSent
 }
 
-// countSearches runs a non-voter at depth 3 for an hour. Its voter reports this room, but never admits it.
+// countSearches returns how often a non-voter at depth 3 searches for a nearer upstream in an hour, if every attempt to connect fails.
+// room is the number of levels between the voter and the nearest node with free capacity.
 func countSearches(t *testing.T, room uint32) (searches int) {
 	f := &NonVoter{
 		opts: Options{

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/internal/reconcile"
 )
 
-// runTidy calls tidy regularly while this node leads.
+// runTidy calls tidy every checkInterval while this node is the leader. Each term starts with empty LastRuns, as older ones are stale.
 func (m *mover) runTidy(ctx context.Context) error {
 	var runs cleanup.LastRuns
 	return reconcile.Loop{Node: &m.node, Every: checkInterval, While: hasHomes, Reconcile: func(ctx context.Context) (time.Duration, error) {

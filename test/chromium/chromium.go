@@ -28,7 +28,7 @@ type Browser struct {
 // Start starts a browser, which must be ready within wait, and is killed when the context ends. listen receives the events of its page. It
 // may be nil, and must not block.
 //
-// It prefers Debian's headless shell, which has the same engine. The full browser spends seconds of CPU time on each window's toolbar.
+// It runs chromium-headless-shell if that is installed. It has the same rendering engine, and opens windows with much less CPU time.
 func Start(ctx context.Context, wait time.Duration, listen func(any)) (*Browser, error) {
 	const shell = "/usr/lib/chromium/chromium-headless-shell" // the script in /usr/bin does not pass signals on
 	if _, err := os.Stat(shell); err != nil {
@@ -37,7 +37,7 @@ func Start(ctx context.Context, wait time.Duration, listen func(any)) (*Browser,
 	return start(ctx, shell, wait, listen)
 }
 
-// StartFull is Start with the browser that people use, for measurements.
+// StartFull is like Start, but always runs the full browser, so that benchmarks measure what users get.
 func StartFull(ctx context.Context, wait time.Duration, listen func(any)) (*Browser, error) {
 	return start(ctx, "chromium", wait, listen)
 }

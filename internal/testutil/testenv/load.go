@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// loadMeter tells whether the machine has CPU time left. Processes with a low priority count as load too: the kernel may divide the
-// CPU between sessions first (see isolate.sh), and then they don't give way to an agent.
+// loadMeter tells whether the machine has idle CPU time. Niced processes count as load: with autogroup scheduling (see isolate.sh), nice
+// has no effect between sessions, so they still take CPU time from the agents.
 type loadMeter struct {
 	since       time.Time
 	left, total uint64 // clock ticks of all cores since the boot; 0 if they can't be read

@@ -10,11 +10,11 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// LastRuns holds, for each VM with a home, the last log index at which it may have run. The state does not have that: a stopped VM's
-// revision changes again, for example when it counts as deleted, and by then its replacement may be running.
+// LastRuns maps the id of each VM with a home to the log index at which the leader last saw it running. VM.Revision can't serve for that:
+// it grows again when the stopped VM is marked as deleted, which may be after its replacement has started.
 type LastRuns map[string]uint64
 
-// Updated returns the indexes for a newer view.
+// Updated returns a copy in which running VMs have the view's index. VMs that no longer have a link or a note are dropped.
 func (r LastRuns) Updated(view *fsm.View, all []state.StoredLink) LastRuns {
 	updated := LastRuns{}
 	add := func(id string) {
@@ -33,6 +33,7 @@ func (r LastRuns) Updated(view *fsm.View, all []state.StoredLink) LastRuns {
 	return updated
 }
 
+// of returns the index for a VM. If the leader never saw the VM running, it assumes that the VM ran until its last change.
 func (r LastRuns) of(vm *fsm.VM) uint64 { return cmp.Or(r[vm.ID], vm.Revision-1) }
 
 // inherit returns a home as that of the running VM that has taken the place of its VM, as after a reinstallation. That may be the same VM
