@@ -145,6 +145,7 @@ func TestAHomeIsInheritedInAnyOrderOfReports(t *testing.T) {
 		"start round stop remove":       false, // both ran at the same time
 		"round start round stop remove": false,
 		"start stop remove":             false, // a new leader can't tell
+		"start stop remove restart":     true,
 	} {
 		for _, kept := range []bool{false, true} {
 			s, l := fsmtest.New(t), linktest.LinkTo(7, "b", 1)
@@ -167,6 +168,9 @@ func TestAHomeIsInheritedInAnyOrderOfReports(t *testing.T) {
 					report("web", fsm.PhaseGone)
 				case "remove":
 					report("web", fsm.PhaseRemoved)
+				case "restart":
+					report("new", fsm.PhaseStopped)
+					report("new", fsm.PhaseRunning)
 				case "start":
 					report("new", fsm.PhaseRunning)
 				}
