@@ -19,7 +19,7 @@ import (
 // has processed.
 func TestPacketsAreSpread(t *testing.T) {
 	if runtime.NumCPU() < 2 {
-		t.Skip("one core alone can't share work")
+		t.Skip("needs two cores")
 	}
 	n := newTestNode(t)
 	arrived := n.listen()

@@ -15,10 +15,10 @@ var isolateScript string
 // machineNetwork returns the path of the machine's network namespace, or "" if this program is not isolated.
 func machineNetwork() string { return os.Getenv("PALISADE_MACHINE_NETWORK") }
 
-// Isolate starts this program again through isolate.sh. It returns only if the program is isolated already, or does not run as root. Call
+// Isolate starts this program again through isolate.sh. It returns only if the program is isolated already, or lacks the privileges. Call
 // it at the start of main or TestMain.
 func Isolate() {
-	if machineNetwork() != "" || os.Geteuid() != 0 {
+	if machineNetwork() != "" || lackForRoot() != "" {
 		return
 	}
 	err := syscall.Exec("/bin/sh", append([]string{"sh", "-c", isolateScript, "isolate.sh"}, os.Args...), os.Environ())

@@ -49,12 +49,14 @@ type pool struct {
 //nolint:gochecknoglobals // one for the process
 var machinePool = &pool{dir: "/run/palisade-tests", size: slotsPerCore * runtime.NumCPU(), spare: sparePerCore * runtime.NumCPU()}
 
-// Take waits for free slots in the machine's pool, and holds them until the test ends. It calls NeedRoot. Call it after t.Parallel.
+// Take waits for free slots in the machine's pool, and holds them until the test ends. It calls NeedRoot, and also skips the test in a
+// plain go test. Call it after t.Parallel.
 //
 // A test that has slots, or whose parent has, gets no more: two tests that wait for each other's slots would never end.
 func Take(t testing.TB, cost Slots) {
 	t.Helper()
 	NeedRoot(t)
+	needRequest(t)
 	machinePool.take(t, cost)
 }
 

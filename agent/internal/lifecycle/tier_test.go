@@ -1,0 +1,3 @@
+package lifecycle
+
+import _ "github.com/palisade/palisade/internal/testutil/tier" // leaves the slow tests out of a plain go test
