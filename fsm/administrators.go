@@ -94,6 +94,16 @@ func (v *View) NewlyStops(earlier *View, a netip.Addr) *Block {
 	return nil
 }
 
+// CutOffBy returns an active block that cuts off an address on all nodes, nil if there is none.
+func (v *View) CutOffBy(a netip.Addr) *Block {
+	for _, b := range v.stopping(a) {
+		if b.State == BlockActive && !v.WatchOnly() {
+			return b
+		}
+	}
+	return nil
+}
+
 // stopping returns the active and pending blocks that cut off an address on all nodes.
 func (v *View) stopping(a netip.Addr) []*Block {
 	single := netip.PrefixFrom(a, a.BitLen())

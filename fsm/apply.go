@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"time"
 )
 
 // limits are the limits on retained objects. Tests make them small.
@@ -22,6 +23,7 @@ type applier struct {
 	name     string             // display name of the actor, if it has one
 	from     string             // where the entry being applied came from
 	via      string             // Command.Node of the entry being applied
+	stamped  time.Time          // Command.Time of the entry being applied
 	replaced object             // the object that was just replaced, until the event about it is recorded
 	held     uint64             // audit lines after this number must be kept
 	listed   map[string]touches // results of countTouched for lists; nil after a change of VMs, guards, lists or settings
@@ -41,7 +43,7 @@ func (a *applier) entry(e Entry) (Result, error) {
 	if refused, ok := errors.AsType[*Error](err); ok {
 		return Result{Index: e.Index, Err: refused}, nil
 	}
-	a.time = max(a.time, toNanos(cmd.Time))
+	a.time, a.stamped = max(a.time, toNanos(cmd.Time)), utc(cmd.Time)
 	migrates := a.format < exemptionFormat && cmd.Version >= exemptionFormat
 	if cmd.Version > 1 {
 		a.format = max(a.format, cmd.Version)

@@ -12,11 +12,12 @@ func (op AddBlock) apply(a *applier) Result {
 	b := &Block{
 		Kind: cmp.Or(op.Kind, Drop), Direction: cmp.Or(op.Direction, Both), Rate: op.Rate, RedirectTo: op.RedirectTo,
 		Reason: cmp.Or(op.Reason, ReasonManual), Note: op.Note, Actor: a.actor, State: BlockActive,
-		CreatedAt: a.Time(), Index: a.index, PublicOnly: op.PublicOnly, PublicNote: op.PublicNote, Incident: op.Incident, Original: op.Original,
+		CreatedAt: a.blockTime(), Index: a.index, PublicOnly: op.PublicOnly, PublicNote: op.PublicNote,
+		Incident: op.Incident, Original: op.Original, MailCustomer: op.MailCustomer,
 	}
 	var refused *Error
 	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note), checkPublicNote(b.PublicNote),
-		checkWord("incident", b.Incident), checkWord("original", b.Original)); refused != nil {
+		checkWord("incident", b.Incident), checkWord("original", b.Original), checkWord("mail_customer", b.MailCustomer)); refused != nil {
 		return Result{Err: refused}
 	}
 	if b.Target, refused = a.blockTarget(op.Target); refused != nil {
@@ -55,9 +56,9 @@ func (op AddBlock) apply(a *applier) Result {
 	return Result{Block: a.changeBlock(nil, b, EventBlockAdded)}
 }
 
-// setTimes sets the start and the end of a block, and returns the start. A block that is not delayed starts at the state time.
+// setTimes sets the start and the end of a block, and returns the start. A block that is not delayed starts now.
 func (a *applier) setTimes(b *Block, op AddBlock) (start time.Time, refused *Error) {
-	start = a.Time()
+	start = a.blockTime()
 	if op.StartsAt.After(start) {
 		b.State, b.StartsAt = BlockPending, op.StartsAt.UTC()
 		start = b.StartsAt

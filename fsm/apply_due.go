@@ -15,7 +15,7 @@ func (op PatchBlock) apply(a *applier) Result {
 	if refused != nil {
 		return Result{Err: refused}
 	}
-	b, now := *old, a.Time()
+	b, now := *old, a.blockTime()
 	if op.Note != nil {
 		if refused := checkNote(*op.Note); refused != nil {
 			return Result{Err: refused}
@@ -27,6 +27,9 @@ func (op PatchBlock) apply(a *applier) Result {
 			return Result{Err: refused}
 		}
 		b.PublicNote = *op.PublicNote
+	}
+	if op.Force && b.Target.List != "" {
+		b.Forced = true
 	}
 	if op.Confirm {
 		b.ConfirmBy = time.Time{}

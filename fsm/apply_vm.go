@@ -54,6 +54,9 @@ func (op DeclareVM) apply(a *applier) Result {
 	default:
 		vm.SourceGuard = op.SourceGuard
 	}
+	if op.SameCustomer {
+		vm.ServiceMove = nil
+	}
 	if known && equalVMs(old, vm) && op.Owner == old.ConfirmedOwner() {
 		return Result{VM: old}
 	}
@@ -65,8 +68,11 @@ func (op DeclareVM) apply(a *applier) Result {
 	case !known:
 	case op.SameCustomer && op.Owner != "":
 		store = a.correctOwner
+	case vm.Predecessor == nil && op.SameService && isSale(old, vm):
+		vm.ServiceMove = &Sale{Seller: cmp.Or(old.Owner, old.LastOwner), Index: a.index, LastBlock: a.lastBlock, ByBilling: true}
+		store = a.correctOwner
 	case vm.Predecessor == nil:
-		a.noteSale(old, vm, op.OwnerOnly || op.KeepAddresses)
+		a.noteSale(old, vm, &op)
 	case a.compareOwners(old, vm, op.Owner):
 		old = nil
 	case equalVMs(old, vm):
@@ -136,6 +142,9 @@ func (op ObserveVM) apply(a *applier) Result {
 	}
 	if op.Reuse != nil && a.reuse(old, &vm, op.Reuse) {
 		stored = nil
+	}
+	if a.format >= machineFormat && (op.Reuse != nil || old.State == VMDeclared) {
+		vm.AppearedAt = a.Time()
 	}
 	vm.Name = cmp.Or(cleanName(op.Name), vm.Name)
 	vm.Kind = cmp.Or(op.Kind, vm.Kind)
@@ -359,7 +368,7 @@ func equalVMs(a, b *VM) bool {
 	return a.ID == b.ID && a.Name == b.Name && a.Kind == b.Kind && a.Owner == b.Owner && a.Fingerprint == b.Fingerprint &&
 		a.Node == b.Node && a.Destination == b.Destination && a.State == b.State && a.GoneAt.Equal(b.GoneAt) &&
 		a.Epoch == b.Epoch && a.Revision == b.Revision && a.DoNotBlockUntil.Equal(b.DoNotBlockUntil) && a.SourceGuard == b.SourceGuard &&
-		a.Life == b.Life && a.Predecessor == b.Predecessor &&
+		a.Life == b.Life && a.Predecessor == b.Predecessor && a.ServiceMove == b.ServiceMove && a.AppearedAt.Equal(b.AppearedAt) &&
 		sameMigration(a.Migration, b.Migration) && a.Label == b.Label && a.OwnerLabel == b.OwnerLabel &&
 		slices.Equal(a.Assignments, b.Assignments) && slices.Equal(a.Overruled, b.Overruled) &&
 		slices.Equal(a.Declared, b.Declared) && SameNICs(a.NICs, b.NICs) && slices.Equal(a.Devices, b.Devices)

@@ -49,6 +49,7 @@ func askedFor(op Op) (action, name string, asked any) {
 	case DeleteList:
 		return "list.delete", op.Name, nil
 	case PutObject:
+		op.Data = redactData(op.Kind, op.Data)
 		return "object.put", op.Kind + "/" + op.ID, &op
 	case DeleteObject:
 		return "object.delete", op.Kind + "/" + op.ID, nil
@@ -79,6 +80,8 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "node.retire", op.ID, &op
 	case BeginEpoch:
 		return "fleet." + string(op.How), op.Fleet, nil
+	case ResetTime:
+		return "fleet.reset_time", "", nil
 	case SettleEpoch:
 		return "fleet.settle", "", nil
 	case FinishUpgrade:

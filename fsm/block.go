@@ -40,6 +40,10 @@ type Block struct {
 	Incident    string  `pb:"90,intern,since=13" audit:"incident"` // the kind of incident, if a policy has made the block
 	Original    string  `pb:"91,since=13" audit:"original"`        // the id of the first block, if this is a copy after a reinstall or a restore
 	UnblockNote string  `pb:"92,since=13" audit:"unblock_note"`    // the note of the last lift or unblock
+	// Forced is set on a block of a list that may have more than Settings.MaxAddresses addresses, now or later.
+	Forced bool `pb:"130,since=16" audit:"forced"`
+	// MailCustomer is "yes" or "no" if the block's author has decided whether the customer is mailed. Otherwise the reason decides.
+	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
 	// Index is the log index at which the state or the exceptions last changed. A node whose kernel has reached it enforces the block if
 	// it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`

@@ -199,8 +199,8 @@ func TestStateTimeNeverRunsBackwards(t *testing.T) {
 	log.ok(t, onPrefix("198.51.100.7/32"))
 	at := s.View().Time()
 	log.time = log.time.Add(-time.Hour)
-	if b := log.ok(t, onPrefix("198.51.100.8/32")).Block; !b.CreatedAt.Equal(at) || !s.View().Time().Equal(at) {
-		t.Errorf("created at %s, view at %s, want %s", b.CreatedAt, s.View().Time(), at)
+	if b := log.ok(t, onPrefix("198.51.100.8/32")).Block; !b.CreatedAt.Equal(log.time) || !s.View().Time().Equal(at) {
+		t.Errorf("created at %s, view at %s, want %s and %s", b.CreatedAt, s.View().Time(), log.time, at)
 	}
 	log.time = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	log.ok(t, onPrefix("198.51.100.9/32"))

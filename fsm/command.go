@@ -64,6 +64,8 @@ type AddBlock struct {
 	Defer bool `pb:"92,since=13" audit:"defer"`
 	// Replaces is the id of the VM that the target has replaced. The target gets its exemptions from this block's cause.
 	Replaces string `pb:"93,since=13" audit:"replaces"`
+
+	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.
@@ -93,6 +95,7 @@ type PatchBlock struct {
 	IfRevision uint64     `pb:"2" audit:"if_revision"`
 	// Grace makes StartsAt the end of an exemption from the block's cause. Otherwise the block still waits for the exemptions that it has.
 	Grace bool `pb:"90,since=13" audit:"grace"`
+	Force bool `pb:"130,since=16" audit:"force"` // sets Block.Forced, if the block is on a list
 }
 
 // FireBlock starts or ends a block at its due time. Only the leader proposes it. It is refused if the block has another Revision
@@ -122,6 +125,10 @@ type DeclareVM struct {
 	KeepOwner      bool `pb:"10,since=14"`
 	KeepAddresses  bool `pb:"11,since=14"`
 	KeepDoNotBlock bool `pb:"12,since=14"`
+	// ByBilling says that a billing system names the owner, which ends no abuse case. With SameService, the VM's service has moved to that
+	// account, so the change is not a Sale either.
+	ByBilling   bool `pb:"13,since=16"`
+	SameService bool `pb:"14,since=16"`
 }
 
 // ForgetVM removes a VM from the registry. It is refused with CodeConflict if the VM runs or is migrating, and with CodeGuardConflict if

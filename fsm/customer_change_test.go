@@ -64,7 +64,7 @@ func TestAReplacingBlockBringsExemptionsOnlyToTheSameCustomer(t *testing.T) {
 	}
 }
 
-func TestANameBringsExemptionsOnlyToTheCustomersNewVM(t *testing.T) {
+func TestANameBringsExemptionsOnlyInOldEntries(t *testing.T) {
 	start := func(id, owner string) Op {
 		return Batch{Ops: []Op{sighted(id, "db", PhaseRunning), DeclareVM{ID: id, Owner: owner, OwnerOnly: true}}}
 	}
@@ -81,10 +81,12 @@ func TestANameBringsExemptionsOnlyToTheCustomersNewVM(t *testing.T) {
 		"one of two":                {[]Op{old, grant, start("new", "ann"), start("other", "ann"), remove}, false},
 		"the old one still runs":    {[]Op{old, grant, start("new", "ann")}, false},
 	} {
-		d := newDesk(t, Format)
-		d.must(c.ops...)
-		if exempt := len(d.View().MovableExemptions("new")) > 0; exempt != c.passes {
-			t.Errorf("%s: exempt is %t", name, exempt)
+		for format, want := range map[uint32]bool{machineFormat - 1: c.passes, Format: false} {
+			d := newDesk(t, format)
+			d.must(c.ops...)
+			if exempt := len(d.View().MovableExemptions("new")) > 0; exempt != want {
+				t.Errorf("%s, format %d: exempt is %t", name, format, exempt)
+			}
 		}
 	}
 }

@@ -108,6 +108,7 @@ const (
 	EventCAFinished       EventType = "fleet.ca_finished"
 	EventGossipKeyChanged EventType = "fleet.gossip_key_changed"
 	EventSealKeyReplaced  EventType = "fleet.seal_key_replaced"
+	EventTimeReset        EventType = "fleet.time_reset"
 	EventNodeAdmitted     EventType = "node.admitted"
 	EventNodeRenewed      EventType = "node.renewed" // a certificate was issued, or confirmed
 
@@ -212,6 +213,7 @@ var eventActions = []struct { //nolint:gochecknoglobals // a table that never ch
 	{EventExemptionEnded, "exemption.end"},
 	{EventTokenRotated, "token.rotate"},
 	{EventRotationFinished, "token.finish_rotation"},
+	{EventTimeReset, "fleet.reset_time"},
 }
 
 func eventTypes() (types []EventType) {

@@ -38,7 +38,11 @@ func (s *state) ExemptPart(e *Exemption, b *Block) (whole bool, parts []Target) 
 		return false, nil
 	case b.Target.VM != "": // a blocked VM must not become free by moving to an exempt account
 		vm, known := s.vms.get([]byte(b.Target.VM))
-		return known && (b.ID == "" || vm.Sale == nil || blockNumber(b) > vm.Sale.LastBlock), nil
+		if !known {
+			return false, nil
+		}
+		change := cmp.Or(vm.ServiceMove, vm.Sale)
+		return b.ID == "" || change == nil || blockNumber(b) > change.LastBlock, nil
 	case b.Target.Account != "":
 		return false, []Target{e.Subject}
 	case b.Holder != nil && !e.Subject.Prefix.IsValid() && !slices.ContainsFunc(slices.Collect(s.vmsIn(e.Subject)), b.Holder.owns):
@@ -141,10 +145,10 @@ func (a *applier) withExemptions(old *Block) *Block {
 		a.suspend(b, e.EndsAt)
 	case old.postponed():
 		b.Override.GraceUntil, b.Override.AgreedStart = time.Time{}, time.Time{}
-		if b.StartsAt = a.earliestStart(b, agreed); !b.StartsAt.After(a.Time()) {
-			b.State, b.StartedAt = BlockActive, a.Time()
+		if b.StartsAt = a.earliestStart(b, agreed); !b.StartsAt.After(a.blockTime()) {
+			b.State, b.StartedAt = BlockActive, a.blockTime()
 		}
-	case e == nil && old.GraceUntil().After(a.Time()): // the exemption has ended early
+	case e == nil && old.GraceUntil().After(a.blockTime()): // the exemption has ended early
 		b.Override.GraceUntil = time.Time{}
 	}
 	if b.State != old.State || !slices.Equal(b.Exceptions(), old.Exceptions()) {
@@ -157,7 +161,7 @@ func (a *applier) withExemptions(old *Block) *Block {
 
 // earliestStart returns the first time from start on at which DoNotBlockUntil lets a block begin.
 func (a *applier) earliestStart(b *Block, start time.Time) time.Time {
-	times := []time.Time{start, a.Time()}
+	times := []time.Time{start, a.blockTime()}
 	if b.Reason == ReasonUnpaid {
 		until, _ := a.doNotBlockUntil(b.Target)
 		times = append(times, until)

@@ -78,13 +78,13 @@ func (a *applier) followVM(old, vm *VM, customerLeft bool) {
 			a.updateBlocks(a.OpenOnAddresses(p))
 		}
 	}
-	if !sameIdentity || old.Name != vm.Name || old.ConfirmedOwner() != vm.ConfirmedOwner() {
+	if a.format < machineFormat && (!sameIdentity || old.Name != vm.Name || old.ConfirmedOwner() != vm.ConfirmedOwner()) {
 		a.followReinstall(vm)
 	}
 }
 
 // followReinstall passes the exemptions of deleted VMs to the customer's only other VM with the same name, if that has appeared since
-// they were granted.
+// they were granted. It only replays older entries: in newer ones, the leader decides, and proposes MoveExemptions.
 func (a *applier) followReinstall(changed *VM) {
 	owner := changed.ConfirmedOwner()
 	if owner == "" || changed.Name == "" {

@@ -20,7 +20,8 @@ type Fleet struct {
 	FormedAt   time.Time   `pb:"5"`
 	Format     uint32      `pb:"20,since=5" audit:"format"` // of the last FinishUpgrade; 0 if there was none
 	SealKey    SealKey     `pb:"21,omitzero,since=11" audit:"seal_key"`
-	Revision   uint64      `pb:"6" audit:"revision"` // log index of the last change
+	TimeResets []timeReset `pb:"25,since=16" audit:"time_resets"` // the latest ones, oldest first
+	Revision   uint64      `pb:"6" audit:"revision"`              // log index of the last change
 }
 
 // CA is a certificate authority of the fleet. The state machine does not parse certificates.

@@ -52,6 +52,8 @@ func newOp(op Op) uint32 {
 		return exemptionFormat
 	case RotateToken, FinishRotation, TouchOldSecret:
 		return 13
+	case ResetTime:
+		return clockFormat
 	case MarkRemote:
 		return 12
 	case FinishUpgrade:

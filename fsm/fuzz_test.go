@@ -121,6 +121,7 @@ func seedOps() []Op {
 		ConfirmNode{ID: "n2", Serial: 14}, StartCA{nextCA("c2")}, FinishCA{"c1"},
 		AddGossipKey{GossipKey{ID: "g2", SealedKey: []byte{1}}}, UseGossipKey{"g2"}, RemoveGossipKey{"g1"}, DeleteJoinToken{"t1"},
 		MarkRemote{ID: "n2", Remote: true},
+		ResetTime{},
 		DrainNode{ID: "n2"}, RetireNode{ID: "n2", Force: true}, BeginEpoch{Fleet: "f1", Epoch: 2, How: EpochRestored, Node: "n1",
 			Retire: []string{"n3"}}, SettleEpoch{2},
 		CreateToken{Name: "ci", Scope: ScopeAdmin, Hash: [32]byte{1}, Sources: []netip.Prefix{prefix("192.0.2.0/24")}}, TouchToken{"ci"},

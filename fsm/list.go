@@ -122,11 +122,14 @@ func (s PrefixSet) Overlaps(p netip.Prefix) bool {
 }
 
 // Addresses counts the addresses of the set. For IPv6 it counts /64 networks. It stops at the first count above limit.
-func (s PrefixSet) Addresses(limit uint64) (n uint64) {
+func (s PrefixSet) Addresses(limit uint64) (n uint64) { return s.count(limit, 64) }
+
+// count is Addresses, with IPv6 counted in networks of the given prefix length.
+func (s PrefixSet) count(limit uint64, bits6 int) (n uint64) {
 	for b := range s.eachBlock() {
 		width, stride := 32, b.stride()
 		if stride == packed6 {
-			width = packedIPv6 + 64
+			width = packedIPv6 + bits6
 		}
 		for i := 0; i < len(b.packed); i += stride {
 			if n += 1 << max(width-int(b.packed[i]), 0); n > limit {

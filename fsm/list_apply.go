@@ -229,6 +229,7 @@ func (a *applier) putList(old *List, list List, set PrefixSet) *List {
 		return old
 	}
 	list.Actor, list.Revision = a.actor, a.index
+	a.keepForced(list.Name, set)
 	a.setList(old, &list, set)
 	a.emit(Event{Type: EventListChanged, List: &list})
 	return &list

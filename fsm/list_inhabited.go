@@ -29,21 +29,21 @@ func (v *View) LivingIn(before, after PrefixSet) string {
 	// Many hosters use these networks internally. Feeds of bogons (networks that must not appear on the internet) list them as a whole.
 	for _, private := range []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16"} {
 		network := netip.MustParsePrefix(private)
-		if _, listed := after.Covering(network); !listed {
-			continue
-		}
-		if _, known := before.Covering(network); known {
+		if !after.hasMostOf(network) || before.hasMostOf(network) {
 			continue
 		}
 		if _, guarded := v.guardSet().fixed.around(network); guarded {
 			continue
 		}
+		listed := func(p netip.Prefix) bool { return network.Overlaps(p) && after.Overlaps(p) }
 		var vms, nodes []string
 		for vm := range v.Targeted(Target{Prefix: network}) {
-			vms = append(vms, vm.ID)
+			if slices.ContainsFunc(vm.AllAddresses(), listed) {
+				vms = append(vms, vm.ID)
+			}
 		}
 		for n := range v.Members() {
-			if slices.ContainsFunc(n.Addresses, network.Contains) {
+			if slices.ContainsFunc(n.Addresses, func(a netip.Addr) bool { return listed(netip.PrefixFrom(a, a.BitLen())) }) {
 				nodes = append(nodes, n.ID)
 			}
 		}
@@ -55,6 +55,18 @@ func (v *View) LivingIn(before, after PrefixSet) string {
 		return ""
 	}
 	return "private networks in which the fleet lives: " + strings.Join(found, ", ")
+}
+
+// hasMostOf reports whether the set has more than half of a network. A network still counts as whole after a feed has spared some servers.
+func (s PrefixSet) hasMostOf(network netip.Prefix) bool {
+	if _, whole := s.Covering(network); whole {
+		return true
+	}
+	var n uint64
+	for p := range s.Within(network) {
+		n += addresses(p)
+	}
+	return n > addresses(network)/2
 }
 
 // named returns one phrase that describes VMs or nodes: how many there are, and the first five ids. It returns nil if there are none.

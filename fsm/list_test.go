@@ -332,7 +332,7 @@ func TestAHeldListDoesNotBecomeWideByItself(t *testing.T) {
 	before := content(s.View(), "feed")
 
 	tooMany("512 addresses", log.do(t, PatchList{Name: "feed", Add: packed("10.0.2.0/23")}))
-	tooMany("512 addresses", log.do(t, PatchList{Name: "feed", Add: packed("2001:db8::/54")}))
+	tooMany("512 addresses", log.do(t, PatchList{Name: "feed", Add: packed("2001:db8::/38")}))
 	tooMany("1 VMs", log.do(t, PatchList{Name: "feed", Add: packed("192.0.2.2/32")}))
 	tooMany("512 addresses", upload(false, "10.0.0.0/20"))
 	tooMany("1 VMs", upload(false, "192.0.2.0/30"))

@@ -124,8 +124,8 @@ func (m *model) patch(i int, op PatchBlock) Result {
 	}
 	if op.StartsAt != nil {
 		start := op.StartsAt.UTC()
-		if start.Before(m.time) {
-			start = m.time
+		if start.Before(m.blockTime) {
+			start = m.blockTime
 		}
 		switch {
 		case b.State != BlockPending:
@@ -136,7 +136,7 @@ func (m *model) patch(i int, op PatchBlock) Result {
 		if !b.ConfirmBy.IsZero() {
 			b.ConfirmBy = b.ConfirmBy.Add(start.Sub(b.StartsAt))
 		}
-		if b.StartsAt = start; start.Equal(m.time) {
+		if b.StartsAt = start; start.Equal(m.blockTime) {
 			b.State, b.StartedAt, b.Index, event = BlockActive, start, m.index, EventBlockStarted
 		}
 	}
@@ -183,7 +183,7 @@ func (m *model) addBlock(op AddBlock) Result {
 	}
 	b := Block{
 		Target: target, Kind: op.Kind, Direction: op.Direction, Rate: op.Rate, Ports: op.Ports,
-		Reason: op.Reason, Note: op.Note, Actor: m.actor, State: BlockActive, CreatedAt: m.time,
+		Reason: op.Reason, Note: op.Note, Actor: m.actor, State: BlockActive, CreatedAt: m.blockTime,
 		Index: m.index, Revision: m.index,
 	}
 	if b.Kind == "" {
@@ -192,8 +192,8 @@ func (m *model) addBlock(op AddBlock) Result {
 	if b.Direction == "" {
 		b.Direction = Both
 	}
-	start := m.time
-	if op.StartsAt.After(m.time) {
+	start := m.blockTime
+	if op.StartsAt.After(m.blockTime) {
 		start, b.State, b.StartsAt = op.StartsAt.UTC(), BlockPending, op.StartsAt.UTC()
 	}
 	switch {

@@ -12,6 +12,7 @@ type model struct {
 	limits     limits
 	index      uint64
 	time       time.Time
+	blockTime  time.Time
 	actor      string
 	nodes      map[string]Node
 	vms        map[string]VM
@@ -47,6 +48,10 @@ func (m *model) apply(index uint64, c Command) Result {
 	m.index, m.actor, m.granted = index, c.Actor, 0
 	if c.Time.After(m.time) {
 		m.time = c.Time.UTC()
+	}
+	m.blockTime = m.time
+	if m.time.Sub(c.Time) > clockTolerance {
+		m.blockTime = c.Time.UTC()
 	}
 	if c.Key == "" {
 		return m.op(c.Op)
@@ -328,6 +333,9 @@ func (m *model) observe(op ObserveVM) Result {
 	if op.Name != "" {
 		vm.Name = op.Name
 	}
+	if vm.State == VMDeclared {
+		vm.AppearedAt = m.time
+	}
 	vm.Kind, vm.Epoch = op.Kind, op.Epoch
 	event := EventVMObserved
 	switch {
@@ -400,6 +408,7 @@ func (m *model) sell(old VM, vm *VM) {
 	if vm.Owner == "" || seller == "" || seller == vm.Owner {
 		return
 	}
+	vm.SoldAt = m.time
 	if old.Sale == nil || !old.Sale.WhileGone {
 		vm.Sale = &Sale{Seller: seller, Index: m.index, LastBlock: uint64(m.created), WhileGone: old.State == VMGone}
 	}

@@ -88,57 +88,37 @@ func (s *state) unguarded(all iter.Seq[*VM]) iter.Seq[*VM] {
 }
 
 // checkTouched refuses a block that would touch more VMs or addresses than the settings allow, unless the request has force or
-// a confirmation period.
+// a confirmation period. It records force in a block on a list, because the list's later content is checked too.
 func (a *applier) checkTouched(op AddBlock, b *Block) *Error {
 	if op.Force || op.ConfirmWithin > 0 {
+		b.Forced = op.Force && b.Target.List != "" && a.format >= forcedListFormat
 		return nil
 	}
 	limits := a.Settings()
-	tooMany := func(n uint64, what string, allowed uint64) *Error {
-		return &Error{CodeTooMany, "target", fmt.Sprintf(
-			"%s touches %s %s, at most %d are allowed without confirmation; give confirm_within, and confirm it in that time, or force",
-			b.Target, atLeast(n, allowed), what, allowed)}
-	}
-	switch n := a.countTouched(b.Target, limits); {
-	case n.addresses > limits.MaxAddresses:
-		return tooMany(n.addresses, "addresses", limits.MaxAddresses)
-	case n.vms > limits.MaxVMs && b.Target.VM == "":
-		return tooMany(math.MaxUint64, "VMs", limits.MaxVMs)
+	if reasons := a.countTouched(b.Target, limits).beyond(b.Target, limits); len(reasons) > 0 {
+		return &Error{CodeTooMany, "target", reasons[0] + "; give confirm_within, and confirm it in that time, or force"}
 	}
 	return nil
 }
 
-// Widened refuses new content for a blocked list if it would take the block beyond the limits of the settings. A block that was already
-// beyond them had force or a confirmation period, so its list may grow further.
-func (s *state) Widened(name string, set PrefixSet) *Error {
-	var holder *Block
-	for b := range s.OpenOn(Target{List: name}) {
-		holder = b
-		break
+// BeyondLimits describes each limit of the settings that a block on the target would exceed. A VM must be given by its id.
+func (v *View) BeyondLimits(t Target) []string {
+	limits := v.Settings()
+	return v.touched(t, limits).beyond(t, limits)
+}
+
+func (n touches) beyond(t Target, limits Settings) (reasons []string) {
+	add := func(count uint64, what string, allowed uint64) {
+		reasons = append(reasons,
+			fmt.Sprintf("%s touches %s %s, at most %d are allowed without confirmation", t, atLeast(count, allowed), what, allowed))
 	}
-	if holder == nil {
-		return nil
+	if n.addresses > limits.MaxAddresses {
+		add(n.addresses, "addresses", limits.MaxAddresses)
 	}
-	limits := s.Settings()
-	old, _ := s.contents.get([]byte(name))
-	wider := func(what string, allowed uint64, count func(PrefixSet) uint64) *Error {
-		if count(set) <= allowed || count(old) > allowed {
-			return nil
-		}
-		return &Error{CodeTooMany, "prefixes", fmt.Sprintf(
-			"block %s on list %s would affect more than %d %s, the limit without force", holder.ID, quote(name), allowed, what)}
+	if n.vms > limits.MaxVMs && t.VM == "" {
+		add(math.MaxUint64, "VMs", limits.MaxVMs)
 	}
-	return first(
-		wider("addresses", limits.MaxAddresses, func(p PrefixSet) uint64 { return p.Addresses(limits.MaxAddresses) }),
-		wider("VMs", limits.MaxVMs, func(p PrefixSet) (n uint64) {
-			for range s.unguarded(s.vmsListed(p)) {
-				if n++; n > limits.MaxVMs {
-					break
-				}
-			}
-			return n
-		}),
-	)
+	return reasons
 }
 
 // checkDeclared refuses to declare more addresses for a VM than one block may touch, while a block on the VM or on its account exists. If a
@@ -179,9 +159,20 @@ func (a *applier) countTouched(t Target, limits Settings) (n touches) {
 	if n, ok := a.listed[t.List]; ok && t.List != "" {
 		return n
 	}
-	for vm := range a.Targeted(t) {
+	n = a.touched(t, limits)
+	if t.List != "" {
+		if a.listed == nil {
+			a.listed = map[string]touches{}
+		}
+		a.listed[t.List] = n
+	}
+	return n
+}
+
+func (s *state) touched(t Target, limits Settings) (n touches) {
+	for vm := range s.Targeted(t) {
 		if t.VM != "" || t.Account != "" {
-			n.addresses = max(n.addresses, a.limited(vm)) // the limit is for each VM, because the number of VMs has its own limit
+			n.addresses = max(n.addresses, s.limited(vm)) // the limit is for each VM, because the number of VMs has its own limit
 		}
 		if n.vms++; n.vms > limits.MaxVMs {
 			break
@@ -191,14 +182,9 @@ func (a *applier) countTouched(t Target, limits Settings) (n touches) {
 		n.addresses = addresses(t.Prefix)
 	}
 	if t.List != "" {
-		set, _ := a.contents.get([]byte(t.List))
-		if n.addresses = set.Addresses(limits.MaxAddresses); n.addresses > limits.MaxAddresses {
+		if set, _ := s.contents.get([]byte(t.List)); s.tooManyAddresses(set) {
 			n.addresses = math.MaxUint64
 		}
-		if a.listed == nil {
-			a.listed = map[string]touches{}
-		}
-		a.listed[t.List] = n
 	}
 	return n
 }

@@ -44,7 +44,7 @@ func (v *View) AppliedBy(index uint64) time.Time {
 			by = at
 		}
 	}
-	return by
+	return v.CorrectedTime(index, by)
 }
 
 // auditStamp reads the log index and the time of an audit line, see openRecord.

@@ -52,6 +52,13 @@ type VM struct {
 	OriginalID string   `pb:"66,since=12" audit:"original_id"`
 	Settings   []Object `pb:"67,since=12"`
 
+	// AppearedAt is when a hypervisor first listed this installation, and SoldAt when staff or the platform last sold the VM. Both are zero
+	// if that was before format 16.
+	AppearedAt time.Time `pb:"70,since=16"`
+	SoldAt     time.Time `pb:"71,since=16"`
+	// ServiceMove is set when the VM goes to another account together with its service, until staff confirm that or the VM is sold.
+	ServiceMove *Sale `pb:"72,since=16" audit:"service_move"`
+
 	// Epoch grows by one with every claim of the VM by a node. An observation with a lower epoch is stale and is ignored.
 	Epoch    uint64 `pb:"10" audit:"epoch"`
 	Revision uint64 `pb:"11" audit:"revision"` // log index of the last change

@@ -14,6 +14,9 @@ import (
 // livesFormat is the first format with lives, sales and the archive.
 const livesFormat = 12
 
+// machineFormat is the first format that tells billing's changes of an owner from a sale by staff, and has VM.AppearedAt.
+const machineFormat = 16
+
 // maxKeptSettings limits VM.Settings, so that a VM fits into one record of a snapshot.
 const maxKeptSettings = 32
 
@@ -29,7 +32,8 @@ type Reuse struct {
 	Owner string `pb:"1,intern"` // as the platform reports it; "" if it does not
 	// Settings are the objects that belong to the registered VM. The state does not interpret objects, so it can't find them.
 	Settings []ObjectRef `pb:"2"`
-	Revision uint64      `pb:"3"` // of the registered VM; with another one, the observation is stale
+	Revision uint64      `pb:"3"`          // of the registered VM; with another one, the observation is stale
+	InUse    bool        `pb:"4,since=16"` // the registered VM has an open abuse case or an active service
 }
 
 // Predecessor describes the VM that had an id before, while nobody knows whether the current VM belongs to the same customer. Until then,
@@ -122,8 +126,8 @@ func (a *applier) reuse(old, vm *VM, r *Reuse) (replaced bool) {
 			vm.Declared = p.Declared
 		}
 	}
-	if !a.leavesAnything(old, p) {
-		vm.Life, vm.Predecessor, vm.Sale, vm.LastOwner = a.index, nil, nil, ""
+	if !r.InUse && !a.leavesAnything(old, p) {
+		vm.Life, vm.Predecessor, vm.Sale, vm.ServiceMove, vm.LastOwner = a.index, nil, nil, nil, ""
 		vm.Owner = owner
 		return false
 	}
@@ -168,7 +172,7 @@ func (a *applier) endLife(old, vm *VM) {
 	earlier := &VM{
 		ID: a.archiveID(old), OriginalID: old.ID, Life: old.Life, Name: p.Name, Kind: old.Kind, Owner: p.Owner, Fingerprint: p.Fingerprint,
 		Declared: p.Declared, DoNotBlockUntil: old.DoNotBlockUntil, SourceGuard: old.SourceGuard, LastMACs: p.MACs,
-		State: VMGone, GoneAt: p.GoneAt, ArchivedAt: a.Time(),
+		State: VMGone, GoneAt: p.GoneAt, ArchivedAt: a.Time(), SoldAt: old.SoldAt,
 	}
 	if g, protected := a.guards.get(vmGuardKey(old.ID)); protected && g.Revision <= p.Index {
 		DeleteGuard{VM: old.ID}.apply(a)
@@ -181,7 +185,7 @@ func (a *applier) endLife(old, vm *VM) {
 	a.archiveExemptions(old, earlier, p.Index)
 
 	vm.Life, vm.IDReusedAt, vm.Owner = a.index, p.Since, vm.ConfirmedOwner()
-	vm.Predecessor, vm.Sale, vm.LastOwner, vm.Overruled = nil, nil, "", nil
+	vm.Predecessor, vm.Sale, vm.ServiceMove, vm.LastOwner, vm.Overruled = nil, nil, nil, "", nil
 	vm.endAllowances(old)
 	if vm.SourceGuard == old.SourceGuard {
 		vm.SourceGuard = SourceInherit

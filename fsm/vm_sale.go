@@ -15,10 +15,11 @@ type Sale struct {
 	// WhileGone is set until a hypervisor reports the VM again. The buyer may then turn out to have another VM with the same id.
 	WhileGone bool `pb:"4"`
 	OwnerOnly bool `pb:"5"` // the addresses were not declared together with the buyer
+	ByBilling bool `pb:"6,since=16"`
 }
 
 // noteSale records a change of the owner in vm, which is the next version of old. A time without an owner does not hide a sale.
-func (a *applier) noteSale(old, vm *VM, ownerOnly bool) {
+func (a *applier) noteSale(old, vm *VM, op *DeclareVM) {
 	if a.format < livesFormat || vm.Owner == old.Owner {
 		return
 	}
@@ -32,8 +33,15 @@ func (a *applier) noteSale(old, vm *VM, ownerOnly bool) {
 		return
 	}
 	if old.Sale == nil || !old.Sale.WhileGone {
-		vm.Sale = &Sale{Seller: seller, Index: a.index, LastBlock: a.lastBlock, WhileGone: old.State == VMGone, OwnerOnly: ownerOnly}
+		vm.Sale = &Sale{
+			Seller: seller, Index: a.index, LastBlock: a.lastBlock, WhileGone: old.State == VMGone,
+			OwnerOnly: op.OwnerOnly || op.KeepAddresses, ByBilling: op.ByBilling,
+		}
 	}
+	if a.format >= machineFormat && !op.ByBilling {
+		vm.SoldAt = a.Time()
+	}
+	vm.ServiceMove = nil
 	vm.endAllowances(old)
 }
 

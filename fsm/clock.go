@@ -1,0 +1,164 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	clockFormat = 16
+	// clockTolerance is more than stamps of right clocks can be out of order.
+	clockTolerance = 10 * time.Second
+	maxTimeResets  = 32
+)
+
+// ResetTime sets the state time back to the command's stamp, after the voters' clocks were ahead. It does nothing unless the state time is
+// ahead. The items of the result are the blocks that had started early, and are pending again.
+type ResetTime struct{}
+
+// timeReset records a ResetTime.
+type timeReset struct {
+	Index uint64    `pb:"1" audit:"index"`
+	From  time.Time `pb:"2" audit:"from"`
+	To    time.Time `pb:"3" audit:"to"`
+}
+
+// Ahead returns by how much the state time is ahead of now, or 0 if right clocks can explain the difference.
+func (s *state) Ahead(now time.Time) time.Duration {
+	if d := s.Time().Sub(now); d > clockTolerance && !now.IsZero() {
+		return d
+	}
+	return 0
+}
+
+// CorrectedTime returns the latest time at which an entry can really have been applied, given the state time that it had. The two differ
+// only before a ResetTime. Unlike state times, corrected times grow with the log index.
+func (v *View) CorrectedTime(index uint64, recorded time.Time) time.Time {
+	if v.fleet == nil {
+		return recorded
+	}
+	for _, reset := range v.fleet.TimeResets {
+		if index < reset.Index && recorded.After(reset.To) {
+			recorded = reset.To
+		}
+	}
+	return recorded
+}
+
+// ExemptionsEndedEarly returns the exemptions that have expired although their end is after now, as far as the change feed has them.
+func (v *View) ExemptionsEndedEarly(now time.Time) (ended []*Exemption) {
+	var in archiveReader
+	for i := range v.events {
+		if e := v.event(i, &in); e.Type == EventExemptionEnded && e.Exemption.EndsAt.After(now) && !e.Exemption.lastsBeyond(e.Time) {
+			ended = append(ended, e.Exemption)
+		}
+	}
+	return ended
+}
+
+// CheckClock refuses an op that would get a wrong start or end because the state time is ahead of now. The leader asks before it appends
+// an op. Without this check, a block could start early, or an exemption last too long.
+func (v *View) CheckClock(op Op, now time.Time) *Error {
+	if v.Ahead(now) == 0 {
+		return nil
+	}
+	passedEarly := func(t time.Time) bool { return t.After(now) && !t.After(v.Time()) }
+	wrong := false
+	switch op := op.(type) {
+	case AddBlock:
+		wrong = v.format < clockFormat && (passedEarly(op.StartsAt) || op.Duration > 0 || op.ConfirmWithin > 0)
+	case PatchBlock:
+		wrong = v.format < clockFormat && op.StartsAt != nil && passedEarly(*op.StartsAt)
+	case Unblock:
+		wrong = op.Duration > 0 || passedEarly(op.Until)
+	case GrantExemption:
+		wrong = op.Duration > 0 || passedEarly(op.EndsAt)
+	case ChangeExemption:
+		wrong = op.Duration > 0 || passedEarly(op.EndsAt)
+	}
+	if !wrong {
+		return nil
+	}
+	return &Error{CodeConflict, "", fmt.Sprintf("this would start or end at the wrong time: the fleet's state is dated %s, "+
+		"which is ahead of the voters' clocks; see palisade clock", stamp(v.Time()))}
+}
+
+// blockTime is the present for the start and the duration of a block: the state time, unless that is ahead of the voters' clocks.
+func (a *applier) blockTime() time.Time {
+	if a.format >= clockFormat && a.Ahead(a.stamped) > 0 {
+		return a.stamped
+	}
+	return a.Time()
+}
+
+func (ResetTime) apply(a *applier) Result {
+	f, refused := a.changedFleet()
+	switch {
+	case refused != nil:
+		return Result{Err: refused}
+	case a.Ahead(a.stamped) == 0:
+		return Result{Fleet: f.public()}
+	case f.FormedAt.Sub(a.stamped) > 24*time.Hour: // a fleet may have been formed by a clock in the wrong time zone
+		return Result{Err: &Error{CodeConflict, "",
+			fmt.Sprintf("the voters' clocks show %s, which is before the fleet was formed; correct the clocks instead", stamp(a.stamped))}}
+	}
+	kept := f.TimeResets[max(0, len(f.TimeResets)+1-maxTimeResets):]
+	f.TimeResets = append(slices.Clone(kept), timeReset{Index: a.index, From: a.Time(), To: a.stamped})
+	a.time = toNanos(a.stamped)
+	result := Result{Fleet: a.putFleet(f, EventTimeReset)}
+	for _, old := range slices.Collect(a.active.all()) {
+		if old.firedEarly(a.stamped) {
+			b := *old
+			b.State, b.StartedAt, b.Index = BlockPending, time.Time{}, a.index
+			result.Items = append(result.Items, Result{Index: a.index, Block: a.changeBlock(old, &b, transition(old, &b))})
+		}
+	}
+	a.redateAccess()
+	a.redateObjects()
+	return result
+}
+
+// firedEarly reports whether the schedule has started an active block whose start is still to come. It is false if the start itself may
+// come from the wrong clock, because such a block was meant to be in force.
+func (b *Block) firedEarly(now time.Time) bool {
+	plannedInFuture := b.CreatedAt.After(now) || b.Override != nil && b.Override.At.After(now)
+	return b.StartsAt.After(now) && b.StartedAt.After(b.StartsAt) && !plannedInFuture
+}
+
+// redateAccess keeps sessions and join tokens from the future from lasting too long, and lets the use of API tokens be recorded again.
+func (a *applier) redateAccess() {
+	now := a.Time()
+	for _, s := range slices.Collect(a.access.sessions.all()) {
+		if s.LastUsed.After(now) {
+			a.endSession(s)
+		}
+	}
+	for _, old := range slices.Collect(a.joinTokens.all()) {
+		if old.CreatedAt.After(now) {
+			t := *old
+			t.CreatedAt, t.ExpiresAt = now, now.Add(old.ExpiresAt.Sub(old.CreatedAt))
+			a.setJoinToken(old, &t)
+		}
+	}
+	for _, old := range slices.Collect(a.access.tokens.all()) {
+		if old.LastUsed.After(now) {
+			t := *old
+			t.LastUsed = now
+			a.setToken(old, &t)
+		}
+	}
+	a.replaced = nil // no event follows whose audit record needs the old version
+}
+
+// redateObjects corrects the times from which features count timeouts. The data and the revisions of the objects stay.
+func (a *applier) redateObjects() {
+	for _, old := range slices.Collect(a.objects.all()) {
+		if old.ChangedAt.After(a.Time()) {
+			o := *old
+			o.ChangedAt = a.Time()
+			a.setObject(old, &o)
+		}
+	}
+	a.replaced = nil // no event follows whose audit record needs the old version
+}

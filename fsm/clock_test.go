@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"testing"
+	"time"
+)
+
+const clockError = 400 * 24 * time.Hour
+
+// whileAhead runs f with a wrong clock.
+func (l *log) whileAhead(tb testing.TB, f func()) {
+	tb.Helper()
+	l.time = l.time.Add(clockError)
+	l.ok(tb, PutObject{Kind: "note", ID: "a", Data: stamp(l.time)})
+	f()
+	l.time = l.time.Add(-clockError)
+}
+
+func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
+	for _, format := range []uint32{clockFormat - 1, clockFormat} {
+		s := NewStore()
+		l := &log{stores: []*Store{s}, time: time.Unix(1800000000, 0).UTC(), actor: "test", format: format}
+		l.whileAhead(t, func() {})
+		planned, brief := AddBlock{Target: Target{Account: "a"}}, AddBlock{Target: Target{Account: "b"}}
+		if refused := s.View().CheckClock(brief, l.time); refused != nil {
+			t.Errorf("format %d refuses a block without times: %v", format, refused)
+		}
+		if s.View().CheckClock(GrantExemption{Duration: time.Hour}, l.time) == nil {
+			t.Errorf("format %d accepts an exemption that would last too long", format)
+		}
+		planned.StartsAt, brief.Duration = l.time.Add(time.Hour), time.Minute
+		old := format < clockFormat
+		for _, op := range []AddBlock{planned, brief} {
+			if refused := s.View().CheckClock(op, l.time); (refused != nil) != old {
+				t.Errorf("format %d, %s: %v", format, op.Target, refused)
+			}
+		}
+		if b := l.ok(t, brief).Block; b.EndsAt.Equal(l.time.Add(time.Minute)) == old { // old entries keep their meaning
+			t.Errorf("format %d: a block of a minute ends at %s", format, b.EndsAt)
+		}
+		b := l.ok(t, planned).Block
+		if !old {
+			b = l.ok(t, PatchBlock{ID: b.ID, StartsAt: new(l.time.Add(2 * time.Hour))}).Block
+		}
+		if (b.State == BlockActive) != old {
+			t.Errorf("format %d: a block for later is %s", format, b.State)
+		}
+	}
+}
+
+func TestResetTime(t *testing.T) {
+	s, l := formed(t)
+	l.format = clockFormat
+	plan := func() *Block {
+		return l.ok(t, AddBlock{Target: Target{Account: "a"}, StartsAt: l.time.Add(time.Hour)}).Block
+	}
+	for range 2 {
+		early, startedByStaff := plan(), plan()
+		session := CreateSession{ID: "s", Hash: [32]byte{1}, User: ForeignUser + "ann", Scope: ScopeViewer, Idle: time.Hour}
+		l.whileAhead(t, func() {
+			l.ok(t, FireBlock{ID: early.ID, Revision: early.Revision, At: l.time})
+			l.ok(t, PatchBlock{ID: startedByStaff.ID, StartsAt: new(l.time)})
+			l.ok(t, creating(early.ID, ""))
+			session.ExpiresAt = l.time.Add(2 * time.Hour)
+			l.ok(t, session)
+		})
+		before := s.View()
+		items := l.ok(t, ResetTime{}).Items
+		if len(items) != 1 || items[0].Block.ID != early.ID || !items[0].Block.Due().Equal(early.StartsAt) {
+			t.Fatalf("rescheduled: %+v", items)
+		}
+		v := s.View()
+		object, _ := v.Object("note", "a")
+		token, _ := v.JoinToken(early.ID)
+		for _, got := range []time.Time{v.Time(), object.ChangedAt, token.CreatedAt, v.AppliedBy(before.Index())} {
+			if !got.Equal(l.time) {
+				t.Errorf("a time is %s, want %s", got, l.time)
+			}
+		}
+		if v.access.sessions.n != 0 {
+			t.Error("a session would last for 400 days")
+		}
+		if l.ok(t, ResetTime{}).Fleet.Revision != v.Index() {
+			t.Error("a repeated reset has changed the fleet")
+		}
+	}
+	l.time = l.time.Add(-clockError)
+	if l.do(t, ResetTime{}).Err == nil {
+		t.Error("the time was set to before the fleet was formed")
+	}
+}
+
+func TestEndingAnExemptionStartsNoBlockEarlyWhileTheStateIsAhead(t *testing.T) {
+	s, l := formed(t)
+	l.format = clockFormat
+	target, start := Target{Account: "a"}, l.time.Add(time.Hour)
+	id := l.ok(t, AddBlock{Target: target, Reason: ReasonUnpaid, StartsAt: start}).Block.ID
+	e := l.ok(t, GrantExemption{Subject: target, From: Cause{Reason: ReasonUnpaid}, Duration: 2 * clockError}).Exemption
+	l.whileAhead(t, func() {})
+	l.ok(t, EndExemption{ID: e.ID})
+	if b, _ := s.View().Block(id); b.State != BlockPending || !b.StartsAt.Equal(start) {
+		t.Errorf("the block is %s from %s, want pending until %s", b.State, b.StartsAt, start)
+	}
+}
