@@ -15,13 +15,4 @@ const OfVM = objects.OfVM
 
 // Successor returns the id of the VM that has taken over the settings of a VM, after any number of reinstallations. That is the VM itself
 // if none has.
-func Successor(view *fsm.View, id string) string {
-	for seen := map[string]bool{}; !seen[id]; { // hypervisors reuse ids, so there can be a circle
-		heir, replaced := shared.Replacement(view, id)
-		if !replaced {
-			break
-		}
-		seen[id], id = true, heir
-	}
-	return id
-}
+func Successor(view *fsm.View, id string) string { return shared.LastReplacement(view, id) }

@@ -7,7 +7,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/idscope"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/inventory"
 )
@@ -28,6 +30,7 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 	deletedHere := o.deleted[vm.ID] && known.Node == o.node
 	if mayBeAnother(view, known, vm, deletedHere || known.Archived()) {
 		op.Reuse = &fsm.Reuse{Owner: vm.Owner, Settings: objects.OfLife(view, vm.ID), Revision: known.Revision}
+		op.Reuse.InUse = view.Format() >= retention.MachineFormat && (shared.HasOpenCase(view, vm.ID) || syncstate.IsPaid(view, known))
 		op.Fingerprint, op.Label, op.OwnerLabel = vm.Fingerprint, vm.Label, vm.OwnerLabel
 	}
 	if known.State == fsm.VMGone || op.Reuse != nil {

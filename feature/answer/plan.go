@@ -36,7 +36,7 @@ type situation struct {
 	fixed     time.Time // when the customer said that he has fixed it; zero if he has not
 	grace     time.Time // the end of the grace period that staff have granted the target; zero if there is none
 	exemption string    // the id of the exemption that ends at grace
-	sold      bool      // the incident is a case, and its VM has another owner now
+	sold      bool      // see machineOf
 
 	expected bool // staff have said that the incident's traffic is acceptable
 	// heldBack returns why some limits hold back the next step, or "" if they do not.

@@ -202,19 +202,16 @@ func find(all []NamedPolicy, name string) *NamedPolicy {
 	return nil
 }
 
-// sold reports whether a case is about a VM that has another owner now, or any incident about an earlier VM with the same id.
-func sold(view *fsm.View, found *incident.Incident) bool {
-	vm, known := view.VM(found.VM)
-	return known && (found.Case != nil && vm.Owner != found.Owner || found.Began.Before(vm.IDReusedAt) && found.Owner != vm.Owner)
-}
-
 // choose returns the policy for an incident, or nil. The most specific one counts: one for the VM before one for its account before one for
 // all. Among those, one that names the kind counts before one for all kinds, and then the first by name.
 func choose(all []NamedPolicy, view *fsm.View, found *incident.Incident) *NamedPolicy {
 	if found.VM == "" && found.Owner == "" { // a step would hit all customers in a network
 		return nil
 	}
-	if !found.Founded() || sold(view, found) { // a report alone never blocks
+	if !found.Founded() { // a report alone never blocks
+		return nil
+	}
+	if vm, sold := machineOf(view, found); sold || vm != found.VM {
 		return nil
 	}
 	owner := ""

@@ -53,7 +53,8 @@ func (w *worker) Run(ctx context.Context) error {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{incident.Object, kindPolicy.Name(), kindAnswer.Name(), customers.KindFixed.Name()}, e.Object.Kind)
+		watched := []string{incident.Object, kindPolicy.Name(), kindAnswer.Name(), customers.KindFixed.Name(), shared.SuccessionName}
+		return slices.Contains(watched, e.Object.Kind)
 	}
 	return e.Exemption != nil || e.Block != nil && strings.HasPrefix(e.Block.Actor, byPolicy)
 }
@@ -81,8 +82,10 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 		if known[id].State == stateOver && found.Ended == nil && s.policy != nil && s.policy.Mode != modeTell {
 			delete(known, id) // begin a new answer: the policy was deleted and created again, or the incident outlasted the old answer
 		}
+		var machine string
 		if a, answered := known[id]; answered {
-			if s.answer, s.policy, s.sold = &a, find(all, a.Policy), sold(view, &found); s.sold {
+			s.answer, s.policy = &a, find(all, a.Policy)
+			if machine, s.sold = machineOf(view, &found); s.sold {
 				s.policy = nil
 			}
 			fixed, _ := customers.KindFixed.Get(view, id)
@@ -99,6 +102,9 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 				s.grace, s.exemption = gracePeriod(w.node.View(), s.answer)
 			}
 			d := decide(&s)
+			if machine != "" && machine != s.answer.VM && found.Ended == nil && !s.sold {
+				d = followMachine(w.node.View(), *s.answer, machine)
+			}
 			if !d.at.IsZero() && (next.IsZero() || d.at.Before(next)) {
 				next = d.at
 			}

@@ -60,6 +60,7 @@ type Case struct {
 	Normal      float64   `json:"normal,omitempty" doc:"Connections in five minutes at the rate of the VM's busiest minute in past_days"`
 	PastDays    int       `json:"past_days,omitempty" doc:"Number of days that show what is normal for the VM; missing if too few are known"`
 	Reporters   int       `json:"reporters,omitempty" doc:"Number of domains whose reports were needed to confirm it"`
+	MovedAt     time.Time `json:"moved_at,omitzero" doc:"When the case followed its VM to another id"`
 }
 
 // Founded reports whether an incident rests on a measurement or on a person's decision. Policies answer only such incidents.

@@ -10,28 +10,24 @@ import (
 	"github.com/palisade/palisade/internal/reconcile"
 )
 
-// runTidy calls tidy every checkInterval while this node is the leader. Each term starts with empty LastRuns, as older ones are stale.
+// runTidy calls tidy every checkInterval while this node is the leader.
 func (m *mover) runTidy(ctx context.Context) error {
-	var runs cleanup.LastRuns
 	return reconcile.Loop{Node: &m.node, Every: checkInterval, While: hasHomes, Reconcile: func(ctx context.Context) (time.Duration, error) {
-		view := m.node.View()
-		all := state.Links(view)
-		runs = runs.Updated(view, all)
-		return reconcile.Idle, m.tidy(ctx, all, runs)
+		return reconcile.Idle, m.tidy(ctx, state.Links(m.node.View()))
 	}}.Run(ctx)
 }
 
 // tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a network card, it saves
 // that segment in the VM's state.HomeNote.
-func (m *mover) tidy(ctx context.Context, all []state.StoredLink, runs cleanup.LastRuns) (failed error) {
+func (m *mover) tidy(ctx context.Context, all []state.StoredLink) (failed error) {
 	for i := range all {
-		if ops := cleanup.Link(&all[i], all, runs, m.node.View(), m.node.Now()); len(ops) > 0 {
+		if ops := cleanup.Link(&all[i], all, m.node.View(), m.node.Now()); len(ops) > 0 {
 			_, err := m.node.Commit(ctx, m.actor(), ops...)
 			failed = errors.Join(failed, err)
 		}
 	}
 	for o := range state.NoteKind.Objects(m.node.View()) {
-		if ops := cleanup.Note(o.ID, all, runs, m.node.View(), m.node.Now()); len(ops) > 0 {
+		if ops := cleanup.Note(o.ID, all, m.node.View(), m.node.Now()); len(ops) > 0 {
 			_, err := m.node.Commit(ctx, m.actor(), ops...)
 			failed = errors.Join(failed, err)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-func TestACaseFollowsANewIDButNotAReinstallation(t *testing.T) {
-	for source, want := range map[fsm.Phase][]string{fsm.PhaseStopped: {"vm-2"}, fsm.PhaseRemoved: nil} {
+func TestACaseFollowsANewIDAndAReinstallation(t *testing.T) {
+	for source, want := range map[fsm.Phase][]string{fsm.PhaseStopped: {"vm-2"}, fsm.PhaseRemoved: {"vm-2"}} {
 		inBed(t, func(t *testing.T, b *bed) {
 			b.connects("vm-1", time.Time{}, 1000)
 			b.add(logLine("192.0.2.1", 10*time.Minute))

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 const (
@@ -58,14 +60,8 @@ func (w *watcher) round(ctx context.Context) (_ time.Duration, err error) {
 		l := look{view: view, now: now, activity: counts[c.id].Activity, age: counts[c.id].age, active: w.active[c.id]}
 		next := c.changed()
 		l.follow(&next)
-		if moved, ok := underNewID(view, &c); ok {
-			if _, done := shared.Incidents.Object(view, moved.id); !done {
-				ops = append(ops, moved.put())
-				continue // the old case ends once the new one is stored
-			}
-			next.Ended = &now
-		}
-		if active[c.id] = l.active; next.Ended != nil || *next.Case != *c.Case {
+		active[c.id] = l.active
+		if next.Ended != nil || *next.Case != *c.Case {
 			ops = append(ops, next.put())
 		}
 	}
@@ -89,9 +85,11 @@ type look struct {
 // follow brings a case up to date.
 func (l *look) follow(c *storedCase) {
 	span, measurable := spanOf(c, l.now)
-	switch {
-	case !stillHas(l.view, c.Owner, c.VM, l.now), !c.Founded() && l.now.Sub(c.Case.LastReport) > unfoundedFor:
+	switch vm := retention.MachineOf(l.view, &c.Incident); {
+	case vm == nil || l.expired(c, vm):
 		c.Ended = &l.now
+	case vm.ID != c.VM:
+		c.VM, c.Node, c.Case.MovedAt = vm.ID, cmp.Or(vm.Node, c.Node), l.now
 	case c.Case.Check == incident.Confirmed:
 		l.watch(c, span)
 	case measurable:
@@ -100,6 +98,15 @@ func (l *look) follow(c *storedCase) {
 			m.enter(&c.Incident)
 		}
 	}
+}
+
+// expired reports whether a case has waited long enough. A confirmed one outlasts its VM's deletion, which may be a reinstallation.
+func (l *look) expired(c *storedCase, vm *fsm.VM) bool {
+	if !c.Founded() {
+		return retention.Deleted(l.view, vm, l.now) || l.now.Sub(c.Case.LastReport) > unfoundedFor
+	}
+	settings := l.view.Settings()
+	return vm.State == fsm.VMGone && l.now.Sub(vm.GoneAt) >= settings.KeepsGoneVMs()
 }
 
 // watch notes that the abuse of a confirmed case has returned, or closes the case if it has been quiet for long enough.

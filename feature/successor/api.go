@@ -32,7 +32,7 @@ type Successor struct {
 	Blocks   []string  `json:"blocks" nullable:"false" doc:"Ids of the open blocks on the old VM"`
 	Owner    string    `json:"owner,omitempty" doc:"Owner of the old VM, if the new one has none"`
 	Settings []string  `json:"settings,omitempty" nullable:"false" doc:"Settings of the old VM that the new one lacks" example:"[\"ceilings\"]"`
-	By       string    `json:"by,omitempty" doc:"Who accepted or declined; missing if the setting decided"`
+	By       string    `json:"by,omitempty" doc:"Who accepted or declined, or the billing system whose service has passed to the new VM; missing if the setting decided"`
 	Why      string    `json:"why,omitempty" hide:"quotes" doc:"Why a block, the owner or a setting can't be transferred"`
 }
 
@@ -73,7 +73,7 @@ func successors(b *belongings, now time.Time) []Successor {
 			continue
 		}
 		lacks := b.missing(gone, vm)
-		if f.State == stateAsked && !lacks.any() {
+		if f.State == stateAsked && (!lacks.any() || startsAfresh(view, gone, vm)) {
 			continue
 		}
 		s := Successor{

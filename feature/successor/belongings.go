@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
 )
 
@@ -84,10 +85,24 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 			l.settings = append(l.settings, "used traffic") // feature/quota adds it to the quota that the new VM has already
 		}
 	}
+	if shared.HasOpenCase(b.view, gone.ID) {
+		l.settings = append(l.settings, "abuse cases") // feature/report moves them
+	}
 	return l
 }
 
-func otherCustomer(a, b *fsm.VM) bool { return a.Owner != "" && b.Owner != "" && a.Owner != b.Owner }
+// matters reports whether anything depends on a succession. A moved VM's home does, although nobody is asked about it.
+func (b *belongings) matters(gone, heir *fsm.VM) bool {
+	lacks := b.missing(gone, heir)
+	hasHome := slices.ContainsFunc(objects.OfLife(b.view, gone.ID), func(o fsm.ObjectRef) bool { return !isSetting(o.Kind) })
+	return lacks.any() || hasHome && !otherCustomer(gone, heir)
+}
+
+// otherCustomer reports whether two VMs have different owners. An owner who was removed still counts.
+func otherCustomer(a, b *fsm.VM) bool {
+	ofA, ofB := cmp.Or(a.Owner, a.LastOwner), cmp.Or(b.Owner, b.LastOwner)
+	return ofA != "" && ofB != "" && ofA != ofB
+}
 
 // declare adds the fields of the VM itself to a lack.
 func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {

@@ -30,7 +30,8 @@ func (b *bed) object(kind, id string) string {
 func TestEveryFieldOfAVMFollowsOrNot(t *testing.T) {
 	observed := []string{"ID", "Name", "Kind", "Fingerprint", "Devices", "Label", "OwnerLabel", "Assignments", "Overruled",
 		"NICs", "Node", "Destination", "State", "Migration", "GoneAt", "Epoch", "Revision",
-		"Life", "IDReusedAt", "Predecessor", "Sale", "LastOwner", "LastMACs", "ArchivedAt", "OriginalID", "Settings"}
+		"Life", "IDReusedAt", "Predecessor", "Sale", "LastOwner", "LastMACs", "ArchivedAt", "OriginalID", "Settings",
+		"AppearedAt", "SoldAt", "ServiceMove"}
 	run(t, func(b *bed) {
 		b.call("PUT", "/v1/successors", `{"follow":["name"]}`, 200)
 		b.see("old", "web", 1, "192.0.2.1")

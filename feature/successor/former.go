@@ -15,10 +15,10 @@ const ofFleet = "fleet"
 // States of a VM that is gone.
 const (
 	stateAlone    = "alone"          // no VM has replaced it
-	stateAsked    = "asked"          // one has, and somebody has to accept or decline
+	stateAsked    = shared.Asked     // one has, and somebody has to accept or decline
 	stateFollows  = shared.Following // the leader transfers blocks, owner and settings
 	stateFollowed = shared.Followed
-	stateDeclined = "declined"
+	stateDeclined = shared.Declined
 )
 
 // What two VMs can have in common.
@@ -35,12 +35,13 @@ type former struct {
 	Addresses []netip.Prefix `json:"addresses,omitempty"`
 	Gone      time.Time      `json:"gone"`
 	State     string         `json:"state"`
-	VM        string         `json:"vm,omitempty"`     // id of the VM that has replaced it
-	Same      []string       `json:"same,omitempty"`   // what both have in common
-	Since     time.Time      `json:"since,omitzero"`   // when that was found
-	Blocks    []string       `json:"blocks,omitempty"` // ids of the blocks that were transferred
-	By        string         `json:"by,omitempty"`     // who decided, "" if the setting did
-	Why       string         `json:"why,omitempty"`    // why a block can't be transferred
+	VM        string         `json:"vm,omitempty"`      // id of the VM that has replaced it
+	Same      []string       `json:"same,omitempty"`    // what both have in common
+	Since     time.Time      `json:"since,omitzero"`    // when that was found
+	Blocks    []string       `json:"blocks,omitempty"`  // ids of the blocks that were transferred
+	By        string         `json:"by,omitempty"`      // who decided, "" if the setting did
+	Why       string         `json:"why,omitempty"`     // why a block can't be transferred
+	Service   string         `json:"service,omitempty"` // the service that has passed to the new VM
 }
 
 // maxFormerAddresses limits the size of an object.

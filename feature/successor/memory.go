@@ -102,13 +102,16 @@ func (m *memory) note(previous, current *fsm.VM, at time.Time) bool {
 	return true
 }
 
-// read adds the VMs that are gone in the state, whose departure this node may have missed. Their interfaces are not known.
+// read adds the gone and the new VMs of a state, which this node may have missed. The interfaces of the gone ones are not known.
 func (m *memory) read(view *fsm.View) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for vm := range view.VMs("") {
 		if _, known := m.departed[vm.ID]; vm.State == fsm.VMGone && !known {
 			m.departed[vm.ID] = departure{at: view.Time()}
+		}
+		if _, known := m.arrived[vm.ID]; !known && isThere(vm) && view.Time().Sub(vm.AppearedAt) < remembered {
+			m.arrived[vm.ID] = vm.AppearedAt
 		}
 	}
 }

@@ -84,8 +84,7 @@ func (p *planner) asSource(source, heir *fsm.VM) (f former, found bool) {
 	}
 	// The target of a live migration exists before it runs, and needs the blocks by then.
 	migrating := f.State == stateFollows && heir.State != fsm.VMRunning && heir.Node != source.Node
-	lacks := p.missing(source, heir)
-	return f, lacks.any() && (migrating || !runs(source))
+	return f, p.matters(source, heir) && (migrating || !runs(source))
 }
 
 // reviseSource returns the op that brings the record of a source up to date, or nil.
@@ -96,7 +95,7 @@ func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
 	heir, _ := p.view.VM(f.VM)
 	overdue := p.now.Sub(f.Since) > remembered // the heir is not new any more, so it would not be noted again
 	switch {
-	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir):
+	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir), f.State == stateAsked && otherCustomer(source, heir):
 		return kindFormer.Delete(o.ID, o.Revision)
 	case source.State == fsm.VMGone:
 		f.Gone = source.GoneAt

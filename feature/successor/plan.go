@@ -9,7 +9,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
 )
 
 // maxFormers is how many VMs that are gone are remembered. If there are more, the oldest ones without a successor are forgotten.
@@ -54,7 +53,7 @@ func plan(b *belongings, arrived map[string]time.Time, departed map[string]depar
 		if _, stored := p.known[id]; stored || !known || vm.State != fsm.VMGone {
 			continue
 		}
-		if all := b.missing(vm, &fsm.VM{}); all.any() {
+		if b.matters(vm, &fsm.VM{}) {
 			p.known[id] = newFormer(departed[id].vm, vm)
 			noted = append(noted, id)
 		}
@@ -86,7 +85,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	heir, known := p.view.VM(f.VM)
 	there := known && isThere(heir)
 	put := func(f former) fsm.Op { return kindFormer.Put(o.ID, f, o) }
-	switch {
+	switch settled, passed := p.passedOn(gone, f); {
 	case known && heir.Life > o.Revision: // another customer has got the successor's id
 		if f.State == stateFollowed || f.State == stateDeclined {
 			f.close()
@@ -94,7 +93,9 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 			f.State, f.VM = stateAlone, ""
 		}
 		return &step{ops: []fsm.Op{put(f)}}
-	case f.State == stateAsked && there && !f.Gone.IsZero() && otherCustomer(gone, heir): // the owner has arrived
+	case passed:
+		return &step{ops: []fsm.Op{put(settled)}}
+	case f.State == stateAsked && there && !f.Gone.IsZero() && f.Service == "" && p.unrelated(gone, heir, f.Same): // its owner has arrived
 		f.State, f.VM = stateAlone, ""
 		return &step{ops: []fsm.Op{put(f)}}
 	case f.State == stateAsked && there && p.lapses(gone, f):
@@ -103,14 +104,14 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	case f.State == stateAsked && there && f.Why == "" && p.restored(gone, heir, f.Same):
 		f.State = stateFollows
 		return &step{ops: []fsm.Op{put(f)}}
-	case f.State == stateAlone, f.State == stateAsked && !there:
+	case f.State == stateAlone, f.State == stateAsked && (!there || p.hasCloserCandidate(gone, f)):
 		vm, same := p.heir(gone, f)
 		if vm == nil {
 			return nil
 		}
 		f.State, f.VM, f.Same, f.Since, f.Why = stateAsked, vm.ID, same, p.now.UTC(), ""
-		bySetting := slices.ContainsFunc(same, func(kind string) bool { return slices.Contains(p.follow, kind) })
-		if bySetting || p.escapes(gone, vm, same) || p.restored(gone, vm, same) {
+		f.By, f.Service = "", ""
+		if p.followsBySetting(same) && len(clientsOf(p.view, gone)) == 0 || p.escapes(gone, vm, same) || p.restored(gone, vm, same) {
 			f.State = stateFollows
 		}
 		return &step{ops: []fsm.Op{put(f)}}
@@ -127,7 +128,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	}
 	lacks := p.missing(gone, heir)
 	for _, b := range lacks.blocks {
-		if slices.Contains(f.Blocks, b.ID) {
+		if slices.Contains(f.Blocks, b.ID) || f.Service != "" && b.Actor == f.By && b.Reason == fsm.ReasonUnpaid { // billing blocks anew
 			continue
 		}
 		done := f
@@ -155,6 +156,7 @@ func copied(view *fsm.View, b *fsm.Block, vm string, now time.Time) fsm.AddBlock
 	op := fsm.AddBlock{
 		Target: fsm.Target{VM: vm}, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, Override: b.Override,
+		MailCustomer: b.MailCustomer,
 	}
 	if view.HasExemptions() {
 		op.Incident, op.Original, op.Replaces = b.Incident, cmp.Or(b.Original, b.ID), b.Target.VM
@@ -166,66 +168,6 @@ func copied(view *fsm.View, b *fsm.Block, vm string, now time.Time) fsm.AddBlock
 		op.ConfirmWithin = max(b.ConfirmBy.Sub(now), time.Second)
 	}
 	return op
-}
-
-// heir returns the new VM that has most likely replaced one that is gone, and what both have in common. It returns nil if there is
-// none. New VMs that lack nothing do not count.
-func (p *planner) heir(gone *fsm.VM, f former) (*fsm.VM, []string) {
-	if p.heirs == nil {
-		p.heirs = map[trait][]*fsm.VM{}
-		for id := range p.arrived {
-			if vm, known := p.view.VM(id); known && isThere(vm) {
-				for _, t := range traitsOf(vm) {
-					p.heirs[t] = append(p.heirs[t], vm)
-				}
-			}
-		}
-	}
-	same := map[*fsm.VM][]string{}
-	addresses := slices.DeleteFunc(slices.Concat(f.Addresses, gone.Declared), p.view.Private) // other customers have the same private ones
-	for _, t := range traits(gone.Name, f.MACs, addresses) {
-		for _, vm := range p.heirs[t] {
-			if !slices.Contains(same[vm], t.kind) {
-				same[vm] = append(same[vm], t.kind)
-			}
-		}
-	}
-	maps.DeleteFunc(same, func(vm *fsm.VM, kinds []string) bool {
-		if !p.plausible(gone, vm, kinds) {
-			return true
-		}
-		lacks := p.missing(gone, vm)
-		return !lacks.any()
-	})
-	if len(same) == 0 {
-		return nil, nil
-	}
-	follows := func(vm *fsm.VM) int {
-		if p.escapes(gone, vm, same[vm]) || p.restored(gone, vm, same[vm]) {
-			return len(p.follow) + 1
-		}
-		return len(slices.DeleteFunc(slices.Clone(same[vm]), func(kind string) bool { return !slices.Contains(p.follow, kind) }))
-	}
-	best := slices.MinFunc(slices.Collect(maps.Keys(same)), func(a, b *fsm.VM) int {
-		return cmp.Or(follows(b)-follows(a), len(same[b])-len(same[a]), p.arrived[a.ID].Compare(p.arrived[b.ID]), cmp.Compare(a.ID, b.ID))
-	})
-	return best, same[best]
-}
-
-// plausible reports whether two VMs have enough in common for a question. Names and addresses pass to other customers all the time.
-func (p *planner) plausible(gone, vm *fsm.VM, same []string) bool {
-	settings := p.view.Settings()
-	switch {
-	case p.now.Sub(p.arrived[vm.ID]) >= lapseAfter:
-		return false
-	case gone.OriginalID == vm.ID && !p.arrived[vm.ID].After(gone.ArchivedAt): // they were just found to differ
-		return false
-	case gone.Archived() && p.now.Sub(gone.GoneAt) > settings.KeepsGoneVMs():
-		return p.restored(gone, vm, same)
-	case slices.Equal(same, []string{byAddress}):
-		return retention.Blocked(p.view, gone) || slices.Contains(p.follow, byAddress)
-	}
-	return true
 }
 
 // forgetSurplus removes the oldest VMs without a successor from known if there are too many. It returns the ops that delete the objects of

@@ -18,6 +18,7 @@ type claims struct {
 	earlier, current []string // the clients of the earlier VM's services and of the new VM's, each once
 	billed           bool     // the earlier VM had a service
 	continues        bool     // such a service has not ended, so its next reports may follow the new VM
+	paid             bool     // such a service is active
 	followed         bool     // such a service has followed it
 	identified       bool     // a new service names the VM by its id or public address, which no customer can choose
 }
@@ -29,15 +30,20 @@ func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
 		}
 		return append(clients, client)
 	}
-	for _, s := range syncstate.ServicesOf(view, vm.ID) {
+	for o, s := range syncstate.ServicesOf(view, vm.ID) {
 		hadEarlier := s.HadPredecessorOf(vm)
 		if hadEarlier {
 			c.earlier, c.billed = note(c.earlier, s.Client), true
 			c.continues = c.continues || s.VM == vm.ID && s.State != syncstate.Ended
+			c.paid = c.paid || s.VM == vm.ID && s.State == syncstate.Active
 		}
 		bound := s.VM == vm.ID && s.WasBoundTo(vm) && s.State != syncstate.Ended
 		ordered := s.Name == vm.ID && s.AwaitsVM(vm.Predecessor.Since) // the order was reported before the hypervisor listed its VM
 		if bound || ordered {
+			run := syncstate.RunOf(view, o)
+			if other, merged := run.AccountConflict(view, s.Client); other != "" && !merged { // the same number, but another customer
+				s.Client += " of " + run.Actor
+			}
 			c.current, c.followed = note(c.current, s.Client), c.followed || hadEarlier
 			c.identified = c.identified || syncstate.Identifies(view, s.Name, vm)
 		}
@@ -54,11 +60,11 @@ func answerReuse(view *fsm.View, vm *fsm.VM, now time.Time) string {
 		return ""
 	case len(c.earlier) <= 1 && (claimed || c.followed) && slices.Equal(c.earlier, c.current):
 		return stateFollows
-	case claimed && c.current[0] == p.Owner:
+	case claimed && (c.followed || c.current[0] == p.Owner):
 		return stateFollows
 	case claimed && len(c.earlier) > 0 && !slices.Contains(c.earlier, c.current[0]) && (c.identified || !blocked):
 		return stateDeclined
-	case blocked:
+	case blocked, c.paid && len(c.current) == 0 && !c.followed: // a slow reinstallation looks like a forgotten order
 		return ""
 	}
 	reinstalled := retention.ReplacedQuickly(p) && (c.continues || !c.billed)

@@ -1,7 +1,6 @@
 package successor
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // A new VM can also have the id of the old one. The state machine then compares the owners (fsm.Reuse), because a block must neither open
@@ -90,11 +89,8 @@ func decideReuse(vm *fsm.VM, state string) fsm.Op {
 
 // followEarlierLife returns the op that moves the record of a gone VM to its id in the archive, if another customer has got the old id.
 func (p *planner) followEarlierLife(id string, f former) []fsm.Op {
-	for earlier := range p.view.VMs(id + ":") {
-		if !strings.HasPrefix(earlier.ID, id+":") {
-			break
-		}
-		if earlier.OriginalID == id && earlier.GoneAt.Equal(f.Gone) {
+	for earlier := range retention.EarlierLives(p.view, id) {
+		if earlier.GoneAt.Equal(f.Gone) {
 			if f.State == stateFollowed {
 				f.close()
 			}
@@ -107,25 +103,3 @@ func (p *planner) followEarlierLife(id string, f former) []fsm.Op {
 
 // close detaches a gone VM from its successor. It gets no other one, so blocks that were lifted there stay lifted.
 func (f *former) close() { f.State, f.VM, f.By = stateDeclined, "", "" }
-
-// soldWhileBlocked names the VMs that still have blocks from before a sale, "" if there are none. A sale lifts nothing: the buyer gets the
-// same disk, and the seller may own both accounts. A block that somebody has edited since counts as reviewed.
-func soldWhileBlocked(view *fsm.View) string {
-	var texts []string
-	for vm := range view.VMs("") {
-		if vm.Sale == nil || vm.Sale.Seller == vm.Owner || !isThere(vm) {
-			continue
-		}
-		var ids []string
-		for _, b := range blocksUpTo(view, vm, vm.Sale.LastBlock) {
-			if edited := b.Revision > vm.Sale.Index && b.Revision != b.Index; !edited {
-				ids = append(ids, b.ID)
-			}
-		}
-		if len(ids) > 0 {
-			texts = append(texts, fmt.Sprintf("VM %s went from %s to %s, and is still blocked by %s",
-				vm.ID, vm.Sale.Seller, cmp.Or(vm.Owner, vm.LastOwner), strings.Join(ids, ", ")))
-		}
-	}
-	return text.FirstFew(texts, 3, "; ")
-}

@@ -26,6 +26,10 @@ func New() feature.Feature {
 				Code: "vm_sold_blocked", Severity: fsm.Warning, After: time.Minute, // quotas and abuse cases lift their own blocks
 				Advice: "Lift the blocks that were meant for the seller. To keep one, give it a note with palisade block edit.",
 				Look:   func(time.Time) string { text, _ := w.sold.Load().(string); return text },
+			}, {
+				Code: "vm_changed_client", Severity: fsm.Warning,
+				Advice: "If both accounts are one customer, run palisade vm set VM --owner ACCOUNT --same-customer. Otherwise end what was meant for the former client.",
+				Look:   func(time.Time) string { text, _ := w.moved.Load().(string); return text },
 			}},
 			Routes: w.routes(),
 			// An entry can delete old objects and add new ones. The leader counts the new ones while the old ones still exist, so there must be room

@@ -330,3 +330,16 @@ func TestTheOldestAreForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestTheQuestionMovesToACloserVM(t *testing.T) {
+	run(t, func(b *bed) {
+		b.see("old", "web", 1, "192.0.2.1")
+		b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "old"}, Reason: fsm.ReasonAbuse})
+		b.see("namesake", "web", 2, "192.0.2.2")
+		b.remove("old")
+		b.see("new", "web", 3, "192.0.2.1")
+		if f, _ := kindFormer.Get(b.View(), "old"); f.State != stateAsked || f.VM != "new" {
+			t.Errorf("the record is %+v", f)
+		}
+	})
+}

@@ -31,6 +31,7 @@ type worker struct {
 	memory *memory
 	open   atomic.Value // the text of the problem, a string
 	sold   atomic.Value // the result of soldWhileBlocked
+	moved  atomic.Value // the result of movedWithService
 
 	undecided atomic.Bool // a question is open
 	resting   atomic.Bool // the checks at lookEvery have stopped until the state changes
@@ -44,13 +45,14 @@ func (w *worker) belongings(view *fsm.View) *belongings {
 func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	defer w.sold.Store("")
+	defer w.moved.Store("")
 	w.memory.read(w.node.View())
 	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Events: w.concerns, Reconcile: w.reconcile}.Run(ctx)
 }
 
 // concerns reports whether an event must start a round at once. A new service may free a customer who is cut off.
 func (w *worker) concerns(e *fsm.Event) bool {
-	return w.resting.Load() || w.undecided.Load() && syncstate.ChangesService(e)
+	return w.resting.Load() || w.undecided.Load() && syncstate.ChangesService(e) || syncstate.MayPassService(e)
 }
 
 // reconcile runs a round, and updates the problem once nothing is left to change.
@@ -64,12 +66,13 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 	view := w.node.View()
 	all := successors(w.belongings(view), now)
 	w.open.Store(problem(all, now))
-	sold := soldWhileBlocked(view)
+	sold, moved := soldWhileBlocked(view), movedWithService(view)
+	w.moved.Store(moved)
 	w.sold.Store(sold)
 	due, undecided := nextDeadline(view, all, now)
 	w.undecided.Store(undecided)
 	switch {
-	case !undecided && sold == "":
+	case !undecided && sold == "" && moved == "":
 		return reconcile.Idle, err
 	case view.Index() != w.seen:
 		w.seen = view.Index()

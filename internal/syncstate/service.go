@@ -1,6 +1,7 @@
 package syncstate
 
 import (
+	"cmp"
 	"iter"
 	"net/netip"
 	"slices"
@@ -34,6 +35,15 @@ const (
 	Uncertain  Match = "uncertain"  // the name now belongs to a newer VM, and nothing shows whose that is
 )
 
+// Claim says why a service counts for a VM that another client owns.
+type Claim string
+
+// The values of Claim.
+const (
+	Takeover    Claim = "takeover"     // it is a newer order for the VM
+	FormerOwner Claim = "former_owner" // billing has given its VM to another client
+)
+
 // Service is the last known state of a billing system's service, and the VM to which it is bound.
 type Service struct {
 	ID     string `json:"id"`
@@ -52,6 +62,15 @@ type Service struct {
 	LostAt       time.Time `json:"lost_at,omitzero"` // since when reports have found no VM for the service
 	PreviousVM   string    `json:"previous_vm,omitempty"`
 	PreviousLife uint64    `json:"previous_life,omitempty"`
+
+	Claim   Claim  `json:"claim,omitempty"`
+	MovedTo string `json:"moved_to,omitempty"` // the reported client, while Client still owns the VM
+	// NeverHad is a VM that was gone already when the service was bound to it. The service can't pass on that VM's blocks and settings.
+	NeverHad string `json:"never_had,omitempty"`
+	// Installed is the VM's AppearedAt when the service was last active.
+	Installed time.Time `json:"installed,omitzero"`
+	// QuotaFrom is when the service got a new VM with the id of its client's earlier one. The VM's quota starts over then.
+	QuotaFrom time.Time `json:"quota_from,omitzero"`
 }
 
 // Unbind forgets the service's VM, so that the next report binds it to whichever VM it names.
@@ -60,6 +79,7 @@ func (s *Service) Unbind() {
 		s.PreviousVM, s.PreviousLife = s.VM, s.Life
 	}
 	s.Name, s.Match, s.VM, s.Life, s.Appeared = "", Unmatched, "", 0, time.Time{}
+	s.Claim = ""
 }
 
 // WasBoundTo reports whether the VM that has the id s.VM now is the one to which the service was bound, and not a later one.
@@ -97,6 +117,42 @@ func ServicesOf(view *fsm.View, vm string) iter.Seq2[*fsm.Object, Service] {
 	return kindService.Each(servicesByVM.Objects(view, vm))
 }
 
+// BoundTo iterates over the services of all billing systems that are bound to a VM, including ended ones. The VM may be an earlier life.
+func BoundTo(view *fsm.View, vm *fsm.VM) iter.Seq2[*fsm.Object, Service] {
+	id := cmp.Or(vm.OriginalID, vm.ID)
+	return func(yield func(*fsm.Object, Service) bool) {
+		for o, s := range ServicesOf(view, id) {
+			ofNextLife := vm.OriginalID != "" && !s.Appeared.Before(vm.GoneAt)
+			awaitsSuccessor := vm.State == fsm.VMGone && s.VM == "" && s.Name != "" && s.CameFrom(vm)
+			bound := s.VM == id && s.WasBoundTo(vm) && !ofNextLife
+			if (bound || awaitsSuccessor) && !yield(o, s) {
+				return
+			}
+		}
+	}
+}
+
+// Outlived reports whether a service has lapsed, and another client has installed a VM with its id since.
+func (s *Service) Outlived(vm *fsm.VM) bool {
+	handedOver := vm.Sale != nil && vm.Sale.Seller == s.Client && vm.Owner != s.Client
+	return handedOver && s.VM == vm.ID && s.State != Active && !s.Installed.Equal(vm.AppearedAt)
+}
+
+// IsPaid reports whether an active service is bound to a VM.
+func IsPaid(view *fsm.View, vm *fsm.VM) bool {
+	for _, s := range BoundTo(view, vm) {
+		if s.State == Active {
+			return true
+		}
+	}
+	return false
+}
+
+// CameFrom reports whether the service had a VM before its present one. The VM may be an earlier life.
+func (s *Service) CameFrom(vm *fsm.VM) bool {
+	return s.PreviousVM == cmp.Or(vm.OriginalID, vm.ID) && s.PreviousLife == vm.Life
+}
+
 // RunOf returns the last run of the billing system that has reported a stored service.
 func RunOf(view *fsm.View, service *fsm.Object) Run {
 	run, _ := kindRun.Get(view, service.ID[:max(0, strings.LastIndexByte(service.ID, ':'))])
@@ -105,6 +161,15 @@ func RunOf(view *fsm.View, service *fsm.Object) Run {
 
 // ChangesService reports whether an event is about a stored service.
 func ChangesService(e *fsm.Event) bool { return kindService.ChangedBy(e) }
+
+// MayPassService reports whether an event is about a service that has had more than one VM.
+func MayPassService(e *fsm.Event) bool {
+	if !ChangesService(e) {
+		return false
+	}
+	s, _ := kindService.Decode(e.Object)
+	return s.PreviousVM != ""
+}
 
 // AskPlatformOwners asks a node for which of some VMs its hypervisor names an owner. The node would undo any other owner.
 const AskPlatformOwners fsm.Question[[]string, []string] = "platform_owners"

@@ -36,6 +36,8 @@ type Run struct {
 	// QueriedAt is the time of the last complete report of services, by the billing system's clock. ReceivedAt is by the fleet's.
 	QueriedAt  time.Time `json:"queried_at,omitzero"`
 	ReceivedAt time.Time `json:"received_at,omitzero"`
+	// SharesClients is set by an admin. Billing systems that all have it mean the same customer by the same client number.
+	SharesClients bool `json:"shares_clients,omitempty"`
 	// Write is a random text, because writing the same data again would not change the revision.
 	Write string `json:"write,omitempty"`
 }

@@ -1,18 +1,21 @@
 package api
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // OwnerRefusal returns why a caller with the scope billing may not give a VM to an owner, or nil. It refuses if the old or the new owner
 // is blocked for a reason other than unpaid, because the change would free the VM or cut it off. The same holds if one of them has a
-// policy of its own, unless the VM is new.
-func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string) *wire.Problem {
+// policy of its own, unless the VM is new. sameService is as in fsm.DeclareVM.
+func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) *wire.Problem {
 	c, v := p.caller, p.view
 	if c.Scope != ScopeBilling || owner == vm.Owner {
 		return nil
@@ -22,7 +25,7 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string) *wire.Problem {
 			continue
 		}
 		for b := range v.OpenOn(fsm.Target{Account: account}) {
-			if !Billable(b) {
+			if !Billable(b) && !p.isNewFor(vm, b) {
 				return ProblemAt(wire.CodeForbidden,
 					wire.FieldError{Location: "body.owner", Message: "is or was an account that is blocked for another reason", Value: owner},
 					"account %s is blocked for another reason; %s", account,
@@ -40,7 +43,40 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string) *wire.Problem {
 		return ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
 			vm.ID, TooNarrow(c, "to change the owner", Covering(ScopeOperator)))
 	}
+	if why := endsRestriction(v, vm, sameService); why != "" {
+		field := wire.FieldError{Location: "body.owner", Message: "would end a response to abuse", Value: owner}
+		return ProblemAt(wire.CodeForbidden, field, "VM %s %s; %s", vm.ID, why, TooNarrow(c, "to change the owner", Covering(ScopeOperator)))
+	}
 	return p.mayCutOff(vm, owner)
+}
+
+// newVMTime is how long a VM may wait for its first owner. Some billing systems report only once a day.
+const newVMTime = 48 * time.Hour
+
+// isNewFor reports whether a VM has never had an owner, and is recent or younger than a block. Only such a VM may join a blocked account.
+func (p *MistakeCheck) isNewFor(vm *fsm.VM, b *fsm.Block) bool {
+	if vm.Predecessor != nil {
+		return vm.ConfirmedOwner() == ""
+	}
+	return vm.Owner == "" && vm.LastOwner == "" && (vm.Life > b.Index || p.now.Sub(vm.AppearedAt) < newVMTime)
+}
+
+// endsRestriction says why another owner would end a policy's block on a VM, or returns "".
+func endsRestriction(v *fsm.View, vm *fsm.VM, sameService bool) string {
+	if cmp.Or(vm.Owner, vm.LastOwner) == "" || vm.Predecessor != nil {
+		return ""
+	}
+	if v.Format() < retention.MachineFormat && shared.HasOpenCase(v, vm.ID) {
+		return "has an abuse case, which another owner would end until the upgrade is final"
+	}
+	for policy := range shared.Policies.OfVM(v, vm.ID) {
+		for b := range v.OpenOn(fsm.Target{VM: vm.ID}) {
+			if b.Actor == "policy:"+policy.ID && !sameService {
+				return "is blocked by a policy of its own, which would end"
+			}
+		}
+	}
+	return ""
 }
 
 // holdsBlockedAddress reports whether a sale of the VM would end a block on one of its addresses, see fsm.Block.Holder.

@@ -67,9 +67,7 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 			continue
 		}
 		for b := range v.OpenOn(fsm.Target{Account: vm.Owner}) {
-			if Billable(b) {
-				add(b.Actor, accountsOf(v, former, fsm.Target{VM: id}))
-			}
+			add(b.Actor, accountsOf(v, former, fsm.Target{VM: id}))
 		}
 	}
 	return out
@@ -127,13 +125,10 @@ func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	return nil
 }
 
-// mayCutOff refuses to give a VM to an account that is blocked for ReasonUnpaid, if the caller who blocked the account has reached the
+// mayCutOff refuses to give a VM to an account that is blocked, if the caller who blocked the account has reached the
 // hourly limit. The new owner's block would cut off the VM, too. The changes of one request count together.
 func (p *MistakeCheck) mayCutOff(vm *fsm.VM, account string) *wire.Problem {
 	for b := range p.view.OpenOn(fsm.Target{Account: account}) {
-		if !Billable(b) {
-			continue
-		}
 		blocked := p.blockedBy(b.Actor)
 		if len(blocked) >= p.maxAccounts {
 			return Refuse(wire.CodeTooMany, "account %s is blocked, so this would cut off the VM, and %d accounts were blocked within an hour; "+

@@ -90,8 +90,9 @@ func (c *ownerChange) compareBlocks() {
 	has := func(all []*fsm.Block, b *fsm.Block) bool {
 		return slices.ContainsFunc(all, func(other *fsm.Block) bool { return other.ID == b.ID })
 	}
+	endsCases := c.vm.Sale != c.old.Sale || c.vm.Life != c.old.Life
 	for _, b := range before {
-		liftedByLeader := causes.IsOfQuota(b) || strings.HasPrefix(b.Incident, "report_")
+		liftedByLeader := causes.IsOfQuota(b) || endsCases && strings.HasPrefix(b.Incident, "report_")
 		if liftedByLeader || !has(after, b) {
 			c.add("block", b.ID, fmt.Sprintf("block %s (%s) no longer applies", b.ID, b.Reason))
 		}

@@ -205,18 +205,13 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 	return res, nil
 }
 
-// replaced returns the VMs that are gone and had the same name as the target VM, except those of another owner. A lift also ends their
-// blocks with the same reason. Otherwise somebody could later transfer those blocks to the new VM, and cut off a customer who has paid.
+// replaced returns the VMs that the target VM continues, or may be found to continue. A lift also ends their blocks with the same reason.
+// Otherwise somebody could later transfer those blocks to the new VM, and cut off a customer who has paid.
 func replaced(v *fsm.View, t fsm.Target) (gone []fsm.Target) {
-	vm, known := v.VM(t.VM)
-	if !known || vm.Name == "" || vm.State == fsm.VMGone {
-		return nil
-	}
-	for earlier := range v.VMsNamed(vm.Name) {
-		heir, _ := shared.Replacement(v, earlier.ID)
-		obsolete := earlier.State == fsm.VMGone || heir == vm.ID // a migration may leave its source defined
-		if earlier != vm && obsolete && (earlier.Owner == vm.Owner || earlier.Owner == "" || vm.Owner == "") {
-			gone = append(gone, fsm.Target{VM: earlier.ID})
+	for _, id := range shared.PossiblePredecessors(v, t.VM) {
+		_, followed := shared.Replacement(v, id) // a migration may leave its source defined
+		if earlier, known := v.VM(id); known && (earlier.State == fsm.VMGone || followed) {
+			gone = append(gone, fsm.Target{VM: id})
 		}
 	}
 	return gone

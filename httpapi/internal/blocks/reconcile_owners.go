@@ -18,7 +18,6 @@ const maxOwnerRounds = 4
 
 // setOwners makes the plan's changes of owners. A new owner can move blocks to the archive, so it then returns errOvertaken.
 func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
-	r.askPlatforms()
 	var ops []fsm.Op
 	var refused []string
 	check := r.s.NewMistakeCheck(r.ctx, v)
@@ -31,7 +30,7 @@ func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 		case r.in.DryRun:
 			result.NewOwner = c.Client
 		default:
-			ops = append(ops, c.Op())
+			ops = append(ops, c.Op(v))
 		}
 	}
 	if len(refused) > 0 {
@@ -52,12 +51,15 @@ func (r *reconcileRun) ownerRefusal(v *fsm.View, check *api.MistakeCheck, c *ser
 	if why := cmp.Or(c.Refusal, r.refusals[c.VM.ID]); why != "" {
 		return why
 	}
-	if res, _ := v.Try(fsm.Command{Actor: api.CallerOf(r.ctx).Actor, Time: r.s.Now(), Op: c.Op()}); res.Err != nil {
+	if why := r.transferRefusal(c.VM); why != "" && c.IsTransfer() {
+		return why
+	}
+	if res, _ := v.Try(fsm.Command{Actor: api.CallerOf(r.ctx).Actor, Time: r.s.Now(), Op: c.Op(v)}); res.Err != nil {
 		return res.Err.Error()
 	}
-	p := check.OwnerRefusal(c.VM, c.Client)
+	p := check.OwnerRefusal(c.VM, c.Client, c.SameService)
 	if p == nil && retention.Blocked(v, &fsm.VM{ID: c.VM.ID, Owner: c.Client}) {
-		p = check.Refusal(c.Op(), false, func() api.Fields { return api.Fields{} })
+		p = check.Refusal(c.Op(v), false, func() api.Fields { return api.Fields{} })
 	}
 	if p != nil {
 		r.refusals[c.VM.ID] = p.Detail
@@ -66,35 +68,46 @@ func (r *reconcileRun) ownerRefusal(v *fsm.View, check *api.MistakeCheck, c *ser
 	return ""
 }
 
-// askPlatforms finds out for which transfers the hypervisor names the owner. Its node would take such a transfer back at once.
-func (r *reconcileRun) askPlatforms() {
-	var ids, nodes []string
+// transferRefusal returns why a VM can't be taken from its owner, or "".
+func (r *reconcileRun) transferRefusal(vm *fsm.VM) string {
+	switch platformOwns, answered := r.platformOwns[vm.ID]; {
+	case !answered:
+		return "its node has not said yet whether the platform names the owner"
+	case platformOwns: // the node would take the transfer back at once
+		return "the platform names its owner; change the VM's pool, tag or project"
+	}
+	return ""
+}
+
+// askPlatforms finds out for which of the plan's contested and transferred VMs the hypervisor names the owner. It asks about each VM once
+// in a request, and reports whether it has learned anything.
+func (r *reconcileRun) askPlatforms() bool {
+	vms, before := r.plan.Contested, len(r.platformOwns)
 	for _, c := range r.plan.Owners {
-		if _, asked := r.refusals[c.VM.ID]; asked || c.Refusal != "" || !c.IsTransfer() || c.VM.Node == "" {
-			continue
-		}
-		r.refusals[c.VM.ID] = "its node has not said yet whether the platform names the owner"
-		if len(ids) < servicesPerEntry { // which also fits into a question
-			ids, nodes = append(ids, c.VM.ID), append(nodes, c.VM.Node)
+		if c.Refusal == "" && c.IsTransfer() {
+			vms = append(vms, c.VM)
 		}
 	}
-	if len(ids) == 0 {
-		return
+	var ids, nodes []string
+	for _, vm := range vms {
+		if vm.Node == "" {
+			r.platformOwns[vm.ID] = false
+		} else if !r.asked[vm.ID] && len(ids) < servicesPerEntry { // which also fits into a question
+			ids, nodes = append(ids, vm.ID), append(nodes, vm.Node)
+		}
+		r.asked[vm.ID] = true
 	}
-	// The transfers on silent nodes wait for the next report.
-	reports, _ := r.s.Fleet().Only(nodes).Reports(r.ctx, syncstate.AskPlatformOwners.Ask(ids), 0)
-	for i, id := range ids {
-		report := reports[nodes[i]]
-		if report == nil {
-			continue
-		}
-		owned := syncstate.AskPlatformOwners.Answer(report)
-		if owned == nil { // an older node does not know the question
-			continue
-		}
-		r.refusals[id] = ""
-		if slices.Contains(*owned, id) {
-			r.refusals[id] = "the platform names its owner; change the VM's pool, tag or project"
+	if len(ids) > 0 {
+		// The VMs on silent nodes wait for the next report.
+		reports, _ := r.s.Fleet().Only(nodes).Reports(r.ctx, syncstate.AskPlatformOwners.Ask(ids), 0)
+		for i, id := range ids {
+			if reports[nodes[i]] == nil {
+				continue
+			}
+			if owned := syncstate.AskPlatformOwners.Answer(reports[nodes[i]]); owned != nil { // an older node does not know the question
+				r.platformOwns[id] = slices.Contains(*owned, id)
+			}
 		}
 	}
+	return len(r.platformOwns) > before
 }

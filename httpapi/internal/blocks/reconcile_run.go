@@ -22,8 +22,9 @@ type reconcileRun struct {
 	plan   *services.Plan
 
 	ownerRounds int // how many plans have changed owners
-	// refusals says why billing can't change a VM's owner, for all plans of the request. "" means that its node has no objection.
-	refusals map[string]string
+	// refusals says why billing can't change a VM's owner, for all plans of the request.
+	refusals            map[string]string
+	asked, platformOwns map[string]bool // by VM; see askPlatforms
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
@@ -33,14 +34,18 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	}
 	names := r.s.newSyncNames(v, r.in)
 	changes.order = state.Own(func(fsm.Target) bool { return false })
-	r.plan = services.Reconcile(services.Fleet{
-		View: v, Now: r.s.Now(), State: state, Blocks: changes.order,
+	fleet := services.Fleet{
+		View: v, Now: r.s.Now(), State: state, Blocks: changes.order, PlatformOwns: r.platformOwns,
 		Find: func(name string) []*fsm.VM {
 			return api.Each(names.meanings(name), func(t fsm.Target) *fsm.VM { vm, _ := v.VM(t.VM); return vm })
 		},
 		NotFound:         func(name string) string { return names.unknown(name).Detail },
 		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
-	}, &r.report)
+	}
+	r.plan = services.Reconcile(fleet, &r.report)
+	if r.askPlatforms() && len(r.plan.Contested) > 0 {
+		r.plan = services.Reconcile(fleet, &r.report)
+	}
 	if err := r.setOwners(v, state); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
@@ -118,6 +119,9 @@ func (p *syncPlan) want(t fsm.Target, l syncLine, replaces string) {
 	p.wanted[t], p.newLines[t] = len(p.elements), syncstate.Digest(l.text)
 	op := p.like
 	op.Target = t
+	if shared.IsDeclined(p.view, replaces, t.VM) {
+		replaces = ""
+	}
 	if p.view.HasExemptions() { // the block then starts on time, whenever the next sync comes
 		op.Defer, op.Replaces = true, replaces
 	}

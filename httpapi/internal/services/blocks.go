@@ -54,7 +54,7 @@ func (p *planner) decideBlocks() {
 func (p *planner) findDebtors(paid map[string]bool) map[string]int {
 	positions := map[string]int{}
 	for _, s := range p.services {
-		bound := s.Match == syncstate.Bound || s.Match == syncstate.Shared || s.provisional
+		bound := s.Match == syncstate.Bound || s.Match == syncstate.Shared || s.provisional || s.Claim != ""
 		if !s.current || !bound || s.vm == nil || s.State != syncstate.Suspended {
 			continue
 		}
@@ -77,6 +77,9 @@ func (p *planner) findReferences() references {
 		vms := []string{s.VM, s.stored.VM}
 		if s.vm != nil {
 			vms = append(vms, s.vm.ID)
+		}
+		if p.awaitsDeletedID(s) {
+			vms = append(vms, s.Name)
 		}
 		if s.Match == syncstate.Uncertain && s.stored.State == syncstate.Suspended && s.State == syncstate.Active {
 			for _, vm := range p.find(s.Name) { // the payment lifts a provisional block, also on a VM with another id
@@ -110,17 +113,24 @@ func (p *planner) findReferences() references {
 func (p *planner) paidVMs() map[string]bool {
 	paid := map[string]bool{}
 	for _, s := range p.services {
-		if s.vm != nil && s.State == syncstate.Active && !ownedByOther(s.vm, s.Client) {
+		if s.vm != nil && s.State == syncstate.Active && s.counts() {
 			paid[s.vm.ID] = true
+		} else if p.awaitsDeletedID(s) {
+			paid[s.Name] = true
 		}
 	}
 	return paid
 }
 
+// awaitsDeletedID reports whether a new order's VM is about to get the id of a deleted one. It must not start with that VM's debt.
+func (p *planner) awaitsDeletedID(s *service) bool {
+	return s.AwaitsVM(p.Now) && p.View.IsArchived(s.Name)
+}
+
 // keepsBlock reports whether a bound service keeps its VM's existing block.
 func (p *planner) keepsBlock(s *service) bool {
 	if s.State == syncstate.Ended {
-		return p.report.KeepDebtors && !ownedByOther(s.vm, s.Client)
+		return p.report.KeepDebtors && s.counts()
 	}
 	return s.State == syncstate.Suspended
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -15,29 +16,44 @@ const fewTransfers = 5
 
 // OwnerChange gives a VM to the client of its service.
 type OwnerChange struct {
-	Result  int // index in Plan.Results
-	VM      *fsm.VM
-	Client  string
-	Refusal string // why the change can't be made, or ""
+	Result      int // index in Plan.Results
+	VM          *fsm.VM
+	Client      string
+	SameService bool   // the service has moved to the client, as opposed to a new order
+	Refusal     string // why the change can't be made, or ""
 }
 
 // IsTransfer reports whether the change takes the VM from another client.
 func (c *OwnerChange) IsTransfer() bool { return c.VM.ConfirmedOwner() != "" }
 
 // Op returns the op that makes the change.
-func (c *OwnerChange) Op() fsm.Op {
-	return fsm.DeclareVM{ID: c.VM.ID, Owner: c.Client, OwnerOnly: true, IfRevision: c.VM.Revision}
+func (c *OwnerChange) Op(view *fsm.View) fsm.Op {
+	op := fsm.DeclareVM{ID: c.VM.ID, Owner: c.Client, OwnerOnly: true, IfRevision: c.VM.Revision}
+	if view.Format() >= retention.MachineFormat {
+		op.ByBilling, op.SameService = true, c.SameService
+	}
+	return op
 }
 
 // clientOf returns the client to store for a reported service. A service that has moved keeps its former client while that one owns its
-// VM. So it stays bound and can be suspended, and each report tries the transfer again.
+// machine, also through a reinstallation. So it stays bound and can be suspended, and each report tries the transfer again.
 func (p *planner) clientOf(s *service) string {
-	vm, known := p.View.VM(s.VM)
-	sameVM := known && (vm.Life == s.Life || s.WasBoundTo(vm)) && !s.namesNewVM(p.Now)
-	if sameVM && s.Client != "" && vm.Owner == s.Client {
-		return s.Client
+	reported := cmp.Or(s.line.Client, s.Client)
+	if reported == s.Client || s.Client == "" {
+		return reported
 	}
-	return cmp.Or(s.line.Client, s.Client)
+	vm, known := p.View.VM(cmp.Or(s.VM, s.PreviousVM))
+	if !known || vm.Owner != s.Client || vm.Life != s.Life && !s.WasBoundTo(vm) && !s.CameFrom(vm) {
+		return reported
+	}
+	hasOtherVM := p.namesNewVM(s)
+	if vm.State == fsm.VMGone {
+		hasOtherVM = slices.ContainsFunc(p.find(s.line.VM), func(named *fsm.VM) bool { return ownedBy(named, reported) })
+	}
+	if hasOtherVM {
+		return reported
+	}
+	return s.Client
 }
 
 // decideOwners finds the bound VMs that lack an owner, and the VMs that have passed to another client.
@@ -50,11 +66,12 @@ func (p *planner) decideOwners() {
 		}
 		live++
 		switch {
-		case !s.current || s.Match != syncstate.Bound || s.vm == nil || s.problem != "" || s.line.Client == "":
+		case !s.current || s.vm == nil || s.line.Client == "" || !p.speaksForVM(s):
 		case ownedBy(s.vm, s.Client) && s.line.Client != s.Client:
-			transfers = append(transfers, OwnerChange{Result: s.result, VM: s.vm, Client: s.line.Client})
+			transfers = append(transfers, OwnerChange{Result: s.result, VM: s.vm, Client: s.line.Client, SameService: true})
 		case p.report.SetOwners && s.vm.ConfirmedOwner() == "" && p.provesOwner(s):
-			p.plan.Owners = append(p.plan.Owners, OwnerChange{Result: s.result, VM: s.vm, Client: s.Client})
+			moved := s.vm.LastOwner != "" && s.vm.LastOwner == s.stored.Client
+			p.plan.Owners = append(p.plan.Owners, OwnerChange{Result: s.result, VM: s.vm, Client: s.Client, SameService: moved})
 		}
 	}
 	if !p.report.Complete { // a transfer needs an answer of the VM's node, for which no payment should wait
@@ -72,46 +89,31 @@ func (p *planner) decideOwners() {
 	}
 }
 
-// takeovers returns the transfers of VMs that their owner's service has left, and that another client's service names.
-func (p *planner) takeovers() (changes []OwnerChange) {
-	claims := map[string]int{}
-	for _, s := range p.services {
-		if s.wanted == nil || s.wanted.State == fsm.VMGone || s.State == syncstate.Ended {
-			continue
-		}
-		claims[s.wanted.ID]++
-		// A fresh order may mean the next VM with this id, which the hypervisor has not listed yet.
-		if p.Now.Sub(s.LostAt) < retention.ClaimTime || p.rival(s, s.wanted) != nil || !p.ownerHasLeft(s.wanted) {
-			continue
-		}
-		c := OwnerChange{Result: s.result, VM: s.wanted, Client: s.Client}
-		if !syncstate.Identifies(p.View, s.line.VM, s.wanted) {
-			c.Refusal = "the service has neither its id nor its public address; change the owner with palisade vm set"
-		}
-		changes = append(changes, c)
+// speaksForVM reports whether a service's client is to own its VM. Of services that share a VM, only a sole active one decides that.
+func (p *planner) speaksForVM(s *service) bool {
+	if s.Match != syncstate.Shared {
+		return s.Match == syncstate.Bound && s.problem == ""
 	}
-	for i := range changes {
-		if claims[changes[i].VM.ID] > 1 {
-			changes[i].Refusal = "several services name it; end or correct the wrong ones"
-		}
+	// A forgotten order has a lower number than the service that it shares a VM with.
+	outranks := func(other *service) bool {
+		return other != s && other.State != syncstate.Ended && (other.State == syncstate.Active || !s.hasHigherID(other))
 	}
-	return changes
+	return s.State == syncstate.Active && s.line.Error == "" && !slices.ContainsFunc(p.byVM[s.vm.ID], outranks)
 }
 
-// ownerHasLeft reports whether a VM's owner had services for it, and all have ended or are bound to other VMs now.
-func (p *planner) ownerHasLeft(vm *fsm.VM) (left bool) {
-	for _, s := range syncstate.ServicesOf(p.View, vm.ID) {
-		switch {
-		case s.Client != vm.Owner:
-		case s.VM != "" && s.VM != vm.ID:
-			left = left || s.PreviousVM == vm.ID && s.PreviousLife == vm.Life
-		case s.State != syncstate.Ended:
-			return false
-		case s.VM == vm.ID && s.WasBoundTo(vm):
-			left = true
+// refuseForeignAccounts keeps VMs out of an account that a client of another billing system has.
+func (p *planner) refuseForeignAccounts() {
+	refusals := map[string]string{} // by client
+	for i := range p.plan.Owners {
+		c := &p.plan.Owners[i]
+		if _, checked := refusals[c.Client]; !checked {
+			refusals[c.Client] = ""
+			if other, merged := p.State.AccountConflict(p.View, c.Client); other != "" && !merged {
+				refusals[c.Client] = "a client of " + other + " has that account; give each billing system its own account_prefix"
+			}
 		}
+		c.Refusal = cmp.Or(c.Refusal, refusals[c.Client])
 	}
-	return left
 }
 
 // provesOwner reports whether a service's binding is enough to give its VM an owner.

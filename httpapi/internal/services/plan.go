@@ -29,19 +29,22 @@ type Fleet struct {
 	NotFound func(name string) string
 	// IsPrivateAddress reports whether a name is an address that VMs of different customers may have.
 	IsPrivateAddress func(name string) bool
+	// PlatformOwns says, by id, whether the hypervisor names a VM's owner. It has only the VMs whose nodes have answered.
+	PlatformOwns map[string]bool
 }
 
 // Plan has the changes that make the fleet agree with a report.
 type Plan struct {
-	Owners   []OwnerChange // if any of these is made, the rest of the plan is out of date
-	Store    []fsm.Op      // changes of the stored services
-	Deferred []fsm.Op      // the same, but to be made after the blocks
-	Debtors  []Debtor
-	Lift     []*fsm.Block
-	Results  []ServiceResult // in the order of the report
-	Missing  []string
-	Warnings []string
-	Outdated bool // a newer complete report has arrived before this one
+	Owners    []OwnerChange // if any of these is made, the rest of the plan is out of date
+	Contested []*fsm.VM     // VMs whose entry in Fleet.PlatformOwns matters
+	Store     []fsm.Op      // changes of the stored services
+	Deferred  []fsm.Op      // the same, but to be made after the blocks
+	Debtors   []Debtor
+	Lift      []*fsm.Block
+	Results   []ServiceResult // in the order of the report
+	Missing   []string
+	Warnings  []string
+	Outdated  bool // a newer complete report has arrived before this one
 }
 
 // Debtor is a VM that must be blocked.
@@ -88,7 +91,9 @@ func Reconcile(fleet Fleet, report *Report) *Plan {
 	}
 	p.merge()
 	p.bind()
+	p.decideClaims()
 	p.decideOwners()
+	p.refuseForeignAccounts()
 	p.decideBlocks()
 	p.findMissing()
 	p.finish()
@@ -144,7 +149,10 @@ func (p *planner) merge() {
 			s.problem = fmt.Sprintf("the fleet already stores %d services, which is the limit", syncstate.MaxServices)
 		case !p.hasNewerState(s):
 			s.current, s.State, s.Missing, s.problem = true, line.State, false, line.Error
-			s.Client = p.clientOf(s)
+			s.Client, s.MovedTo = p.clientOf(s), ""
+			if s.Client != line.Client {
+				s.MovedTo = line.Client
+			}
 			if line.State == unmanaged {
 				s.State = syncstate.Ended
 				s.Unbind()

@@ -10,6 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // Some fields of a VM or an account need another scope than the route that writes them. The functions in this file refuse only changes of
@@ -53,7 +55,10 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 		if p := mayOwn(c, vm, op); p != nil || op.KeepOwner {
 			return p
 		}
-		return s.NewMistakeCheck(ctx, v).OwnerRefusal(vm, op.Owner)
+		if v.Format() >= retention.MachineFormat {
+			op.ByBilling, op.SameService = true, keepsService(v, vm, op.Owner)
+		}
+		return s.NewMistakeCheck(ctx, v).OwnerRefusal(vm, op.Owner, op.SameService)
 	}
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
@@ -65,6 +70,20 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 		return mayGuard(c, vm.Declared, op.Addresses)
 	}
 	return nil
+}
+
+// keepsService reports whether a VM goes to another owner with its service: it has a live one, and that owner has no order of their own.
+func keepsService(v *fsm.View, vm *fsm.VM, owner string) (keeps bool) {
+	for _, s := range syncstate.ServicesOf(v, vm.ID) {
+		switch {
+		case s.State == syncstate.Ended:
+		case s.Client == owner:
+			return false
+		case s.VM == vm.ID && s.WasBoundTo(vm) && vm.State != fsm.VMGone: // the owner may be meant for the next VM with this id
+			keeps = true
+		}
+	}
+	return keeps
 }
 
 // mayOwn lets billing change the owner of a VM and nothing else.

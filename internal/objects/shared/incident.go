@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
 )
 
@@ -15,6 +16,16 @@ var Incidents = objects.Declare(objects.Spec[incident.Incident]{
 	Access: objects.Access{Private: true},
 	Owner:  func(_ string, i *incident.Incident) objects.Owner { return objects.Owner{VM: i.VM, Account: i.Owner} },
 })
+
+// HasOpenCase reports whether a VM has a confirmed abuse case that is still open.
+func HasOpenCase(view *fsm.View, vm string) bool {
+	for _, i := range Incidents.Each(Incidents.OfVM(view, vm)) {
+		if i.Case != nil && i.Ended == nil && i.Founded() {
+			return true
+		}
+	}
+	return false
+}
 
 // IncidentKinds returns the ids of all kinds of incidents.
 func IncidentKinds() (ids []string) {

@@ -39,7 +39,7 @@ func clientsMayCome(l *state.StoredLink, vm *fsm.VM, view *fsm.View, now time.Ti
 }
 
 // Link returns the changes that a link needs.
-func Link(l *state.StoredLink, all []state.StoredLink, runs LastRuns, view *fsm.View, now time.Time) []fsm.Op {
+func Link(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
 	remove := []fsm.Op{l.Delete()}
 	vm, known := view.VM(l.VM)
 	left := *l
@@ -53,7 +53,7 @@ func Link(l *state.StoredLink, all []state.StoredLink, runs LastRuns, view *fsm.
 	replaced := slices.ContainsFunc(all, func(o state.StoredLink) bool {
 		return o.Number != l.Number && o.VM == l.VM && state.ShareMACs(l, &o) && o.Since.After(l.Since)
 	})
-	if inherited, found := inherit(view, &left.Link, runs); found && !replaced {
+	if inherited, found := inherit(view, &left.Link); found && !replaced {
 		return append(remove, keepOp(view, &inherited))
 	}
 	switch {
@@ -83,14 +83,14 @@ func keepOp(view *fsm.View, l *state.Link) fsm.Op {
 }
 
 // Note returns the changes that the note about a VM needs.
-func Note(id string, all []state.StoredLink, runs LastRuns, view *fsm.View, now time.Time) []fsm.Op {
+func Note(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fsm.Op {
 	o, found := state.NoteKind.Object(view, id)
 	if !found {
 		return nil
 	}
 	note, _ := state.NoteKind.Decode(o)
 	for _, kept := range note.Kept {
-		inherited, found := inherit(view, &kept, runs)
+		inherited, found := inherit(view, &kept)
 		if !found {
 			continue
 		}

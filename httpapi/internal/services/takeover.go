@@ -1,0 +1,158 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+// A client takes over a running VM with a new order. For a while, the VM then has services of two clients.
+
+// counts reports whether the service's state decides about the block of its VM.
+func (s *service) counts() bool {
+	return s.Claim != "" && !s.vm.SoldAt.After(s.LostAt) || !ownedByOther(s.vm, s.Client)
+}
+
+// decideClaims lets services count for a VM that another client of this billing system owns.
+func (p *planner) decideClaims() {
+	for _, s := range p.services {
+		switch {
+		case s.State == syncstate.Ended:
+		case s.current:
+			s.Claim = p.claimOf(s)
+			if s.Claim == "" || s.vm != nil || s.wanted == nil {
+				continue
+			}
+			if p.isFresh(s) {
+				p.keepVM(s, s.wanted)
+			} else {
+				p.attach(s, s.wanted)
+				s.Match = syncstate.Unmatched
+			}
+		case s.Claim != "" && s.VM == "":
+			if named := p.find(s.Name); len(named) == 1 && s.namedInLifeOf(named[0]) {
+				p.keepVM(s, named[0])
+			}
+		}
+	}
+}
+
+// isFresh reports whether an order may still mean the next VM with its id, which the hypervisor has not listed yet.
+func (p *planner) isFresh(s *service) bool { return p.Now.Sub(s.LostAt) < retention.ClaimTime }
+
+// namedInLifeOf reports whether an unbound service came to name a VM while that existed, or was being created.
+func (s *service) namedInLifeOf(vm *fsm.VM) bool {
+	return cmp.Or(vm.AppearedAt, vm.IDReusedAt).Sub(s.LostAt) < retention.MaxInstallTime
+}
+
+// claimOf returns why a current service counts for another client's VM, or "" if it does not.
+func (p *planner) claimOf(s *service) syncstate.Claim {
+	vm, earlier := s.wanted, s.stored.Claim
+	if s.Name != s.stored.Name {
+		earlier = ""
+	}
+	if s.vm == nil && vm == nil && s.VM != "" { // its VM may be in the middle of a reinstallation
+		return earlier
+	}
+	if vm == nil || !p.report.SetOwners || vm.SoldAt.After(s.LostAt) || s.vm != nil && s.vm != vm {
+		return ""
+	}
+	change := cmp.Or(vm.ServiceMove, vm.Sale)
+	switch {
+	case s.Outlived(vm):
+		return ""
+	case s.vm != nil && change != nil && change.ByBilling && change.Seller == s.Client:
+		return syncstate.FormerOwner
+	case s.vm != nil:
+		return earlier
+	case vm.State == fsm.VMGone, !syncstate.Identifies(p.View, s.Name, vm), !s.namedInLifeOf(vm), earlier == "" && !p.isNewerOrder(s, vm):
+		return ""
+	}
+	p.plan.Contested = append(p.plan.Contested, vm)
+	switch platformOwns, answered := p.PlatformOwns[vm.ID]; {
+	case !answered:
+		return earlier
+	case platformOwns:
+		return ""
+	}
+	return syncstate.Takeover
+}
+
+// isNewerOrder reports whether a VM's owner has a service for it that is older than s. If the fleet has not seen s come, the ids tell:
+// a forgotten order for an earlier VM with this id has a lower number.
+func (p *planner) isNewerOrder(s *service, vm *fsm.VM) bool {
+	justNamed := s.Name != s.stored.Name && !p.State.QueriedAt.IsZero()
+	return slices.ContainsFunc(p.byVM[vm.ID], func(old *service) bool {
+		ofOwner := old.Client == vm.Owner || vm.ServiceMove != nil && vm.ServiceMove.Seller == old.Client
+		return ofOwner && (justNamed || s.hasHigherID(old))
+	})
+}
+
+// hasHigherID is false unless both ids are numbers.
+func (s *service) hasHigherID(other *service) bool {
+	own, _ := strconv.Atoi(s.ID)
+	theirs, err := strconv.Atoi(other.ID)
+	return err == nil && own > theirs
+}
+
+// takeovers returns the transfers of VMs that another client's service names, and for which their owner no longer pays.
+func (p *planner) takeovers() (changes []OwnerChange) {
+	claims, paidByOwner := map[string]int{}, map[*fsm.VM]bool{}
+	for _, s := range p.services {
+		if s.vm != nil && s.State == syncstate.Active && !ownedByOther(s.vm, s.Client) {
+			paidByOwner[s.vm] = true
+		}
+	}
+	for _, s := range p.services {
+		if !s.mayTakeOver() {
+			continue
+		}
+		claims[s.wanted.ID]++
+		paysInstead := s.Claim == syncstate.Takeover && s.State == syncstate.Active && !paidByOwner[s.wanted]
+		if p.isFresh(s) || !paysInstead && (p.rival(s, s.wanted) != nil || !p.ownerHasLeft(s.wanted)) {
+			continue
+		}
+		c := OwnerChange{Result: s.result, VM: s.wanted, Client: s.Client}
+		if !syncstate.Identifies(p.View, s.line.VM, s.wanted) {
+			c.Refusal = "the service has neither its id nor its public address; change the owner with palisade vm set"
+		}
+		changes = append(changes, c)
+	}
+	for i := range changes {
+		if claims[changes[i].VM.ID] > 1 {
+			changes[i].Refusal = "several services name it; end or correct the wrong ones"
+		}
+	}
+	return changes
+}
+
+// mayTakeOver reports whether a service can get the VM that it names from another owner. It never undoes a sale by staff.
+func (s *service) mayTakeOver() bool {
+	switch {
+	case s.wanted == nil || s.wanted.State == fsm.VMGone || s.State == syncstate.Ended:
+		return false
+	case s.Claim == syncstate.FormerOwner:
+		return s.State == syncstate.Active
+	}
+	return s.Claim == syncstate.Takeover || s.vm != s.wanted && s.namedInLifeOf(s.wanted) && !s.wanted.SoldAt.After(s.LostAt)
+}
+
+// ownerHasLeft reports whether a VM's owner had services for it, and all have ended or are bound to other VMs now.
+func (p *planner) ownerHasLeft(vm *fsm.VM) (left bool) {
+	for _, s := range syncstate.ServicesOf(p.View, vm.ID) {
+		switch {
+		case s.Client != vm.Owner:
+		case s.VM != "" && s.VM != vm.ID:
+			left = left || s.PreviousVM == vm.ID && s.PreviousLife == vm.Life
+		case s.State != syncstate.Ended:
+			return false
+		case s.VM == vm.ID && s.WasBoundTo(vm):
+			left = true
+		}
+	}
+	return left
+}
