@@ -43,15 +43,15 @@ func parts(n feature.Node) feature.Parts {
 		reached.Store(problem(view, &past, time.Now()))
 		return checkEvery, nil
 	}
-	unbilledLoop, unbilled := unbilledVMs(&n)
+	servicesLoop, serviceProblems := checkServices(&n)
 	return feature.Parts{
 		Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
 			leads.Store(true)
 			defer leads.Store(false)
 			defer reached.Store("")
 			return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
-		}}, unbilledLoop},
-		Problems: []feature.Problem{{
+		}}, servicesLoop},
+		Problems: append([]feature.Problem{{
 			Code: "billing_limit", Severity: fsm.Warning,
 			Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
 				"If not, its token is stolen: delete it, and lift what it has blocked.",
@@ -75,8 +75,8 @@ func parts(n feature.Node) feature.Parts {
 				}
 				return stoppedSyncs(n.View(), now)
 			},
-		}, unbilled},
-		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes()),
+		}}, serviceProblems...),
+		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes(), accountRoutes()),
 		VMDetail: httpapi.Detail(detail),
 	}
 }
@@ -115,15 +115,11 @@ func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 func refusedSyncs(v *fsm.View) string {
 	var out []string
 	for run := range syncstate.Runs(v) {
-		if run.Refusal != "" && !isDeletedToken(v, run.Actor) {
+		if run.Refusal != "" && !run.TokenDeleted(v) {
 			out = append(out, fmt.Sprintf("the last sync of %s for %s: %s", run.Actor, run.Reason, run.Refusal))
 		}
 	}
 	return strings.Join(out, "; ")
-}
-
-func isDeletedToken(v *fsm.View, actor string) bool {
-	return strings.HasPrefix(actor, "token:") && scopeOf(v, actor) == ""
 }
 
 // scopeOf returns the scope of a token or user, "" if there is none.

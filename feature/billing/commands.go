@@ -14,10 +14,11 @@ import (
 
 type billingCommands struct {
 	Billing struct {
-		Syncs    syncsCmd    `cmd:"" list:"last_run" help:"List the syncs, with their last run and problems."`
-		Services servicesCmd `cmd:"" several:"" list:"" help:"List the services of billing systems, with their VMs."`
-		Rebind   rebindCmd   `cmd:"" several:"" help:"Confirm that the VM which a service names now is its VM."`
-		Forget   forgetCmd   `cmd:"" several:"" help:"Forget a sync that is no longer used. Its blocks stay."`
+		Syncs        syncsCmd        `cmd:"" list:"last_run" help:"List the syncs, with their last run and problems."`
+		Services     servicesCmd     `cmd:"" several:"" list:"" help:"List the services of billing systems, with their VMs."`
+		Rebind       rebindCmd       `cmd:"" several:"" help:"Confirm that the VM which a service names now is its VM."`
+		Forget       forgetCmd       `cmd:"" several:"" help:"Forget a sync that is no longer used. Its blocks stay."`
+		ShareClients shareClientsCmd `cmd:"" several:"" help:"Let billing systems share accounts, because equal client numbers mean the same customer."`
 	} `cmd:"" help:"Show what billing systems have reported."`
 }
 
@@ -98,5 +99,22 @@ func (c *forgetCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	t.Note("the sync of %s is no longer expected to run; its blocks stay\n", c.Actor)
+	return nil
+}
+
+type shareClientsCmd struct {
+	Actor string `arg:"" help:"The billing system's token or user, such as token:whmcs."`
+	Off   bool   `help:"Keep its clients apart again. Accounts that are shared already stay so."`
+}
+
+func (c *shareClientsCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if err := t.Send(ctx, http.MethodPut, sharedClientsPath, sharedClients{Actor: c.Actor, Shared: !c.Off}, nil); err != nil {
+		return err
+	}
+	if c.Off {
+		t.Note("%s no longer gives VMs to the accounts of other billing systems\n", c.Actor)
+	} else {
+		t.Note("%s shares its accounts with the other billing systems that have this setting\n", c.Actor)
+	}
 	return nil
 }

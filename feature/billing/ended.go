@@ -1,46 +1,24 @@
 package billing
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
 )
 
 // deletionTime is how long a panel may take to stop or delete the VM of a service that has ended.
 const deletionTime = 24 * time.Hour
 
-// unbilledVMs returns a loop for the leader, and the problem that it raises while a VM outlives its service. The fleet does not block such
-// a VM, because it can't tell a missed suspension from a customer who now pays in another way.
-func unbilledVMs(n *feature.Node) (feature.Loop, feature.Problem) {
-	var found atomic.Value // the text of the problem
-	run := func(ctx context.Context) error {
-		defer found.Store("")
-		return reconcile.Loop{Node: n, Every: time.Minute, While: syncstate.HasServices, Reconcile: func(context.Context) (time.Duration, error) {
-			found.Store(text.FirstFew(findUnbilled(n.View(), n.Now()), 3, "; "))
-			return reconcile.Idle, nil
-		}}.Run(ctx)
-	}
-	return feature.Loop{Name: "unbilled", Run: run}, feature.Problem{
-		Code: "vm_unbilled", Severity: fsm.Warning,
-		Advice: "Stop, delete or block the VM. If it should stay online, detach it from the ended service with palisade billing rebind SERVICE.",
-		Look:   func(time.Time) string { problem, _ := found.Load().(string); return problem },
-	}
-}
-
-// findUnbilled describes the running, unblocked VMs whose services have all ended.
+// findUnbilled describes the running, unblocked VMs whose services have all ended. The fleet does not block such a VM, because it
+// can't tell a missed suspension from a customer who now pays in another way.
 func findUnbilled(view *fsm.View, now time.Time) (found []string) {
 	var ended []syncstate.Service
 	billed := map[string]bool{}
 	for _, state := range billingSystems(view) {
-		if isDeletedToken(view, state.Actor) {
+		if state.TokenDeleted(view) {
 			continue
 		}
 		for o, s := range state.Services() {

@@ -139,7 +139,8 @@ func TestAVMPassesToTheNextServiceOnceItsOwnerHasLeft(t *testing.T) {
 	}{
 		"ended":      {[]string{"1/a/ended"}, false, "client-2 - -", ""},
 		"typo":       {[]string{"1/b/active"}, false, "client-2 client-1 -", ""},
-		"live":       {[]string{"1/a/suspended"}, false, "client-1 - -", ""},
+		"paid":       {[]string{"1/a/active"}, false, "client-1 - -", ""},
+		"lapsed":     {[]string{"1/a/suspended"}, false, "client-2 - -", `belongs to account "client-2"`},
 		"unmanaged":  {[]string{"1/a/unmanaged"}, false, "client-1 - -", ""},
 		"abuser":     {[]string{"1/a/ended"}, true, "client-1 - -", "blocked for another reason"},
 		"two claims": {[]string{"1/a/ended", "3/a/active"}, false, "client-1 - -", "several services"},
@@ -161,4 +162,25 @@ func TestAVMPassesToTheNextServiceOnceItsOwnerHasLeft(t *testing.T) {
 			b.wantOwners(c.owners, c.problem)
 		})
 	}
+}
+
+func TestAForgottenOrderDoesNotPayForAnotherClientsVM(t *testing.T) {
+	b := newShop(t)
+	b.setOwners = true
+	b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "client-2"})
+	for range 3 {
+		b.cron("1/a/active", "2/a/suspended")
+		b.expect("a", "")
+		b.later(time.Hour)
+	}
+	b.wantOwners("client-2 - -", "")
+}
+
+func TestOnlyANewVMJoinsABlockedAccount(t *testing.T) {
+	b := newShop(t)
+	b.later(3 * 24 * time.Hour)
+	b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonAbuse})
+	b.create("d")
+	b.cronWithOwners("ann", "bob", "cy", "ann")
+	b.wantOwners("- bob cy ann", "blocked for another reason")
 }

@@ -22,7 +22,7 @@ import (
 func newShop(t testing.TB) *bed {
 	t.Helper()
 	b := &bed{t: t, f: apitest.NewUpgraded(t, fsm.Format), now: time.Now()}
-	s, err := httpapi.New(httpapi.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes()),
+	s, err := httpapi.New(httpapi.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes()),
 		Now: func() time.Time { return b.now }})
 	if err != nil {
 		t.Fatal(err)

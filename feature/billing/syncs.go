@@ -18,11 +18,12 @@ import (
 const syncsPath = "/v1/billing/syncs"
 
 type billingSync struct {
-	Actor   string    `json:"actor" doc:"The token or user that runs the sync"`
-	Reason  string    `json:"reason" doc:"Reason of its blocks"`
-	LastRun time.Time `json:"last_run,omitzero" doc:"When it last ran. For a list of debtors, this can be up to 15 minutes early"`
-	Due     time.Time `json:"due,omitzero" doc:"When it counts as stopped unless it runs again; missing if it is not regular"`
-	Problem string    `json:"problem,omitempty" doc:"What its last run has refused"`
+	Actor         string    `json:"actor" doc:"The token or user that runs the sync"`
+	Reason        string    `json:"reason" doc:"Reason of its blocks"`
+	LastRun       time.Time `json:"last_run,omitzero" doc:"When it last ran. For a list of debtors, this can be up to 15 minutes early"`
+	Due           time.Time `json:"due,omitzero" doc:"When it counts as stopped unless it runs again; missing if it is not regular"`
+	Problem       string    `json:"problem,omitempty" doc:"What its last run has refused"`
+	SharesClients bool      `json:"shares_clients,omitempty" doc:"It shares accounts with the other billing systems that have this setting"`
 }
 
 type billingSyncs struct {
@@ -53,7 +54,9 @@ func syncsOf(v *fsm.View) []billingSync {
 	all := []billingSync{}
 	for run := range syncstate.Runs(v) {
 		last := slices.MaxFunc([]time.Time{run.Schedule.Last(), run.ReceivedAt}, time.Time.Compare)
-		all = append(all, billingSync{Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: run.Refusal})
+		all = append(all, billingSync{
+			Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: run.Refusal, SharesClients: run.SharesClients,
+		})
 	}
 	return all
 }

@@ -1,0 +1,72 @@
+package billing
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// findAccountConflicts names the accounts that clients of two billing systems have or would have.
+func findAccountConflicts(view *fsm.View) string {
+	systems := billingSystems(view)
+	if len(systems) < 2 {
+		return ""
+	}
+	var found text.Findings
+	reported := map[string]bool{"": true}
+	for _, system := range systems {
+		if system.TokenDeleted(view) {
+			continue
+		}
+		checked := map[string]bool{}
+		for _, s := range system.Services() {
+			if s.State == syncstate.Ended || checked[s.Client] || reported[s.Client] {
+				continue
+			}
+			other, merged := system.AccountConflict(view, s.Client)
+			checked[s.Client], reported[s.Client] = true, other != ""
+			switch {
+			case other == "":
+			case merged:
+				found.Add(s.Client, "%s and %s both have a client %q, and these share one account", other, system.Actor, s.Client)
+			default:
+				found.Add(s.Client, "%s and %s both have a client %q, so the VMs of the second get no owner", other, system.Actor, s.Client)
+			}
+		}
+	}
+	return found.String()
+}
+
+const sharedClientsPath = "/v1/billing/shared-clients"
+
+type sharedClients struct {
+	Actor  string `json:"actor" maxLength:"255" doc:"The billing system's token or user" example:"token:billing"`
+	Shared bool   `json:"shared" doc:"true: its client numbers mean the same customers as those of the other systems with this setting"`
+}
+
+type sharedClientsInput struct {
+	httpapi.WriteInput
+	Body sharedClients
+}
+
+func accountRoutes() []httpapi.Route {
+	return []httpapi.Route{httpapi.Handle(httpapi.Operation{
+		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+		Summary: "Set whether a billing system shares its client numbers with others", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
+	}, shareClients)}
+}
+
+func shareClients(ctx context.Context, f httpapi.Fleet, in *sharedClientsInput) (*struct{}, error) {
+	state := syncstate.Read(f.View(), in.Body.Actor, fsm.ReasonUnpaid)
+	if state.Revision == 0 {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "%q has reported no services; palisade billing syncs lists the billing systems", in.Body.Actor)
+	}
+	state.SharesClients = in.Body.Shared
+	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), httpapi.Fields{})
+	return &struct{}{}, err
+}
