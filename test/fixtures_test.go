@@ -399,6 +399,21 @@ func (f fixtureFleet) View() *fsm.View                           { return f.stor
 func (f fixtureFleet) Watch(from uint64) *fsm.Watcher            { return f.store.Watch(from) }
 func (f fixtureFleet) ReadIndex(context.Context) (uint64, error) { return f.View().Index(), nil }
 
+func (f fixtureFleet) Propose(_ context.Context, c fsm.Command) (res fsm.Result, err error) {
+	f.Set(func() { // the store takes one writer at a time
+		c.Time, c.Format = time.Now(), f.View().Writes()
+		var entry []byte
+		var results []fsm.Result
+		if entry, err = fsmtest.Marshal(c); err == nil {
+			results, err = f.store.ApplyBatch([]fsm.Entry{{Index: f.View().Index() + 1, Data: entry}})
+		}
+		if err == nil {
+			res = results[0]
+		}
+	})
+	return res, err
+}
+
 const fixtureToken = "fixture-secret-0123456789"
 
 type fixtureAPI struct{ handler http.Handler }

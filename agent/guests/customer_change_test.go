@@ -2,12 +2,14 @@ package guests
 
 import (
 	"fmt"
+	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/retention"
 )
@@ -206,6 +208,100 @@ func TestAPublicAddressFreesAReusedIDButANameDoesNot(t *testing.T) {
 			s.order("bob", name)
 			if cutOff := s.cutOff(reusedID); cutOff != (by == "name") {
 				s.t.Errorf("by %s: cut off %t", by, cutOff)
+			}
+		})
+	}
+}
+
+func TestAnOrderDoesNotCountAgainstThePlatformsOwner(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.start(machine(reusedID, "ann", 1))
+		s.set(s.order("ann", reusedID), "suspended")
+		s.order("bob", reusedID)
+		s.wait(time.Hour)
+		s.cron()
+		s.want("ann", true)
+	})
+}
+
+func TestStaffConfirmThatAMovedServiceHasTheSameCustomer(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.start(machine(reusedID, "", 1))
+		s.order("ann", reusedID).Client = "bob"
+		s.Apply(abuseBlock)
+		s.cron()
+		if !strings.Contains(s.problems(), "from ann to bob with its service, and has kept block b1") {
+			s.t.Errorf("the problems are %q", s.problems())
+		}
+		s.Apply(fsm.DeclareVM{ID: reusedID, Owner: "bob", SameCustomer: true})
+		s.wait(time.Minute)
+		s.want("bob", true)
+	})
+}
+
+func TestAServicePassesNothingToADeclinedOrOlderVM(t *testing.T) {
+	for _, how := range []string{"new", "declined", "older"} {
+		withShop(t, func(s *shop) {
+			old, next := machine(reusedID, "", 1), machine("pve-200", "", 2)
+			next.Name = old.Name
+			s.start(old)
+			o := s.order("ann", reusedID)
+			s.Apply(abuseBlock)
+			s.call(apitest.Tokens()["staff"], http.MethodPost, "/v1/exemptions",
+				fmt.Appendf(nil, `{"subject":{"vm":%q},"reason":"unpaid","duration":"1d"}`, reusedID))
+			if how == "older" {
+				s.start(next)
+				s.wait(2 * time.Hour)
+			}
+			s.destroy(reusedID)
+			s.start(next)
+			o.VM = next.ID
+			if how == "declined" {
+				s.call(apitest.Tokens()["staff"], http.MethodPost, "/v1/successors/pve-200/decline", nil)
+				s.set(o, "suspended")
+			}
+			s.set(o, "active")
+			blocked, exempt := s.cutOff(next.ID), len(s.View().ExemptionsOf(s.vm(next.ID))) > 0
+			if blocked != (how == "new") || exempt != (how == "new") {
+				s.t.Errorf("%s: blocked %t, exempt %t", how, blocked, exempt)
+			}
+		})
+	}
+}
+
+func TestAnOwnerFromBillingMayPrecedeTheNextVM(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.start(machine(reusedID, "", 1))
+		s.order("ann", reusedID)
+		s.Apply(abuseBlock)
+		s.destroy(reusedID)
+		s.call(shopToken, http.MethodPut, "/v1/vms/"+reusedID, []byte(`{"owner":"bob"}`))
+		s.start(machine(reusedID, "", 2))
+		s.order("bob", reusedID)
+		s.want("bob", false)
+	})
+}
+
+func TestAServiceWithoutProofOnlyRaisesAQuestion(t *testing.T) {
+	for _, by := range []string{"name", "id"} { // any customer can choose the name; the service with the id is made up
+		withShop(t, func(s *shop) {
+			old, next := machine(reusedID, "", 1), machine("pve-200", "", 2)
+			s.by, s.setOwners = by, false
+			s.start(old)
+			s.Apply(abuseBlock)
+			if by == "name" {
+				next.Name = old.Name
+				s.order("ann", old.Name)
+			}
+			s.destroy(reusedID)
+			s.start(next)
+			if by == "id" {
+				s.set(&order{ID: "9", VM: reusedID}, "suspended")
+				s.set(&order{ID: "9", VM: next.ID}, "active")
+			}
+			s.cron()
+			if s.cutOff(next.ID) || !strings.Contains(s.problems(), next.ID) {
+				s.t.Errorf("by %s: cut off %t, problems %q", by, s.cutOff(next.ID), s.problems())
 			}
 		})
 	}

@@ -240,7 +240,8 @@ func (y *year) change(s *service, event string) {
 		y.pay(s)
 		s.vm.Owner, s.allowed = fmt.Sprint("acct-", y.next()), false
 		y.boot(s)
-		if y.owners == fromBilling {
+		if y.owners == fromBilling { // a service that only moves would keep its allowances
+			y.Apply(fsm.DeclareVM{ID: id, Owner: s.vm.Owner, OwnerOnly: true})
 			s.order.Client = s.vm.Owner
 			y.cron()
 		}

@@ -1,0 +1,204 @@
+package guests
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// world is a kind of hoster.
+type world struct {
+	name      string
+	numbered  bool // ids are reused, deletions are seen, and billing has the id. Otherwise ids are UUIDs, and billing has the address
+	setOwners bool
+	pools     bool // the platform names the owners
+	cronEvery time.Duration
+}
+
+const oneDay = 24 * time.Hour
+
+var worlds = []world{
+	{name: "proxmox", numbered: true, setOwners: true, cronEvery: 5 * time.Minute},
+	{name: "libvirt", setOwners: true, cronEvery: 5 * time.Minute},
+	{name: "no-owners", numbered: true, cronEvery: 5 * time.Minute},
+	{name: "pools", numbered: true, setOwners: true, pools: true, cronEvery: 5 * time.Minute},
+	{name: "daily", numbered: true, setOwners: true, cronEvery: oneDay},
+}
+
+// expectation says whether a fact must hold for a machine.
+type expectation int
+
+const (
+	absent expectation = iota
+	present
+	presentOrAsked // it may be missing while status asks staff about the machine
+	eitherWay
+)
+
+// machineFacts are what staff can put on a machine. "spent" is the block of a used quota, and "mail" an exemption.
+var machineFacts = []string{"abuse", "case", "mail", "quota", "spent", "home"}
+
+// truth is what has really happened, and what follows from it by the rules in docs/reference/lifecycle.md. It never looks at the product.
+// Each place that leaves an outcome open says why.
+type truth struct {
+	world
+	exists        bool
+	client, state string // of the machine's newest service
+	owner         string
+	ownerRemoved  bool
+	hasNewVM      bool // the panel has created a VM in this story
+	endedInDebt   bool
+	lapsedOrder   bool            // an older service of the machine is still suspended
+	blocked       map[string]bool // accounts
+	facts         map[string]expectation
+	caseClient    string // the only client who may read the case
+	tellStaff     bool   // the machine has taken a block or an exemption to another client
+	secondVM      string // the client who has ordered another VM
+	otherSystem   string // the client number that a second billing system uses too
+	// pending is true while billing's cron job has not had time for the last change. unclear is set once another change overtakes it.
+	pending, unclear bool
+}
+
+func newTruth(w world) truth {
+	t := truth{world: w, exists: true, client: "ann", state: "active", blocked: map[string]bool{}, facts: map[string]expectation{}}
+	t.assignOwner()
+	return t
+}
+
+func (t *truth) after(e *storyEvent) truth {
+	next := *t
+	next.blocked, next.facts = maps.Clone(t.blocked), maps.Clone(t.facts)
+	e.means(&next)
+	next.assignOwner()
+	if t.pending && !e.keepsOrder || t.inDoubt() && e.needsCron {
+		// The fleet can't see the order of two changes between cron runs: a reinstallation and a takeover look like the next customer.
+		next.unclear, next.tellStaff = true, false
+		for _, fact := range machineFacts {
+			mustStay := (fact == "abuse" || fact == "case") && (!next.hasNewVM || !e.needsCron)
+			if !mustStay && (t.facts[fact] != absent || next.facts[fact] != absent) {
+				next.facts[fact] = eitherWay
+			}
+		}
+	}
+	next.pending = t.pending || e.needsCron
+	return next
+}
+
+// assignOwner gives the machine to its client. A billing token can't take a VM out of a blocked account, and only a new one into it.
+func (t *truth) assignOwner() {
+	isNew := t.owner == "" && !t.ownerRemoved
+	if t.setOwners && t.live() && (t.pools || isNew || !t.blocked[t.owner] && !t.blocked[t.client]) {
+		t.owner = t.client
+	}
+}
+
+func (t *truth) live() bool    { return t.exists && t.state != "ended" }
+func (t *truth) active() bool  { return t.exists && t.state == "active" }
+func (t *truth) inDoubt() bool { return t.unclear || t.setOwners && t.owner != t.client }
+
+func (t *truth) expect(e expectation, facts ...string) {
+	for _, fact := range facts {
+		t.facts[fact] = e
+	}
+}
+
+// leaveOpen allows the machine to lose facts.
+func (t *truth) leaveOpen(facts ...string) {
+	for _, fact := range facts {
+		if t.facts[fact] != absent {
+			t.facts[fact] = eitherWay
+		}
+	}
+}
+
+func (t *truth) unpaid() expectation {
+	switch {
+	case t.state == "suspended", t.state == "ended" && t.endedInDebt:
+		return present
+	case t.state == "ended" && t.lapsedOrder:
+		return eitherWay // the debt is that of a client who has handed the machine over
+	}
+	return absent
+}
+
+func (t *truth) end() {
+	if t.state != "ended" {
+		t.endedInDebt, t.state = t.state == "suspended", "ended"
+	}
+}
+
+func (t *truth) nextClient() {
+	clients := []string{"ann", "bob", "cy", "dee", "eve", "flo", "gus"}
+	t.client = clients[slices.Index(clients, t.client)+1]
+}
+
+// changeClient is what all changes of the client have in common. Used traffic stays on the former client's invoice, and a quota counts
+// what is invoiced.
+func (t *truth) changeClient() {
+	t.nextClient()
+	t.assignOwner()
+	for fact, e := range t.facts {
+		if e == presentOrAsked {
+			t.leaveOpen(fact) // an unanswered question about a successor ends when that goes to another account
+		}
+	}
+	if t.owner == t.client {
+		t.expect(absent, "spent")
+	}
+	t.leaveOpen("spent") // the fleet has no account for the new client yet
+}
+
+func (t *truth) sell() {
+	t.changeClient()
+	t.owner = t.client
+	t.expect(absent, "case", "mail", "spent")
+	t.tellStaff = t.facts["abuse"] == present
+}
+
+func (t *truth) correctAccount() {
+	t.changeClient()
+	t.owner, t.tellStaff = t.client, false
+	t.expect(absent, "spent")
+}
+
+func (t *truth) moveService() {
+	if t.pools { // the panel changes the pool too, and the platform's word is a sale
+		t.sell()
+		return
+	}
+	t.changeClient()
+	t.tellStaff = t.setOwners && (t.facts["abuse"] == present || t.facts["case"] == present || t.facts["mail"] == present)
+}
+
+func (t *truth) takeOver() {
+	t.state = "active"
+	if t.pools {
+		t.sell()
+		return
+	}
+	t.changeClient()
+	if t.owner == t.client {
+		t.expect(absent, "mail")
+	}
+	t.leaveOpen("mail") // it ends with the owner, and there is no new one yet
+	t.tellStaff = t.setOwners && (t.facts["abuse"] == present || t.facts["case"] == present)
+}
+
+// newMachine is a new order for a new VM.
+func (t *truth) newMachine(sameClient bool) {
+	t.unclear = t.unclear || t.lapsedOrder && !t.setOwners // two clients had the old VM, and no owner tells them apart
+	t.exists, t.state, t.owner, t.lapsedOrder, t.tellStaff = true, "active", "", false, false
+	t.ownerRemoved, t.hasNewVM = false, true
+	if !sameClient {
+		t.nextClient()
+		clear(t.facts)
+		return
+	}
+	t.expect(absent, "spent")
+	t.leaveOpen("mail", "quota", "home") // they were granted to this client, and stay if the VM has the old id
+	for _, fact := range []string{"abuse", "case"} {
+		if t.facts[fact] == present {
+			t.facts[fact] = presentOrAsked
+		}
+	}
+}

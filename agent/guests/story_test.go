@@ -1,0 +1,163 @@
+package guests
+
+import (
+	"cmp"
+	"flag"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+var (
+	storySeed  = flag.Uint64("story-seed", 1, "seed of the sampled stories")
+	storyCount = flag.Int("stories", 400, "number of sampled stories in each world")
+	storyMatch = flag.String("story", "", "play only the stories whose title has this text")
+)
+
+// storyPauses lie on either side of the product's time constants.
+var storyPauses = []time.Duration{
+	time.Second, 50 * time.Second, 70 * time.Second, 4 * time.Minute, 6 * time.Minute, 9 * time.Minute, 11 * time.Minute, 29 * time.Minute,
+	31 * time.Minute, 59 * time.Minute, 61 * time.Minute, 23 * time.Hour, 25 * time.Hour, 29 * oneDay, 31 * oneDay,
+}
+
+// storyStep is an event, and the pause before it. Without a pause, billing's cron job gets the time that it needs.
+type storyStep struct {
+	*storyEvent
+	pause time.Duration
+}
+
+type story []storyStep
+
+func (s story) String() string {
+	var words []string
+	for _, step := range s {
+		if step.pause > 0 {
+			words = append(words, "+"+step.pause.String())
+		}
+		words = append(words, step.name)
+	}
+	return strings.Join(words, " ")
+}
+
+// allStories returns the possible stories of up to a number of events.
+func allStories(t truth, events []*storyEvent, length int) (all []story) {
+	all = []story{nil}
+	for _, e := range events {
+		if length > 0 && e.possible(&t) {
+			for _, rest := range allStories(t.after(e), events, length-1) {
+				all = append(all, append(story{{storyEvent: e}}, rest...))
+			}
+		}
+	}
+	return all
+}
+
+// sampleStories returns stories of two to four events, with random pauses.
+func sampleStories(w world, count int) (all []story) {
+	random, events := rand.New(rand.NewPCG(*storySeed, uint64(len(w.name)))), storyEvents()
+	for range count {
+		var s story
+		for t, length := newTruth(w), 2+random.IntN(3); len(s) < length; {
+			step := storyStep{storyEvent: events[random.IntN(len(events))]}
+			if len(s) == 0 && random.IntN(2) == 0 { // without something to inherit, little can go wrong
+				step.storyEvent = events[random.IntN(len(staffEvents()))]
+			}
+			if len(s) > 0 && random.IntN(3) > 0 {
+				step.pause = storyPauses[random.IntN(len(storyPauses))]
+			}
+			if step.possible(&t) {
+				s, t = append(s, step), t.after(step.storyEvent)
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+func shortStories(w world) []story { return allStories(newTruth(w), storyEvents(), 2) }
+
+// TestSlowAllShortStories checks the rules of docs/reference/lifecycle.md on every sequence of up to two events, with the shipped settings.
+func TestSlowAllShortStories(t *testing.T) { playStories(t, worlds[:1], shortStories) }
+
+func TestReleaseAllShortStoriesOfOtherHosters(t *testing.T) { playStories(t, worlds[1:], shortStories) }
+
+func TestReleaseLongerAndHastierStories(t *testing.T) {
+	playStories(t, worlds, func(w world) []story { return sampleStories(w, *storyCount) })
+}
+
+func playStories(t *testing.T, in []world, choose func(world) []story) {
+	const perFleet = 12
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // saves a fifth of the time
+	for _, w := range in {
+		t.Run(w.name, func(t *testing.T) {
+			all := slices.DeleteFunc(choose(w), func(s story) bool { return !strings.Contains(s.String(), *storyMatch) })
+			t.Log(len(all), "stories")
+			for some := range slices.Chunk(all, perFleet) {
+				t.Run("fleet", func(t *testing.T) {
+					withStoryFleet(t, func(f *storyFleet) {
+						var plays sync.WaitGroup
+						for i, s := range some {
+							p := &play{storyFleet: f, truth: newTruth(w), number: i, used: map[string]uint64{}}
+							plays.Go(func() { p.tell(s) })
+						}
+						plays.Wait()
+					})
+				})
+			}
+		})
+	}
+}
+
+func (p *play) tell(s story) {
+	time.Sleep(time.Duration(p.number) * time.Microsecond) // virtual; no two stories act at the same instant
+	p.token, p.guest = p.createToken("shop"), p.build("new-id", 1)
+	p.start()
+	p.newOrder()
+	time.Sleep(2 * time.Hour) // virtual; several rules treat a VM's first hour differently
+	p.cron()
+	p.nextCron = time.Now().Add(p.cronEvery)
+	for i, step := range s {
+		if step.pause > 0 || p.pending {
+			p.pause(cmp.Or(step.pause, p.catchUpTime()))
+		}
+		if p.live() && !p.pending {
+			p.use(1 << i)
+		}
+		if p.electionDue {
+			p.elect()
+		}
+		client := p.client
+		p.truth, p.electionDue = p.after(step.storyEvent), false
+		p.told = p.told && p.client == client
+		step.do(p)
+		p.work(func() { p.record(step.name) })
+	}
+	p.pause(35 * time.Minute)
+	p.check("after 35 minutes")
+	p.pause(2*oneDay + time.Hour)
+	p.check("after two days")
+	if p.live() {
+		p.use(1 << len(s))
+	}
+	p.checkCustomers()
+	p.trySuspension()
+	if len(p.faults) > 0 {
+		p.t.Errorf("WRONG %s: %s => %s\n%s", p.name, s, strings.Join(p.faults, "; "), strings.Join(p.trace, "\n"))
+	}
+}
+
+func (p *play) pause(d time.Duration) {
+	p.idle(d)
+	p.pending = p.pending && d < p.catchUpTime()
+	p.told = p.told || p.tellStaff && p.namedIn("vm_sold_blocked", "vm_changed_client")
+	if time.Now().Month() != time.January {
+		p.leaveOpen("spent") // the quota has begun another period
+	}
+	if !p.exists && d > 29*oneDay {
+		p.leaveOpen(machineFacts...) // the fleet waits only 30 days for a deleted VM
+	}
+}
