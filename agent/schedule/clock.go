@@ -22,7 +22,7 @@ const (
 	// clock, so earlier measurements are void.
 	maxDrift = 500 * time.Millisecond
 	// maxDoubt is the largest distance between the bounds of the fleet's time at which commands are still stamped. Time in the replicated
-	// state never runs backwards, so a clock that is years ahead must not set that time while another voter is silent.
+	// state goes back only by fsm.ResetTime, so a clock that is years ahead must not set it while another voter is silent.
 	maxDoubt = time.Hour
 )
 
@@ -108,6 +108,13 @@ func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return time.Now().Add(c.reached).UTC()
+}
+
+// Latest returns the upper bound of the fleet's time, by the last measurement. Unlike Stamp, it does not block.
+func (c *Clock) Latest() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Now().Add(c.bound).UTC()
 }
 
 // Until returns how long it takes until a majority of the clocks reaches t, by the last measurement.

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/manual"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -23,6 +24,10 @@ func (v *Vitals) noQuorum(now time.Time) string {
 	}
 	if v.lonely() {
 		text += ", and no other node answers. If they run and all nodes have new addresses: palisade join ADDRESS, with that of another node"
+	}
+	voters := slices.DeleteFunc(slices.Clone(v.Members()), func(m fsm.Member) bool { return !m.Voter })
+	if len(voters) == 1 && !voters[0].Self {
+		text += ". " + manual.LostVoter(voters[0].ID, "this node")
 	}
 	return text
 }

@@ -338,3 +338,14 @@ func TestIncusIsFoundInRun(t *testing.T) {
 		t.Errorf("the problem is %q", got)
 	}
 }
+
+func TestTheSurvivorOfTwoNodesSaysHowToRecover(t *testing.T) {
+	p := newPatient(t)
+	p.st.Quorum = false
+	for _, votes := range []bool{true, false} {
+		p.peers[0].Voter = votes
+		if text := p.noQuorum(time.Now()); strings.Contains(text, "palisade recover") == votes {
+			t.Errorf("this node votes: %t; it says %q", votes, text)
+		}
+	}
+}

@@ -152,10 +152,16 @@ func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) 
 // existing is like find, but returns an error if the quota is not set.
 func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) {
 	q, err := in.find(f, view)
-	if err == nil && q.Revision() == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%s has no quota", httpapi.Echo(string(in)))
+	if err != nil || q.Revision() != 0 {
+		return q, err
 	}
-	return q, err
+	hint := ""
+	if vm, known := view.VM(state.VMOf(q.ID)); known && vm.Owner != "" {
+		if _, set := state.Load(view, state.AccountID(vm.Owner)); set {
+			hint = ", but its account has one; name the account instead"
+		}
+	}
+	return nil, httpapi.Refuse(wire.CodeNotFound, "%s has no quota%s", httpapi.Echo(string(in)), hint)
 }
 
 func (a *api) get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {

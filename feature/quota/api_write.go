@@ -142,9 +142,7 @@ func (a *api) add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, 
 
 func (a *api) reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
 	return a.change(ctx, f, *in, false, func(q *state.Quota, now time.Time) error {
-		q.Resets = append(q.Resets, now)
-		slices.SortFunc(q.Resets, time.Time.Compare) // the clocks of nodes differ
-		q.Resets = state.Last(q.Resets, state.MaxResets)
+		q.Reset(now)
 		return nil
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 const (
@@ -81,6 +82,9 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 		case known && feature.Successor(view, vm.ID) != vm.ID:
 			continue
 		case known && vm.State == fsm.VMGone: // its block stays for a VM that replaces it
+		case known && r.restartForNewOrder(q, vm):
+			_, err := j.node.Commit(ctx, actor, q.Put()) // the next round judges the new period
+			failed = errors.Join(failed, err)
 		case !reinstalled.UnderWay[q.VM]:
 			q.Inherit(view, reinstalled.Replaced[q.VM], r.now)
 			failed = errors.Join(failed, r.carryOut(ctx, q))
@@ -99,6 +103,18 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 		failed = errors.Join(failed, err)
 	}
 	return len(quotas), failed
+}
+
+// restartForNewOrder begins a new period if a client's new machine has got the id, and so the quota, of their earlier one. It reports
+// whether it has changed the quota.
+func (r *round) restartForNewOrder(q *state.Quota, vm *fsm.VM) bool {
+	for _, s := range syncstate.BoundTo(r.view, vm) {
+		if !s.QuotaFrom.IsZero() && !s.QuotaFrom.After(r.now) && s.QuotaFrom.After(q.PeriodAt(r.now).Start) {
+			q.Reset(s.QuotaFrom)
+			return true
+		}
+	}
+	return false
 }
 
 // read adds up the nodes' reports, after it has asked some nodes for new ones.

@@ -181,6 +181,7 @@ type Reader struct {
 	mu      sync.Mutex
 	change  *fsm.ObjectChange // the last one that history includes
 	parts   map[string]part   // by the id of the object
+	fleet   *fsm.Fleet        // whose resets of the time history includes
 	history *History
 }
 
@@ -211,6 +212,9 @@ func (r *Reader) update(view *fsm.View) *History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change := view.LastObjectChange(Object)
+	if fleet, formed := view.Fleet(); formed && fleet != r.fleet {
+		r.fleet, r.history = fleet, nil
+	}
 	if r.history != nil && r.change == change {
 		return r.history
 	}
@@ -230,6 +234,9 @@ func (r *Reader) update(view *fsm.View) *History {
 	all := make([]Change, 0, count)
 	for _, p := range parts {
 		all = append(all, p.changes...)
+	}
+	for i := range all {
+		all[i].At = view.CorrectedTime(all[i].Index, all[i].At)
 	}
 	r.parts, r.history = parts, newHistory(all)
 	return r.history

@@ -148,6 +148,13 @@ func QuotasOf(view *fsm.View, vm, owner string) (all []*Quota) {
 // Put returns the op that stores the quota, unless it has changed since it was read.
 func (q *Quota) Put() fsm.PutObject { return KindQuota.Put(q.ID, *q, q.Stored) }
 
+// Reset begins a new period at a time.
+func (q *Quota) Reset(at time.Time) {
+	q.Resets = append(slices.Clone(q.Resets), at)
+	slices.SortFunc(q.Resets, time.Time.Compare) // the clocks of nodes differ
+	q.Resets = Last(q.Resets, MaxResets)
+}
+
 // Revision returns the revision of the stored quota, or 0 if it is not set yet.
 func (q *Quota) Revision() uint64 { return cmp.Or(q.Stored, &fsm.Object{}).Revision }
 

@@ -1,0 +1,7 @@
+package manual
+
+// LostVoter says how to go on when a fleet's only voter does not answer. survivor names the node on which to recover.
+func LostVoter(voter, survivor string) string {
+	return "Start the only voter, " + voter + ", or repair the network. If it is lost, make sure that it is off, and run on " + survivor +
+		": systemctl stop palisade; palisade recover; systemctl start palisade"
+}
