@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/sharedconfig"
 	"github.com/palisade/palisade/internal/wan"
 	"github.com/palisade/palisade/pki"
 )
@@ -42,6 +43,8 @@ type CallBack struct {
 	GossipError string `json:"gossip_error,omitempty"`
 	// IDs has the VM ids that the fleet uses. A member of an earlier release leaves it out.
 	IDs *idscope.Usage `json:"ids,omitempty"`
+	// Config has the config keys that must be equal on all nodes. A member of an earlier release leaves it out.
+	Config *sharedconfig.Keys `json:"config,omitempty"`
 }
 
 // callBackAnswer is the detail of a refusal with codeCalledBack.
@@ -126,6 +129,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 		return &peerpb.AdmitResponse{Refusal: refusal}
 	}
 	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip, IDs: idscope.UsageOf(view)}, Refusal: refusal}
+	out.Config = new(sharedconfig.OfFleet(view))
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })

@@ -208,6 +208,7 @@ func (c *Cluster) runRaft(ctx context.Context, d *logstore.Store, mode start, fa
 	loops.Go(func() { c.manageVoters(raftCtx, r) })
 	loops.Go(func() { c.manageRotations(raftCtx, r) })
 	loops.Go(func() { c.shareSealKey(raftCtx, r) })
+	loops.Go(func() { c.entrustStandby(raftCtx, r) })
 	loops.Go(func() { c.yieldWhileDiverged(raftCtx, r) })
 	loops.Go(func() { c.streamCommits(raftCtx, r) })
 	expelled := make(chan struct{})

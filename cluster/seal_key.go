@@ -65,11 +65,14 @@ func (c *Cluster) stageSealKey(ctx context.Context, r *running, generation uint6
 	if len(staged) <= len(voters)/2 {
 		return refuse(fmt.Sprintf("only %d of %d voters could store a new one", len(staged), len(voters)))
 	}
+	if standby := c.partner(view); standby != "" && c.live.alive(standby) {
+		_ = c.sendSealKey(ctx, standby, next) // if this fails, entrustStandby sends the key later
+	}
 	op.Earlier = earlier
 	return op, nil
 }
 
-// entrust sends the seal key to a node that votes or is about to. The caller has checked that.
+// entrust sends the seal key to a node that votes, is about to, or is the standby. The caller has checked that.
 func (c *Cluster) entrust(ctx context.Context, id string) error {
 	if c.identity == nil {
 		return nil // in tests without secrets
@@ -109,7 +112,7 @@ func (c *Cluster) onEntrust(_ context.Context, from string, req *peerpb.EntrustR
 			return nil, err
 		}
 		if !hmac.Equal(own, key) {
-			c.log.Info("this node was given the seal key, it may vote", "by", from)
+			c.log.Info("this node was given the seal key", "by", from)
 		}
 	case successor:
 	case !ok:

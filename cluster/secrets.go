@@ -142,11 +142,11 @@ func (c *Cluster) forgetSeal(ctx context.Context, f *stream.NonVoter) {
 	}
 }
 
-// mayForget reports whether this node certainly does not vote, and a majority of the voters has the seal key.
+// mayForget reports whether this node is certainly neither a voter nor the standby, and a majority of the voters has the seal key.
 func (c *Cluster) mayForget(ctx context.Context, f *stream.NonVoter) bool {
 	follows := func() bool {
 		role, known := c.members.Role(c.id)
-		return known && role == quorum.NonVoter && f.CaughtUp()
+		return known && role == quorum.NonVoter && f.CaughtUp() && !c.isStandby()
 	}
 	if !follows() {
 		return false

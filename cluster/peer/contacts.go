@@ -307,6 +307,9 @@ func (c *Contacts) noteFailure(id string, err error) {
 	if !strings.Contains(err.Error(), alert) { // crypto/tls has no type for it
 		return
 	}
+	if time.Now().Before(c.opts.Identity.Certificate().NotBefore) {
+		return // it was signed while the clock was ahead. If this is the only voter, it must keep running to replace it
+	}
 	c.mu.Lock()
 	c.rejecting[id] = true
 	n, known := len(c.rejecting), slices.Contains(slices.Collect(maps.Values(c.accepting)), true)
@@ -324,7 +327,7 @@ func (c *Contacts) whyStrange() string {
 			c.opts.Members.Self, c.opts.Identity.Certificate().NotAfter.Format(time.RFC3339), c.opts.Members.Self)
 	}
 	return "most other nodes refuse the certificate of node " + c.opts.Members.Self +
-		": it was retired while it was offline, or it belongs to another fleet. " + outside
+		": it was retired while it was offline, or it belongs to another fleet, unless a clock is wrong. " + outside
 }
 
 // noteAnswer records the headers of an answer, and the text of a refusal.

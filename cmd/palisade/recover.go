@@ -18,7 +18,7 @@ import (
 type RecoverCmd struct {
 	configFlag
 	LoseQuorum string `name:"yes-lose-quorum" placeholder:"FLEET" help:"Do it without asking; FLEET must be the fleet's id."`
-	Backup     string `placeholder:"FILE" positional:"" help:"A backup of this fleet. A non-voter needs it, because only voters and backups have the key to the fleet's secrets."`
+	Backup     string `placeholder:"FILE" positional:"" help:"A backup of this fleet. Needed on a node without the key to the fleet's secrets: a remote node, or a non-voter of more than two nodes."`
 	backupKey
 }
 

@@ -12,12 +12,15 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/sealed"
 	"github.com/palisade/palisade/internal/supervise"
 )
 
 const (
 	// checkEvery bounds the time until a node notices that it has become a voter, or that the clock has jumped.
 	checkEvery = time.Minute
+	// sealKeyTime is how long a new standby waits for the seal key before its first backup.
+	sealKeyTime = 20 * time.Second
 	// stallTimeout is how long an attempt may write nothing before it is abandoned.
 	stallTimeout = 5 * time.Minute
 	// The delay after a failed attempt doubles from minRetry to maxRetry.
@@ -32,6 +35,8 @@ type worker struct {
 
 	// last is this node's result. It can be ahead of the replicated state, so that a failed commit does not cause a second backup.
 	last *result
+
+	standbySince time.Time // zero unless this node is the standby
 
 	revision uint64 // of the schedule to which the backoff applies
 	backoff  time.Duration
@@ -53,7 +58,7 @@ func (w *worker) round(ctx context.Context) (time.Duration, error) {
 	if p != nil && w.node.Doubt() != "" { // backups of a stale or wrong state must not displace good ones
 		return time.Second, nil
 	}
-	rank := slices.Index(w.node.Voters(), w.node.ID)
+	rank := w.rank(view)
 	if p == nil || rank < 0 {
 		w.last, w.backoff, w.retryAt = nil, 0, time.Time{}
 		return reconcile.Idle, w.record(ctx)
@@ -78,7 +83,19 @@ func (w *worker) round(ctx context.Context) (time.Duration, error) {
 	return max(w.untilDue(p, rank), time.Second), w.record(ctx)
 }
 
-// untilDue returns the time until the next attempt, or 0. rank is this node's position among the voters. They start one after the other,
+// rank returns this node's position among the nodes that write backups, or -1. These are the voters, and the standby of a fleet of two.
+func (w *worker) rank(view *fsm.View) int {
+	if rank := slices.Index(w.node.Voters(), w.node.ID); rank >= 0 || !slices.Contains(sealed.Pair(view), w.node.ID) {
+		w.standbySince = time.Time{}
+		return rank
+	}
+	if w.standbySince.IsZero() {
+		w.standbySince = time.Now()
+	}
+	return 1
+}
+
+// untilDue returns the time until the next attempt, or 0. rank is this node's position among the writers. They start one after the other,
 // so that their disks are not all busy at once.
 func (w *worker) untilDue(p *plan, rank int) time.Duration {
 	if !w.retryAt.IsZero() {
@@ -86,7 +103,7 @@ func (w *worker) untilDue(p *plan, rank int) time.Duration {
 	}
 	now := w.node.Now()
 	stagger := time.Duration(rank) * min(p.interval/60, time.Minute)
-	return max(p.dueAfter(w.last, now).Add(stagger).Sub(now), 0)
+	return max(p.dueAfter(w.last, now).Add(stagger).Sub(now), time.Until(w.standbySince.Add(sealKeyTime)), 0)
 }
 
 // backUp makes one attempt, and stores its outcome in w.last.

@@ -291,3 +291,15 @@ func TestDeletingTheScheduleKeepsFilesAndEndsProblems(t *testing.T) {
 		f.wantState(overview.BackupsOff, "")
 	})
 }
+
+func TestTheNonVoterOfTwoNodesWritesUnlessItIsRemote(t *testing.T) {
+	withVoter(t, func(f *fixture) {
+		f.fleet.Admit("n2")
+		f.demoted.Store(true)
+		pass(day)
+		f.wantFiles("Jan 1 00h", "Jan 1 03h")
+		f.fleet.Apply(fsm.MarkRemote{ID: "n1", Remote: true})
+		pass(day)
+		f.wantFiles("Jan 1 00h", "Jan 1 03h")
+	})
+}

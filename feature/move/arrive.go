@@ -58,6 +58,8 @@ type outcome struct {
 var (
 	// errUnsure means that a guest is probably in its home segment, but that can't be confirmed now.
 	errUnsure = errors.New("it is not known now whether the VM needs a tunnel")
+	// errSilentNeighbour means that the VM has had no tunnel, and comes from a node of this subnet that may be dead.
+	errSilentNeighbour = fmt.Errorf("%w: its old node is in this subnet, but does not answer", errUnsure)
 	// errNoPort means that the VM's VLAN arrives here, and its hypervisor may yet make a bridge for it.
 	errNoPort = fmt.Errorf("%w: it has no port in a bridge yet", errUnsure)
 )

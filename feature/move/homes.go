@@ -68,7 +68,7 @@ func (m *mover) newHomes(ctx context.Context, g feature.Guest, q protocol.HomeQu
 	answer, err := ask(ctx, m, g.From, protocol.AskHome, q)
 	switch {
 	case err != nil && m.isNear(view, g.From):
-		return nil, errors.Join(errUnsure, err)
+		return nil, errors.Join(errSilentNeighbour, err)
 	case err != nil:
 		return nil, err
 	case answer.Off:

@@ -2,6 +2,7 @@ package move
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -50,7 +51,11 @@ func (m *mover) receive(ctx context.Context) {
 		m.tasks.Try(ctx, taskArrive+id, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(protocol.ArriveTime, wan.ArrivalRoundTrips))
 			defer cancel()
-			return m.arrive(ctx, g)
+			err := m.arrive(ctx, g)
+			if errors.Is(err, errSilentNeighbour) && !mayNeedOldNode(existing, nics) {
+				return retry.ErrLater // nothing suggests that the VM is cut off, and the silent node is reported anyway
+			}
+			return err
 		})
 	}
 	m.tasks.Keep(func(name string, done bool) bool {
@@ -61,6 +66,13 @@ func (m *mover) receive(ctx context.Context) {
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.outcomes, func(id string, o outcome) bool { // the state hears of a guest later than libvirt's hook
 		return !present[id] && (o.recorded || time.Since(o.at) > retry.ForgetAfter)
+	})
+}
+
+// mayNeedOldNode reports whether a NIC is routed or in a tunnel's bridge, so that its packets may still go through another node.
+func mayNeedOldNode(existing topology.Interfaces, nics []fsm.NIC) bool {
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool {
+		return n.Network == fsm.NetworkRouted || state.NumberOf(existing.Master(existing.Port(n.Tap))) != 0
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/manual"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/supervise"
 )
@@ -38,8 +39,8 @@ type ownMessage struct {
 	done bool // it was sent, or refused for good
 }
 
-// askCanSend asks a node whether it can tell people: only voters can open the passwords of gateways, and drained nodes are not used for
-// this.
+// askCanSend asks a node whether it can tell people: it needs the seal key for the passwords of gateways, and drained nodes are not used
+// for this.
 const askCanSend fsm.Question[struct{}, bool] = "notify_can_send"
 
 // CanSend answers askCanSend.
@@ -115,6 +116,9 @@ func (a *alone) write(view *fsm.View, since, now time.Time) {
 		Type: problem, Kind: codeNoQuorum, Node: a.node.ID, At: since.UTC(),
 		Text: "the fleet has no leader. Until it has one, blocks stay as they are, and no other notifications are sent",
 		key:  "alone " + a.node.ID + " " + since.UTC().Format(time.RFC3339Nano),
+	}
+	if voters := a.node.Voters(); len(voters) == 1 && voters[0] != a.node.ID {
+		e.Text += ". " + manual.LostVoter(voters[0], a.node.ID)
 	}
 	notices, _ := new(finder).address(view, rules, []*Occurrence{e}, now)
 	if a.messages == nil {

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestAFleetWithoutALeaderTellsPeople(t *testing.T) {
 	b.hook("customer", r.URL, "incident")
 	doubt := "it has no contact with a leader"
 	b.node.Doubt = func() string { return doubt }
+	b.node.Voters = func() []string { return []string{"n3"} }
 	nodes := map[string]*alone{}
 	since := b.now
 	for _, id := range []string{"n1", "n2"} {
@@ -49,7 +51,8 @@ func TestAFleetWithoutALeaderTellsPeople(t *testing.T) {
 	r.answer(http.StatusOK)
 	look(aloneAfter+time.Minute, 1)
 	look(time.Hour, 1)
-	if e := r.bodies[0].Events[0]; e.Type != problem || e.Kind != codeNoQuorum || e.Node != "n1" {
+	if e := r.bodies[0].Events[0]; e.Type != problem || e.Kind != codeNoQuorum || e.Node != "n1" ||
+		!strings.Contains(e.Text, "run on n1: systemctl stop palisade; palisade recover") {
 		t.Errorf("people are told %+v", e)
 	}
 

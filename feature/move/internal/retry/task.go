@@ -3,6 +3,7 @@ package retry
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -43,6 +44,9 @@ const (
 	ForgetAfter = 15 * time.Second
 )
 
+// ErrLater is the result of a task that must be tried again, but has not failed.
+var ErrLater = errors.New("to be tried again")
+
 // Try starts f unless the task runs already, has succeeded, or has failed less than retryPause ago.
 func (t *Tasks) Try(ctx context.Context, name string, f func(context.Context) error) {
 	t.mu.Lock()
@@ -67,7 +71,8 @@ func (t *Tasks) Try(ctx context.Context, name string, f func(context.Context) er
 			return
 		}
 		previous := entry.failed
-		if entry.failed = ""; err != nil {
+		entry.failed = ""
+		if err != nil && !errors.Is(err, ErrLater) {
 			entry.failed = err.Error()
 		}
 		if entry.failed != "" && entry.failed != previous {
