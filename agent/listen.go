@@ -17,6 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/activation"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/agent/certs"
 	"github.com/palisade/palisade/httpapi"
 )
 
@@ -73,7 +74,7 @@ func (w *wiring) listenCustomers(ctx context.Context, c *httpapi.Customers, conf
 		return
 	}
 	if c.TLSCert != "" {
-		conf = w.certificate("customer", c.TLSCert, c.TLSKey)
+		conf = certs.TLS(w.certificate("customer", c.TLSCert, c.TLSKey).Get)
 	}
 	c.Listener = w.optional.listen(ctx, "customer.listen", c.Address, conf)
 	w.plan.undo = append(w.plan.undo, func() { _ = c.Listener.Close() })

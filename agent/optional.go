@@ -10,10 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/agent/certs"
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -71,15 +69,6 @@ func (o *optionalParts) listen(ctx context.Context, key, address string, conf *t
 		o.add(key, l.bind)
 	}
 	return tls.NewListener(l, conf)
-}
-
-// certificate returns the TLS configuration for a certificate in files. Handshakes fail until the files can be read.
-func (w *wiring) certificate(section, cert, key string) *tls.Config {
-	w.optional.add(section+".tls_cert", func(context.Context) error {
-		_, err := files.ReadKeyPair(cert, key)
-		return err
-	})
-	return certs.TLS(certs.NewFile(w.log.With("room", section), cert, key).Get)
 }
 
 // lateListener is a TCP listener that can be served before it is bound.

@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/dependency"
 	"github.com/palisade/palisade/internal/fleetconfig"
 	"github.com/palisade/palisade/internal/logs"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -39,8 +40,9 @@ type wiring struct {
 	vitals  watchdog.Vitals // functions that the watchdog calls; each step sets those of its own parts
 	metrics *prometheus.Registry
 
-	optional optionalParts
-	crashes  *crashes.Recorder
+	optional     optionalParts
+	certificates adminCertificates
+	crashes      *crashes.Recorder
 }
 
 // wire creates all parts, each after those that it needs, and returns the plan by which they run. It starts none of them, but it begins to
@@ -84,6 +86,8 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	}
 	w.newRegistrar(id, h, observer, l.own)
 	w.newScheduler(h)
+	dependency.Agent.Declare(features.answers, w.dependencies)
+	features.checks = append(w.namingBlocks(features.checks), w.certificates.problems()...)
 	health := w.newWatchdog(h, append(t.passive.Problems(), features.checks...))
 
 	report := &reporter{
@@ -128,7 +132,7 @@ type listeners struct {
 	socket net.Listener
 	tcp    []net.Listener
 	// own is the certificate that the fleet's authority has signed. The listeners for callers of features use it, and those of the API
-	// unless the administrator has configured another.
+	// for the names that the administrator's certificate lacks.
 	own *certs.Fleet
 	tls *tls.Config // of the API
 }
@@ -139,7 +143,7 @@ func (w *wiring) openListeners(ctx context.Context) (l listeners, err error) {
 	}
 	l.tls = certs.TLS(l.own.Get)
 	if w.cfg.API.TLSCert != "" {
-		l.tls = w.certificate("api", w.cfg.API.TLSCert, w.cfg.API.TLSKey)
+		l.tls = certs.TLS(w.certificate("api", w.cfg.API.TLSCert, w.cfg.API.TLSKey).Or(l.own))
 	}
 	if l.socket, err = listenSocket(ctx, w.cfg.API.Socket); err != nil {
 		return l, err

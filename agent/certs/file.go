@@ -1,4 +1,4 @@
-// Package certs provides the certificates of this node. The API presents either a File, which the administrator maintains, or a Fleet
+// Package certs provides the certificates of this node. The API presents a File, which the administrator maintains, or a Fleet
 // certificate, which the fleet's own authority signs. A Renewer renews the Fleet certificate, and the certificate that identifies the node
 // to its peers, before they expire.
 package certs
@@ -6,6 +6,7 @@ package certs
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"slices"
@@ -30,6 +31,9 @@ type File struct {
 	mu     sync.Mutex
 	cur    *tls.Certificate // nil until one could be read
 	looked time.Time
+	err    error // of the last read
+	// translated is true if cur has an IP address that no interface has, so that clients may call it through NAT.
+	translated bool
 }
 
 // statInterval is the shortest time between two checks of the files.
@@ -53,16 +57,30 @@ func (c *File) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	c.looked = c.now()
 	pair, err := files.ReadKeyPair(c.cert, c.key)
+	repeated := err != nil && c.err != nil && err.Error() == c.err.Error()
+	c.err = err
 	switch {
+	case repeated:
 	case err != nil && c.cur == nil:
-		c.log.Error("the API's certificate can't be used, so the API answers only on its Unix socket", "err", err)
+		c.log.Error("the configured certificate can't be used", "err", err)
 	case err != nil: // the two files can't be replaced in one step, so the next check may find a matching pair
 		c.log.Warn("the API's new certificate can't be used; the previous one stays in use", "err", err)
 	case c.cur == nil || !slices.EqualFunc(pair.Certificate, c.cur.Certificate, bytes.Equal):
-		c.cur = &pair
+		c.cur, c.translated = &pair, hasForeignAddress(pair.Leaf)
 		c.log.Info("the API's certificate was read again", "file", c.cert, "until", pair.Leaf.NotAfter)
 	}
 	return c.present()
+}
+
+// Status reads the files again. It returns the certificate in use, nil if there is none, and why the files can't be used now.
+func (c *File) Status() (*x509.Certificate, error) {
+	cert, _ := c.Get(nil) // c.err has the cause
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cert == nil {
+		return nil, c.err
+	}
+	return cert.Leaf, c.err
 }
 
 // present returns the certificate in use. The caller holds mu.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/internal/files"
 	"github.com/palisade/palisade/internal/logs"
 )
 
@@ -35,9 +34,7 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	if c.Check {
 		if cfg.API.TLSCert != "" {
-			if _, err := files.ReadKeyPair(cfg.API.TLSCert, cfg.API.TLSKey); err != nil {
-				g.Note("palisade: the API would answer on its socket alone: api.tls_cert, api.tls_key: %s\n", clean(err.Error()))
-			}
+			noteOwnCertificate(g, cfg.API)
 		}
 		if err := openNamedFiles(cfg, all); err != nil {
 			return fmt.Errorf("%s: %w", c.Config, err)
