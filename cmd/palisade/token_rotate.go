@@ -5,6 +5,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/lockout"
 )
 
 // TokenRotateCmd gives a token a new secret. Only the secret goes to standard output.
@@ -13,9 +15,23 @@ type TokenRotateCmd struct {
 	Overlap string  `xor:"overlap" placeholder:"DURATION" help:"How long the old secret stays valid: up to 90d, or 0 if it was stolen. Without it, 7d."`
 	Expires *expiry `xor:"expires" sets:"expires_at,never_expires" placeholder:"TIME" help:"When the token expires: +365d from now, a time, or never. Without it, the expiry stays."`
 	Finish  bool    `xor:"overlap,expires" help:"Make no new secret, but end the old ones now."`
+	lockout.Flags
+}
+
+func (c *TokenRotateCmd) warning(ctx context.Context, t feature.Terminal) ([]string, error) {
+	overlap, invalid := wire.ParseDuration(c.Overlap) // the API refuses an invalid one
+	noOverlap := c.Overlap == "0" || c.Overlap != "" && invalid == nil && overlap == 0
+	if !c.Finish && !noOverlap {
+		return nil, nil
+	}
+	return lockout.ByEndOfSecrets(ctx, t, c.Name, noOverlap)
 }
 
 func (c *TokenRotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+	warning, err := c.warning(ctx, t)
+	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
+		return err
+	}
 	if c.Finish {
 		return doEach(ctx, t, []string{c.Name}, api.FinishTokenRotation, "only the newest secret of %s is valid\n")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/internal/lockout"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -26,9 +27,22 @@ func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
 type rotateCmd struct {
 	Again bool          `help:"Start over, also if a rotation is under way."`
 	Wait  time.Duration `default:"2m" help:"Fail if it has not finished by then; the leader continues anyway. 0s only begins it."`
+	lockout.Flags
+}
+
+func (c *rotateCmd) warning(ctx context.Context, t feature.Terminal) ([]string, error) {
+	var status keyStatus
+	if t.Get(ctx, "/v1/keys", nil, &status) == nil && status.resumes(c.Again) {
+		return nil, nil
+	}
+	return lockout.ByNewCA(ctx, t)
 }
 
 func (c *rotateCmd) Run(ctx context.Context, t feature.Terminal) error {
+	warning, err := c.warning(ctx, t)
+	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
+		return err
+	}
 	var begun keyRotation
 	if err := t.Send(ctx, http.MethodPost, "/v1/keys/rotate", rotationRequest{Again: c.Again}, &begun); err != nil {
 		return err

@@ -89,8 +89,7 @@ func (s service) rotate(ctx context.Context, f httpapi.Fleet, in *rotateInput) (
 		return nil, err
 	}
 	status, again := shown.Body, in.Body != nil && in.Body.Again
-	underWay := status.Generation > 0 && !status.Done
-	out := keyRotation{Generation: status.Generation, Resumed: underWay && len(status.RetiredSince) == 0 && !again}
+	out := keyRotation{Generation: status.Generation, Resumed: status.resumes(again)}
 	if !out.Resumed {
 		out.Generation++
 		res, err := f.Repeat(ctx, fsm.ReplaceSealKey{Generation: out.Generation})
@@ -102,6 +101,11 @@ func (s service) rotate(ctx context.Context, f httpapi.Fleet, in *rotateInput) (
 		}
 	}
 	return &feature.Output[keyRotation]{Body: out}, nil
+}
+
+// resumes reports whether a request to rotate would only continue the rotation that is under way.
+func (s *keyStatus) resumes(again bool) bool {
+	return s.Generation > 0 && !s.Done && len(s.RetiredSince) == 0 && !again
 }
 
 // caPending reports whether a CA from before the last rotation of the seal key is still trusted. The oldest CA comes first.

@@ -124,7 +124,7 @@ func untracked(view *fsm.View) (all []outsideSecret) {
 		What: "files that the lost node's config may name", Advice: "Replace these secrets where they were issued, and on all nodes",
 		Names: []string{
 			"api.oidc.client_secret_file", "api.tls_key", "apps.dns_key_file", "customer.tls_key", "inventory.proxmox.token_file",
-			"move.dns.key_file", "notify.heartbeat_file", "record.password_file", "upstream.password_file",
+			"move.dns.key_file", "notify.heartbeat_file", "notify.proxy_password_file", "record.password_file", "upstream.password_file",
 		},
 	})
 }

@@ -64,6 +64,7 @@ type Authority struct {
 	State       string    `json:"state" enum:"current,trusted"`
 	NotAfter    time.Time `json:"not_after"`
 	Certificate string    `json:"certificate" doc:"PEM"`
+	RotatedAt   time.Time `json:"rotated_at,omitzero" doc:"When it replaced another CA. Clients that trust only that one work until the next rotation"`
 }
 
 // GossipKey is one of the keys that can decrypt gossip.

@@ -23,9 +23,12 @@ type tokenUses struct {
 	tried map[string]time.Time
 }
 
-// due reports whether the use of a token should be recorded: once a day, and when the address has changed.
+// due reports whether the use of a token should be recorded: once a day, when the address has changed, and after a rotation.
 func (u *tokenUses) due(t *fsm.Token, from string, now time.Time) bool {
 	const day = 24 * time.Hour
+	if t.LastUsed.Before(t.RotatedAt) {
+		return u.mayTry(t.Name+" "+t.RotatedAt.String(), now)
+	}
 	same := from == t.LastFrom && now.Truncate(day).Equal(t.LastUsed.Truncate(day))
 	if same || now.Sub(t.LastUsed) < pauseOfUses {
 		return false
