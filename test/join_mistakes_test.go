@@ -13,7 +13,7 @@ import (
 // TestFirstMistakesGetTheirAdvice: each is found before the fleet admits the node, so the same token works once it is mended.
 func TestFirstMistakesGetTheirAdvice(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 2, Apart: 1, GuestsPerNode: 1})
+	l := newLab(t, fleet.Options{Nodes: 2, Apart: 1, GuestsPerNode: 1, Config: "[apps]\nreserved_names = [\"www\"]\n"})
 	const node = "node-2"
 	l.startWithoutFleet(t, node)
 	token := regexp.MustCompile(`pjt1\S+`).FindString(l.on(t, "node-1", "", 0, "join-token", "create"))
@@ -47,8 +47,18 @@ func TestFirstMistakesGetTheirAdvice(t *testing.T) {
 	if _, err := l.Exec(t.Context(), node, "nft", "flush ruleset"); err != nil {
 		t.Fatal(err)
 	}
-	l.on(t, node, token, 0, "check", "-", "--config", l.config(node))
-	if out := l.on(t, node, token, 0, "join", "-", "--config", l.config(node), "--wait", "0"); !strings.Contains(out, "can't lose it") {
+	if err := os.WriteFile(mistyped, []byte(strings.Replace(string(right), "reserved_names", "#", 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	key, backup := filepath.Join(l.Dir(), "backup.key"), filepath.Join(l.Dir(), "fleet.age")
+	recipient := regexp.MustCompile(`age1\S+`).FindString(l.on(t, "node-1", "", 0, "backup", "keygen", key))
+	l.on(t, "node-1", "", 0, "backup", "--out", backup, "--recipient", recipient)
+	for _, command := range [][]string{{"check", "-"}, {"restore", backup, "--identity", key, "--dry-run"}} {
+		if out := l.on(t, node, token, 0, append(command, "--config", mistyped)...); !strings.Contains(out, "[apps] lacks reserved_names") {
+			t.Errorf("%s does not name the section that differs:\n%s", command[0], out)
+		}
+	}
+	if out := l.on(t, node, token, 0, "join", "-", "--config", l.config(node), "--wait", "0"); !strings.Contains(out, "has one voter") {
 		t.Errorf("the second node is not told that its fleet has one voter:\n%s", out)
 	}
 }

@@ -237,4 +237,5 @@ func (c *JoinCmd) await(ctx context.Context, t feature.Terminal, cfg agent.Confi
 }
 
 // twoNodes is what the admin of a fleet of two must know.
-const twoNodes = "a fleet of two has one voter and can't lose it: without that node nothing can be changed. Add a third node"
+const twoNodes = "a fleet of two has one voter: if it fails, nothing can be changed until it is back or you run palisade recover. " +
+	"A small third node avoids that"

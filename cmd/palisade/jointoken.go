@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/lockout"
 )
 
 // JoinTokenCmd has the commands for join tokens.
@@ -118,11 +119,19 @@ func printFleet(t feature.Terminal, f *client.Fleet) error {
 }
 
 // CARotateCmd begins a rotation of the authority.
-type CARotateCmd struct{ rotation }
+type CARotateCmd struct {
+	rotation
+	lockout.Flags
+}
 
 func (c *CARotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
-	err := c.run(ctx, t, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
+	warning, err := lockout.ByNewCA(ctx, t)
+	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
+		return err
+	}
+	err = c.run(ctx, t, api, api.RotateCA, func(f *client.Fleet) bool { return len(f.Authorities) == 1 })
 	if err == nil && !t.JSON() {
+		t.Note("Give API clients the new CA before the next rotation: palisade keys ca show --pem\n")
 		t.Note("The key that seals secrets stays the same. If a voter's disk or a backup was stolen, run: palisade keys rotate\n")
 	}
 	return err

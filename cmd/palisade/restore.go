@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/internal/datadir"
 	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/sharedconfig"
 )
 
 // RestoreCmd brings a fleet back from a backup.
@@ -47,6 +48,8 @@ type restoreOutput struct {
 	Done      bool                `json:"done"`
 	Already   bool                `json:"already,omitempty"` // an earlier command has done it
 	Files     *filestore.Contents `json:"files,omitempty"`
+	// ConfigDiffers names the sections of this node's config that are not as in the fleet of the backup.
+	ConfigDiffers []string `json:"config_differs,omitempty"`
 }
 
 func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
@@ -106,8 +109,14 @@ func (c *RestoreCmd) propose(ctx context.Context, g *Globals, n *newNode, p *age
 	for _, r := range p.Returns {
 		out.Returning = append(out.Returning, r.String())
 	}
+	if fleet := sharedconfig.OfFleet(content.Store.View()); len(fleet) > 0 { // a backup of an earlier release has no keys
+		out.ConfigDiffers = n.SharedKeys().Differences(fleet)
+	}
 	if !g.JSON() {
 		c.printPlan(g, p, content.Files, prefixes)
+		for _, line := range out.ConfigDiffers {
+			printf(g, "CONFIG    %s, unlike the fleet in the backup; correct %s\n", cell(line), cell(c.Config))
+		}
 	}
 	if c.DryRun {
 		if g.JSON() {

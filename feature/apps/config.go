@@ -146,6 +146,6 @@ func (c *webConfig) records() domain.Records {
 	return nil
 }
 
-func (c *webConfig) issuerOptions() certs.Options {
-	return certs.Options{Domain: c.Domain, Resolver: c.Resolver, ACME: c.ACME, ACMERoots: c.ACMERoots, Records: c.records()}
+func (c *Config) issuerOptions() certs.Options {
+	return certs.Options{Keys: c.SharedKeys(), Resolver: c.Resolver, ACMERoots: c.ACMERoots, Records: c.records()}
 }

@@ -94,8 +94,13 @@ func (c *Config) verifies() bool {
 	if c.TLS != "" {
 		return c.TLS != tlsOff
 	}
+	return !c.local()
+}
+
+// local reports whether Address is on this machine.
+func (c *Config) local() bool {
 	host, _, _ := net.SplitHostPort(c.Address)
-	return !c.socket() && host != "localhost" && !net.ParseIP(host).IsLoopback()
+	return c.socket() || host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // clientTLS returns the TLS settings of connections, nil for none.

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/dependency"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -32,6 +33,9 @@ func New() feature.Feature {
 		if cfg.Address == "" {
 			return parts
 		}
+		dependency.Record.Declare(parts.Answers, func() []dependency.Server {
+			return []dependency.Server{dependency.At("the database", cfg.Address)}
+		})
 		parts.Samples = r.take
 		parts.Loops = []feature.Loop{{Name: "spool", Run: r.keep}, r.loop("samples", r.send), {Name: ledgerLoop, Run: r.copyLedger}}
 		parts.Leading = []feature.Loop{r.loop("state", r.follow), {Name: "old samples", Run: r.thin}}

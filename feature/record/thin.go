@@ -23,7 +23,7 @@ const (
 // thin joins or deletes old samples while this node leads.
 func (r *recorder) thin(ctx context.Context) error {
 	round := func(ctx context.Context) (time.Duration, error) {
-		return thinEvery, r.connect(ctx, func(db *sql.DB) error { return thinAll(ctx, db, r.cfg.Keep, time.Now()) })
+		return thinEvery, r.connect(ctx, func(db *sql.DB) error { return thinAll(ctx, db, r.cfg.fleetKeep(r.node.View()), time.Now()) })
 	}
 	return reconcile.Loop{Node: &r.node, Delay: thinFirst, Retry: thinFirst, Deadline: databaseDeadline, Reconcile: round}.Run(ctx)
 }

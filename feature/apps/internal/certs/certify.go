@@ -113,6 +113,9 @@ func (i *Issuer) issue(ctx context.Context, c *state.Catalog, name string, hosts
 		before.revision = uint64(previous.Renew.Unix())
 	}
 	i.try(ctx, forCertificate+name, before, func(ctx context.Context) error {
+		if name == c.Web.Domain && records == nil { // the result would replace the wildcard certificate, and cover no app
+			return errors.New("[apps] on the leader has neither dns_server nor dns_command")
+		}
 		authority, err := i.authority(&c.Web)
 		if err != nil {
 			return err

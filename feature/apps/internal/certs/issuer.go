@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/sharedconfig"
 	"github.com/palisade/palisade/internal/supervise"
 )
 
@@ -50,10 +51,10 @@ type Query struct {
 
 // Options come from the section [apps] of the config file.
 type Options struct {
-	Domain          string         // below which each app has a name; empty for none
-	Resolver        string         // host:port; empty for the node's name servers
-	ACME, ACMERoots string         // the authority's directory, and a PEM file with the roots that verify it
-	Records         domain.Records // nil if the fleet can't write DNS records, and so gets no wildcard certificate
+	Keys      sharedconfig.Keys // this node's; those of the fleet take precedence
+	Resolver  string            // host:port; empty for the node's name servers
+	ACMERoots string            // a PEM file with the roots that verify the authority
+	Records   domain.Records    // nil if this node can't write DNS records, and so gets no wildcard certificate
 }
 
 // Issuer gets and renews certificates, and finds out which names of customers lead to their apps, while this node leads.
@@ -131,7 +132,7 @@ func (i *Issuer) Run(ctx context.Context) error {
 	i.lead(true)
 	defer i.lead(false)
 	defer i.working.Wait()
-	return reconcile.Loop{Node: &i.node, Wake: i.wake, Reconcile: i.round}.Run(ctx)
+	return reconcile.Loop{Node: &i.node, Wake: i.wake, Kinds: sharedconfig.Kinds(), Reconcile: i.round}.Run(ctx)
 }
 
 // Wake starts a round at once, for tests that move the clock.
@@ -146,10 +147,11 @@ func (i *Issuer) lead(leading bool) {
 func (i *Issuer) round(ctx context.Context) (time.Duration, error) {
 	v := i.node.View()
 	web, _ := state.WebSettings.Get(v, state.WebID)
-	if i.cfg.Domain == "" && web.Thumbprint == "" {
+	want := i.configured(v, web)
+	if want.Domain == "" && web.Thumbprint == "" {
 		return reconcile.Idle, nil
 	}
-	if changed, err := i.agree(ctx, &web); changed || err != nil {
+	if changed, err := i.agree(ctx, &web, want); changed || err != nil {
 		return issueEvery, err // the write starts the next round
 	}
 	if i.outdated(sealAccount, state.WebID, web.Sealed) {
@@ -168,10 +170,29 @@ func (i *Issuer) round(ctx context.Context) (time.Duration, error) {
 	return next, errors.Join(i.customers(ctx, c), i.certify(ctx, c, wanted))
 }
 
-// agree writes what this node's config says about domains into the replicated state, with an account for the certificate authority.
-func (i *Issuer) agree(ctx context.Context, stored *state.Web) (changed bool, err error) {
-	want := *stored
-	want.Domain, want.Wildcard, want.ACME = i.cfg.Domain, i.cfg.Records != nil, cmp.Or(i.cfg.ACME, domain.LetsEncrypt)
+// configured returns web with the settings from the nodes' config files. Once there is a domain, only all nodes together can change them.
+func (i *Issuer) configured(v *fsm.View, web state.Web) state.Web {
+	unused := web.Domain == ""
+	lookup := func(key string) (value string, applies bool) {
+		value, agreed := sharedconfig.Lookup(v, "apps."+key, i.cfg.Keys)
+		return value, agreed || unused
+	}
+	if name, applies := lookup("domain"); applies {
+		web.Domain = name
+	}
+	if directory, applies := lookup("acme"); applies {
+		web.ACME = cmp.Or(directory, domain.LetsEncrypt)
+	}
+	server, serverApplies := lookup("dns_server")
+	command, commandApplies := lookup("dns_command")
+	if serverApplies || commandApplies {
+		web.Wildcard = server != "" || command != ""
+	}
+	return web
+}
+
+// agree writes the settings about domains into the replicated state, with an account for the certificate authority.
+func (i *Issuer) agree(ctx context.Context, stored *state.Web, want state.Web) (changed bool, err error) {
 	_, lost := i.node.Secrets.Open(sealAccount, state.WebID, stored.Sealed) // a fleet that was restored may have another seal key
 	if want.Thumbprint == "" || lost != nil {
 		if err := i.newAccount(&want); err != nil {

@@ -1,0 +1,11 @@
+package notify
+
+import (
+	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/sharedconfig"
+)
+
+// SharedKeys implements sharedconfig.Section. Any node may have to send notifications.
+func (c *Config) SharedKeys() sharedconfig.Keys {
+	return sharedconfig.Keys{"notify.allow": sharedconfig.Digest(configtype.Prefixes(c.Allow))}
+}
