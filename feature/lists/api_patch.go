@@ -60,12 +60,12 @@ func patchList(ctx context.Context, f httpapi.Fleet, in *patchListInput) (*patch
 			return nil, httpapi.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
 		}
 		c := change{in.Name, set, nil}
-		out.preview(v, c, checkContent(ctx, f, v, c), in.Force)
+		out.preview(v, c, admit(ctx, f, v, c, in.Force))
 		return &patchListOutput{http.StatusOK, httpapi.Wrote(fsm.Result{Index: v.Index()}, l.Revision), out.result}, nil
 	}
 	// No second check is needed if another writer changes the list before the commit: a patch removes only what it names.
-	if !in.Force && !answered {
-		if refused := checkContent(ctx, f, v, change{in.Name, set, nil}); refused != nil {
+	if !answered {
+		if refused := admit(ctx, f, v, change{in.Name, set, nil}, in.Force); refused != nil {
 			return nil, httpapi.Refusal(refused, fields(in.Name, in.IfMatch))
 		}
 	}

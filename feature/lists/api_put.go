@@ -113,10 +113,10 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 		return nil, httpapi.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
 	case in.DryRun:
 		c := change{in.Name, set, &p}
-		out.preview(v, c, checkContent(ctx, f, v, c), in.Force)
+		out.preview(v, c, admit(ctx, f, v, c, in.Force))
 		return out, nil
 	}
-	if refused := checkContent(ctx, f, v, change{in.Name, set, &p}); refused != nil && !in.Force {
+	if refused := admit(ctx, f, v, change{in.Name, set, &p}, in.Force); refused != nil {
 		return nil, httpapi.Refusal(refused, fields(in.Name, in.IfMatch))
 	}
 	res, err := commitContent(ctx, f, in, v, set, &p)
@@ -184,7 +184,7 @@ func commitUpload(ctx context.Context, f httpapi.Fleet, in *putListInput, upload
 		if err != nil {
 			return fsm.Result{}, err
 		}
-		if refused := checkContent(ctx, f, v, change{in.Name, set, text}); refused != nil {
+		if refused := checkContent(ctx, f, v, change{in.Name, set, text}).refusal(); refused != nil {
 			return fsm.Result{Err: refused}, nil //nolint:nilerr // a refusal is part of the result, as from the state machine
 		}
 		l, _, known := v.List(in.Name)

@@ -1,46 +1,81 @@
 package lists
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"net/netip"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 )
 
-// broken refuses new content for a list if it looks like a broken file: the block on the list would no longer drop most of the addresses
-// that it drops now. It also refuses whole private networks that the list did not have, if VMs or nodes of the fleet have addresses there.
+// broken returns the reasons why new content for a list looks like a broken file: the block on it would no longer drop most addresses
+// that it drops now. It also names whole private networks that the list did not have, if VMs or nodes of the fleet have addresses there.
 // text is the parser that read the content. It is nil for a patch, because invalid entries of a patch change nothing.
 //
 // Callers use broken before they propose new content without force. The state machine does not check this, because nodes with an older
 // build would decide differently.
-func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) *fsm.Error {
-	reason := ""
-	if text != nil && text.Bad > 0 && set.Len() == 0 {
-		reason = "the new content " + text.Fault() // even if the list is not blocked: the text may be an error page
+func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) (found objections) {
+	if text != nil && text.Bad > 0 && set.Len() == 0 { // even if the list is not blocked: the text may be an error page
+		return objections{conflict("the new content " + text.Fault())}
 	}
+	_, old, _ := v.List(name)
 	for b := range v.OpenOn(fsm.Target{List: name}) {
-		if reason == "" {
-			reason = loss(v, b, set, text)
+		if reason := loss(v, b, set, text); reason != "" {
+			found = append(found, conflict(reason))
+		}
+		if living := v.LivingIn(old, set); living != "" {
+			found = append(found, conflict(fmt.Sprintf("block %s holds the list, and the new content has %s", b.ID, living)))
 		}
 		break
 	}
-	if reason == "" {
-		return nil
-	}
-	return &fsm.Error{
-		Code: fsm.CodeConflict, Field: "prefixes",
-		Detail: reason + "; the list stays as it is. If the new content is right, put it with force (force=true, or palisade list put --force)",
-	}
+	return found
 }
 
-// checkContent checks new content that people write. It refuses what broken refuses, and also addresses from which the fleet is
+func conflict(reason string) *fsm.Error { return &fsm.Error{Code: fsm.CodeConflict, Detail: reason} }
+
+// checkContent checks new content that people write. Besides what a feed may not have, it objects to addresses from which the fleet is
 // administered. In the content of feeds, such addresses are left out instead, see spare.
-func checkContent(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change) *fsm.Error {
-	return cmp.Or(broken(v, c.name, c.set, c.text), f.Strands(ctx, v, c.name, c.set))
+func checkContent(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change) objections {
+	return broken(v, c.name, c.set, c.text).and(f.Strands(ctx, v, c.name, c.set)).and(v.Widened(c.name, c.set))
+}
+
+// objections are the refusals of new content that force overrides.
+type objections []*fsm.Error
+
+func (o objections) and(refused *fsm.Error) objections {
+	if refused == nil {
+		return o
+	}
+	return append(o, refused)
+}
+
+func (o objections) reasons() (all []string) {
+	for _, refused := range o {
+		all = append(all, refused.Detail)
+	}
+	return all
+}
+
+// refusal returns one refusal with all reasons, nil if there are none.
+func (o objections) refusal() *fsm.Error {
+	if len(o) == 0 {
+		return nil
+	}
+	return &fsm.Error{Code: o[0].Code, Field: "prefixes", Detail: strings.Join(o.reasons(), "; ") +
+		"; the list stays as it is. If the new content is right, put it with force (force=true, or palisade list put --force)"}
+}
+
+// admit returns the refusal of a change. With force, it warns the caller instead.
+func admit(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change, force bool) *fsm.Error {
+	found := checkContent(ctx, f, v, c)
+	if !force {
+		return found.refusal()
+	}
+	f.WarnOverridden(ctx, found.reasons())
+	return nil
 }
 
 // change is new content for a list. text is the parser that read it, nil for a patch.
@@ -59,9 +94,6 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 	blocked := fmt.Sprintf("block %s holds the list, which has %s, and the new content ", user.ID, entryCount(old.Len()))
 	if text != nil && text.Fault() != "" {
 		return blocked + text.Fault()
-	}
-	if living := v.LivingIn(old, updated); living != "" {
-		return fmt.Sprintf("block %s holds the list, and the new content has %s", user.ID, living)
 	}
 	if text != nil && text.mayShrink {
 		return ""

@@ -68,7 +68,7 @@ func TestABrokenFileIsRefused(t *testing.T) {
 				s.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, StartsAt: time.Now().Add(time.Hour)})
 			}
 			after, text := parse(t, c.after)
-			refused := broken(s.View(), "feed", after, text)
+			refused := broken(s.View(), "feed", after, text).refusal()
 			switch {
 			case c.refusal == "":
 				if refused != nil {

@@ -1,7 +1,6 @@
 package lists
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -93,10 +92,10 @@ func compare(v *fsm.View, old, set fsm.PrefixSet) wire.ListResult {
 	return out
 }
 
-// preview completes the answer to a dry run. refused is the result of checkContent.
-func (w *written) preview(v *fsm.View, c change, refused *fsm.Error, force bool) {
+// preview completes the answer to a dry run. refused is the result of admit.
+func (w *written) preview(v *fsm.View, c change, refused *fsm.Error) {
 	w.result.DryRun = true
-	if refused := cmp.Or(refused, v.Widened(c.name, c.set)); refused != nil && !force {
+	if refused != nil {
 		w.result.Refused = refused.Detail
 	}
 	i := v.ImpactOfList(c.name, c.set)

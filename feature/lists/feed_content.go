@@ -23,7 +23,7 @@ func isEmptyJSON(r *bufio.Reader) bool {
 }
 
 // feedContent returns what a list gets of its feed's content, and a note on what was left out. It refuses what looks like a broken file.
-func feedContent(v *fsm.View, list *fsm.List, content *loaded) (set fsm.PrefixSet, note string, err error) {
+func feedContent(v *fsm.View, list *fsm.List, content *loaded, needed []server) (set fsm.PrefixSet, note string, err error) {
 	p := content.text
 	if p.declaredEmpty {
 		if !list.Source.AllowShrink {
@@ -37,8 +37,9 @@ func feedContent(v *fsm.View, list *fsm.List, content *loaded) (set fsm.PrefixSe
 		set, inside = outsideOnly(v, set)
 	}
 	set, spared := spare(v, set)
+	set, servers := spareServers(v, set, needed)
 	p.mayShrink = list.Source.AllowShrink
-	if refused := broken(v, list.Name, set, p); refused != nil {
+	if refused := broken(v, list.Name, set, p).and(v.Widened(list.Name, set)).refusal(); refused != nil {
 		return set, "", errors.New(refused.Detail)
 	}
 	switch fault := p.Fault(); {
@@ -49,7 +50,7 @@ func feedContent(v *fsm.View, list *fsm.List, content *loaded) (set fsm.PrefixSe
 	case p.Bad > 0:
 		unreadable = fmt.Sprintf("%d lines were left out, for example line %d: %s", p.Bad, p.Problems[0].Line, p.Problems[0].Detail)
 	}
-	notes := slices.DeleteFunc([]string{inside, spared, unreadable}, func(s string) bool { return s == "" })
+	notes := slices.DeleteFunc([]string{inside, spared, servers, unreadable}, func(s string) bool { return s == "" })
 	return set, strings.Join(notes, "; "), nil
 }
 

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -96,7 +98,13 @@ const maxRedirects = 5
 
 // get asks a server for the content of a feed. changed is false if the content is the same as the last time.
 func (l *loader) get(ctx context.Context, list string, u *url.URL, f *feed) (body io.ReadCloser, changed bool, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
+	f.peers = nil
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
+		if remote, ok := c.Conn.RemoteAddr().(*net.TCPAddr); ok {
+			f.peers = append(f.peers, server{feedServer, single(remote.AddrPort().Addr())})
+		}
+	}}
+	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodGet, u.String(), http.NoBody)
 	if err != nil {
 		return nil, false, errors.New("the URL can't be used for a request")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/nodereport"
 )
 
 // Config is the section [lists] of the config file.
@@ -42,12 +43,18 @@ func New() feature.Feature {
 		})
 		past, answerPast := askPastLoads.By(l.PastLoads)
 		listedLoop, listed := listedVMs(&n)
+		servers, answerServers := askServers.By(func(context.Context, struct{}) *[]server { return l.servers.current.Load() })
 		return feature.Parts{
-			Leading: []feature.Loop{{Name: "feeds", Run: l.Run}, listedLoop},
-			Answers: map[string]fsm.Answerer{topic: answer, past: answerPast},
+			Loops:    []feature.Loop{{Name: "servers", Run: l.servers.run}},
+			Reported: nodereport.Contribution{Sections: []nodereport.Section{serversSection()}},
+			Leading:  []feature.Loop{{Name: "feeds", Run: l.Run}, listedLoop},
+			Answers:  map[string]fsm.Answerer{topic: answer, past: answerPast, servers: answerServers},
 			Problems: []feature.Problem{{
 				Code: "list_source_failing", Severity: fsm.Warning, Advice: "The list keeps its last content. Read the error in palisade list show, then fix the feed or set another with palisade list source.",
 				Look: func(time.Time) string { return l.Problem() },
+			}, {
+				Code: "server_blocked", Severity: fsm.Warning, Look: l.servers.problem,
+				Advice: "This node needs that server. Lift the block, or protect the address with palisade protected add.",
 			}, listed},
 			Routes: routes(maxContentBytes),
 			Screen: l.screen, Screened: []string{feature.ScreenedFeeds},

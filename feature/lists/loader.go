@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/dependency"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/outbound"
 	"github.com/palisade/palisade/internal/reconcile"
@@ -44,6 +43,7 @@ type loader struct {
 	failed prometheus.Counter // how often a list could not be loaded
 
 	changes *fsm.Watcher // of the state
+	servers *serverTracker
 
 	slots chan struct{} // has one element for each load that is running
 	loads sync.WaitGroup
@@ -52,6 +52,7 @@ type loader struct {
 	feeds    map[string]*feed // by list; the values are replaced, not changed
 	resigned bool             // this node does not lead any more: feeds are only for the next leader
 	busy     map[string]bool  // lists that are being loaded or wait for a slot
+	retry    map[string]bool  // lists whose blocks have changed since their last load began, which may admit waiting content
 }
 
 // feed is what the loader knows of a list's feed.
@@ -72,6 +73,8 @@ type feed struct {
 	note           string  // what was left out when the list was last loaded
 	waiting        *loaded // content that the list could not take yet; a change of the state may make that possible
 
+	peers []server // the addresses to which the last request went, also after redirects
+
 	status Status
 	failed bool // the last load failed
 }
@@ -89,11 +92,11 @@ func newLoader(n feature.Node, dir string) *loader {
 			Help: "Times that this node, as the leader, asked the source of a list."}),
 		failed: to.NewCounter(prometheus.CounterOpts{Name: "palisade_list_load_failures_total",
 			Help: "Times that a list could not be loaded from its source."}),
-		node: n, dir: dir,
+		node: n, dir: dir, servers: newServerTracker(&n),
 		net: &outbound.Network{
 			Nodes: n.FleetAddresses, Local: true, Proxy: http.ProxyFromEnvironment, Advice: "use it as the host in the URL",
 		},
-		slots: make(chan struct{}, maxLoads), feeds: map[string]*feed{}, busy: map[string]bool{},
+		slots: make(chan struct{}, maxLoads), feeds: map[string]*feed{}, busy: map[string]bool{}, retry: map[string]bool{},
 	}
 }
 
@@ -101,7 +104,12 @@ func newLoader(n feature.Node, dir string) *loader {
 func (l *loader) Run(ctx context.Context) error {
 	l.changes = l.node.Watch(l.node.View().Index())
 	l.takeOver(ctx)
+	trimmed := time.Now()
 	round := func(ctx context.Context) (time.Duration, error) {
+		if time.Since(trimmed) >= trimInterval {
+			trimmed = time.Now()
+			l.trim(ctx, trimmed)
+		}
 		l.start(ctx, time.Now())
 		return reconcile.Idle, nil // each feed has its own retries and status
 	}
@@ -168,6 +176,9 @@ func (l *loader) start(ctx context.Context, now time.Time) {
 		if e.Type == fsm.EventListRemoved { // a new list with the same name and source is empty, and has to be loaded
 			delete(l.feeds, e.List.Name)
 		}
+		if e.Block != nil && e.Block.Target.List != "" {
+			l.retry[e.Block.Target.List] = true
+		}
 	}
 	for name, f := range l.feeds {
 		if list, _, ok := v.List(name); !ok || list.Source != f.source {
@@ -183,7 +194,9 @@ func (l *loader) start(ctx context.Context, now time.Time) {
 			f = &feed{source: list.Source, due: now}
 			l.feeds[list.Name] = f
 		}
-		if !l.busy[list.Name] && !f.due.After(now) {
+		due := !f.due.After(now) || l.retry[list.Name] && f.waiting != nil
+		if !l.busy[list.Name] && due {
+			delete(l.retry, list.Name)
 			l.busy[list.Name] = true
 			l.loads.Go(func() {
 				defer supervise.Recover(ctx)
@@ -221,7 +234,7 @@ func (l *loader) load(ctx context.Context, name string, previous *feed, now time
 		if retryAt := now.Add(retryInterval); f.waiting != nil && retryAt.Before(f.ask) {
 			f.due = retryAt // without asking the source
 		}
-		f.status.Error = l.redact(name, f.source, err.Error())
+		f.status.Error = l.redact(name, f.source, dependency.Explain(l.node.View(), err.Error()))
 		if f.status.Error != previous.status.Error {
 			l.node.Log.Warn("a list could not be loaded; it stays as it is", "list", name, "err", f.status.Error)
 		}
@@ -260,7 +273,11 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 			return nil
 		}
 	}
-	set, note, err := feedContent(l.node.View(), list, f.waiting)
+	if err := l.servers.refresh(ctx, now); err != nil {
+		return fmt.Errorf("find the servers that this node needs: %w", err)
+	}
+	needed := append(l.servers.ofFleet(ctx), f.peers...)
+	set, note, err := feedContent(l.node.View(), list, f.waiting, needed)
 	if err != nil {
 		return err
 	}
@@ -278,21 +295,4 @@ func (f *feed) pause() time.Duration {
 		return loop.Doubled(retryInterval, f.silent-1, f.source.Interval)
 	}
 	return max(f.source.Interval, f.retryAfter)
-}
-
-// spare leaves out the addresses from which the fleet is administered, and returns a note that names them.
-func spare(v *fsm.View, set fsm.PrefixSet) (rest fsm.PrefixSet, note string) {
-	var out fsm.PrefixSetBuilder
-	var names []string
-	for _, a := range v.Administrators() {
-		if one := netip.PrefixFrom(a.Address, a.Address.BitLen()); set.Overlaps(one) && !v.Protects(a.Address) {
-			out.Add(one)
-			names = append(names, a.Address.String())
-		}
-	}
-	if len(names) == 0 {
-		return set, ""
-	}
-	remove, _ := out.Set()
-	return set.Patch(fsm.PrefixSet{}, remove), "left out, because the fleet is administered from there: " + strings.Join(names, ", ")
 }

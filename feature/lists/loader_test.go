@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/dependency"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -31,6 +32,8 @@ type bed struct {
 	loader *loader
 	now    time.Time
 	server *httptest.Server
+	needs  []dependency.Server
+	dns    map[string]string
 
 	mu      sync.Mutex
 	index   uint64
@@ -51,7 +54,8 @@ func newBed(t *testing.T) *bed {
 	b.server = httptest.NewServer(http.HandlerFunc(b.serve))
 	t.Cleanup(b.server.Close)
 	b.loader = newLoader(feature.Node{ID: "n1", Log: slog.New(slog.DiscardHandler), View: b.store.View, Propose: b.propose,
-		Secrets: plainSecrets{}}, t.TempDir())
+		Secrets: plainSecrets{}, Ask: b.askSelf}, t.TempDir())
+	b.loader.servers.lookup = b.lookup
 	b.loader.changes = b.store.Watch(0)
 	return b
 }

@@ -15,9 +15,6 @@ func (l *loader) replace(ctx context.Context, list *fsm.List, old, set fsm.Prefi
 	if list.Hash == set.Hash() {
 		return list.Revision, nil
 	}
-	if refused := l.node.View().Widened(list.Name, set); refused != nil {
-		return 0, refused // without this check, the commit would be refused after every node has stored the upload
-	}
 	if op, small := fsm.PatchFrom(list, old, set); small && list.Origin == list.Source.URL {
 		return l.setContent(ctx, op)
 	}

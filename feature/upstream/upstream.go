@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/dependency"
 )
 
 // New returns the feature.
@@ -17,10 +18,11 @@ func New() feature.Feature {
 	return feature.Feature{Name: "upstream", Config: cfg, Commands: &commands{}, Describe: describe, New: func(n feature.Node) feature.Parts {
 		k := &announcer{node: n, cfg: cfg}
 		topic, answer := askState.By(k.answer)
+		router := func() []dependency.Server { return []dependency.Server{dependency.At("the BGP peer", cfg.Peer)} }
 		return feature.Parts{
 			Loops:   []feature.Loop{{Name: "BGP", Run: k.run}},
 			Leading: []feature.Loop{{Name: "marks", Run: k.tidy}},
-			Answers: map[string]fsm.Answerer{topic: answer},
+			Answers: dependency.Upstream.Declare(map[string]fsm.Answerer{topic: answer}, router),
 			Problems: []feature.Problem{{
 				Code: "upstream_failing", Severity: fsm.Warning, After: 30 * time.Second,
 				Advice: "Check the BGP session with palisade upstream, and compare the section [upstream] of the config with the router's settings.",

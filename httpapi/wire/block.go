@@ -31,6 +31,8 @@ type BlockRequest struct {
 
 	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer"`
 
+	MailCustomer string `json:"mail_customer,omitempty" enum:"yes,no" doc:"Whether the customer is mailed, if mails to customers are on. By default yes, except for the reasons unpaid and legal"`
+
 	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/guides/upstream.md. Needs the role operator"`
 }
 
@@ -86,6 +88,10 @@ func (o *Optional[T]) UnmarshalJSON(b []byte) error {
 
 // HeaderFrom is the header with the address from which a user is logged in to the node. Clients send it on the Unix socket.
 const HeaderFrom = "Palisade-From"
+
+// HeaderOverridden is a header of the response to a write with force or confirm_within. Each of its values is a reason for which the write
+// would have been refused otherwise.
+const HeaderOverridden = "Palisade-Overridden"
 
 // What happens to a block when it is due.
 const (

@@ -84,10 +84,11 @@ func readJSON(p forms.List, text io.Reader) error {
 }
 
 // plainly replaces misleading errors of the JSON decoder. Of a character that is not ASCII, the decoder shows only the first byte: a
-// no-break space appears as 'Â'.
+// no-break space appears as 'Â'. From Go 1.27, it shows an escape sequence instead.
 func plainly(err error) error {
 	var wrong *json.SyntaxError
-	if !errors.As(err, &wrong) || strings.IndexFunc(wrong.Error(), func(r rune) bool { return r > unicode.MaxASCII }) < 0 {
+	notASCII := func(r rune) bool { return r > unicode.MaxASCII }
+	if !errors.As(err, &wrong) || !strings.ContainsFunc(wrong.Error(), notASCII) && !strings.Contains(wrong.Error(), `character '\u`) {
 		return err
 	}
 	return fmt.Errorf("near byte %d, a no-break space or another character that is not ASCII stands outside of quotation marks", wrong.Offset)

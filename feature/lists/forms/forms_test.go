@@ -253,7 +253,9 @@ func TestDocuments(t *testing.T) {
 		strings.Repeat("[", 40): "deeper than 32",
 		`{"a":["192.0.2.1"]} ]`: "more after",
 	} {
-		if err := ReadDocument(strings.NewReader(text), "", &record{}); err == nil || !strings.Contains(err.Error(), want) {
+		err := ReadDocument(strings.NewReader(text), "", &record{})
+		const truncated = "unexpected end of JSON input" // Go 1.27 says this instead of EOF
+		if err == nil || !strings.Contains(strings.Replace(err.Error(), truncated, "EOF", 1), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // MistakeCheck refuses blocks that are probably a mistake, unless the request has force or a confirmation period. Apply can't check that,
@@ -26,14 +28,18 @@ type MistakeCheck struct {
 	accounts    map[string]map[string]bool
 	maxAccounts int
 	past        Past
-	former      map[string]string // see Past.FormerOwners
+	former      map[string]string   // see Past.FormerOwners
+	wideLists   map[string][]string // results of tooWide by list, because a bulk request may have thousands of blocks on one
 	// facts has the facts of the last refusal, nil if it has none.
 	facts *wire.Facts
 }
 
 // NewMistakeCheck returns a check for the ops of one request.
 func (s *Shared) NewMistakeCheck(ctx context.Context, v *fsm.View) *MistakeCheck {
-	return &MistakeCheck{caller: CallerOf(ctx), view: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators)}
+	return &MistakeCheck{
+		caller: CallerOf(ctx), view: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators),
+		wideLists: map[string][]string{},
+	}
 }
 
 // blockRefusal returns the refusal of a block, nil if there is none.
@@ -56,9 +62,11 @@ func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wire.Problem {
 	var refused *fsm.Error
 	if add, adds := op.(fsm.AddBlock); adds {
-		refused = p.blockRefusal(add)
+		refused = p.WithAllReasons(add, p.blockRefusal(add))
 	} else if canWiden(op) && (!force || p.caller.Scope == ScopeBilling) {
-		refused = p.widens(op)
+		if refused = p.widens(op); refused != nil {
+			refused.Detail += "; protect the address first, lift the block, or use force"
+		}
 	}
 	if refused == nil {
 		return nil
@@ -74,46 +82,63 @@ func (p *MistakeCheck) cutsAdministrator(add fsm.AddBlock) *fsm.Error {
 	if add.Force || add.ConfirmWithin > 0 || !add.Kind.CutsOff() {
 		return nil
 	}
-	target := add.Target
-	if vm, _ := p.view.ResolveVM("vm", target.VM); target.VM != "" && vm != nil {
-		target.VM = vm.ID
-	}
-	refused := p.strands(func(some []fsm.Administrator) (fsm.Administrator, bool) { return p.view.Drops(target, some) })
+	refused := p.strandedBy(p.resolve(add.Target))
 	if refused == nil {
 		return nil
 	}
+	add.Force = true
 	if res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.view.Time(), Op: add}); res.Err != nil {
 		p.facts = nil
-		return nil //nolint:nilerr // it is refused for another reason, which says more
+		return nil //nolint:nilerr // it is refused even with force, and that reason says more
 	}
 	refused.Detail += "; protect it first, or give confirm_within, and confirm it in that time, or force"
 	return refused
 }
 
-// strands returns a refusal that names an administrator whose packets would be dropped, nil if there is none. drops finds such an
+// resolve replaces the name of a VM by its id.
+func (p *MistakeCheck) resolve(target fsm.Target) fsm.Target {
+	if vm, _ := p.view.ResolveVM("vm", target.VM); target.VM != "" && vm != nil {
+		target.VM = vm.ID
+	}
+	return target
+}
+
+func (p *MistakeCheck) strandedBy(target fsm.Target) *fsm.Error {
+	return p.strands(func(some []fsm.Administrator) (fsm.Administrator, bool) { return p.view.Drops(target, some) })
+}
+
+// strands returns a refusal that names the administrators whose packets would be dropped, nil if there are none. drops finds the first such
 // administrator in a list.
 func (p *MistakeCheck) strands(drops func(some []fsm.Administrator) (fsm.Administrator, bool)) *fsm.Error {
-	if own, err := netip.ParseAddr(cmp.Or(p.caller.workAddress, p.caller.From)); err == nil && !own.IsLoopback() {
-		if a, ok := drops([]fsm.Administrator{{Address: own.Unmap()}}); ok {
-			p.facts = &wire.Facts{Administrator: a.Address.String(), Own: true}
-			return &fsm.Error{
-				Code: fsm.CodeTooMany, Field: "target",
-				Detail: fmt.Sprintf("you work from %s, which this would cut off from all nodes", a.Address),
-			}
+	const named = 8
+	var who []string
+	own, err := netip.ParseAddr(cmp.Or(p.caller.workAddress, p.caller.From))
+	own = own.Unmap()
+	if err == nil && !own.IsLoopback() {
+		if _, ok := drops([]fsm.Administrator{{Address: own}}); ok {
+			p.facts = &wire.Facts{Administrator: own.String(), Own: true}
+			who = append(who, "you work from "+own.String())
 		}
 	}
-	a, ok := drops(p.administrators())
-	if !ok {
+	rest := p.administrators()
+	for a, ok := drops(rest); ok; a, ok = drops(rest) {
+		rest = rest[slices.Index(rest, a)+1:]
+		if a.Address == own {
+			continue
+		}
+		if !Allows(p.caller.Scope, ScopeAuditor) { // not every caller may know who has access
+			a.Actor = "somebody"
+		}
+		if len(who) == 0 {
+			p.facts = &wire.Facts{Administrator: a.Address.String()}
+		}
+		who = append(who, fmt.Sprintf("%s administers the fleet from %s", a.Actor, a.Address))
+	}
+	if len(who) == 0 {
 		return nil
 	}
-	if !Allows(p.caller.Scope, ScopeAuditor) { // not every caller may know who has access
-		a.Actor = "somebody"
-	}
-	p.facts = &wire.Facts{Administrator: a.Address.String()}
-	return &fsm.Error{
-		Code: fsm.CodeTooMany, Field: "target",
-		Detail: fmt.Sprintf("%s administers the fleet from %s, which this would cut off from all nodes", a.Actor, a.Address),
-	}
+	detail := text.FirstFew(who, named, ", ") + ", which this would cut off from all nodes"
+	return &fsm.Error{Code: fsm.CodeTooMany, Field: "target", Detail: detail}
 }
 
 // Strands refuses new content for a list that a block is on, if the content adds an address from which the fleet is administered. Otherwise
@@ -138,7 +163,6 @@ func (f Fleet) Strands(ctx context.Context, v *fsm.View, name string, content fs
 	})
 	if refused != nil {
 		refused.Field = "prefixes"
-		refused.Detail += "; protect it first, or put the list with force"
 	}
 	return refused
 }

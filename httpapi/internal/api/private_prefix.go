@@ -31,16 +31,25 @@ func PrivateText(p netip.Prefix, users []string) string {
 
 // hitsSeveral refuses a block on a private prefix that several customers use: most likely only one of them is meant.
 func (p *MistakeCheck) hitsSeveral(add fsm.AddBlock) *fsm.Error {
-	prefix := add.Target.Prefix
-	if add.Force || add.ConfirmWithin > 0 || !prefix.IsValid() || !p.view.Private(prefix) {
+	if add.Force || add.ConfirmWithin > 0 {
 		return nil
 	}
-	users := UsersOf(p.view, prefix)
-	if len(users) < 2 {
+	shared := p.sharedPrefix(add.Target.Prefix)
+	if shared == "" {
 		return nil
 	}
 	return &fsm.Error{
-		Code: fsm.CodeTooMany, Field: "target",
-		Detail: PrivateText(prefix, users) + ". Block the VM or the account instead, or give confirm_within, or force",
+		Code: fsm.CodeTooMany, Field: "target", Detail: shared + ". Block the VM or the account instead, or give confirm_within, or force",
 	}
+}
+
+// sharedPrefix describes a private prefix that several customers use. It returns "" for any other.
+func (p *MistakeCheck) sharedPrefix(prefix netip.Prefix) string {
+	if !prefix.IsValid() || !p.view.Private(prefix) {
+		return ""
+	}
+	if users := UsersOf(p.view, prefix); len(users) > 1 {
+		return PrivateText(prefix, users)
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,8 +41,9 @@ func (p *MistakeCheck) widens(op fsm.Op) *fsm.Error {
 	var by *fsm.Block
 	refused := p.strands(func(some []fsm.Administrator) (fsm.Administrator, bool) {
 		i := slices.IndexFunc(some, func(a fsm.Administrator) bool {
-			by = after.NewlyStops(p.view, a.Address)
-			return by != nil
+			b := after.NewlyStops(p.view, a.Address)
+			by = cmp.Or(by, b)
+			return b != nil
 		})
 		if i < 0 {
 			return fsm.Administrator{}, false
@@ -50,7 +52,7 @@ func (p *MistakeCheck) widens(op fsm.Op) *fsm.Error {
 	})
 	if refused != nil {
 		refused.Field = ""
-		refused.Detail += fmt.Sprintf(", because block %s would apply to it; protect the address first, lift the block, or use force", by.ID)
+		refused.Detail += fmt.Sprintf(", because block %s would apply to it", by.ID)
 	}
 	return refused
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"time"
@@ -119,17 +120,37 @@ func (p *planner) putBlock(ctx context.Context, s *step) *wire.Problem {
 	case existing.Note != wanted.Note || existing.PublicNote != wanted.PublicNote || !existing.EndsAt.IsZero():
 		problem = p.draft.add(ctx, fsm.PatchBlock{ID: existing.ID, Note: &wanted.Note, PublicNote: &wanted.PublicNote, EndsAt: &time.Time{}})
 	}
+	if problem == nil && p.request.Force {
+		problem = p.forceListBlock(ctx, wanted.find(p.draft.view))
+	}
 	if problem != nil {
 		return problem
 	}
-	if replaces && !p.request.Force && losesExemptions(before, old, wanted.find(p.draft.view)) {
-		return api.Refuse(wire.CodeConflict, "replaces block %s, whose exemptions, or billing's right to grant them, would not apply to "+
-			"the new block; use --force, and grant them again", old.ID)
+	if replaces && losesExemptions(before, old, wanted.find(p.draft.view)) {
+		reason := "replaces block " + old.ID + ", whose exemptions, or billing's right to grant them, would not apply to the new block"
+		if !p.request.Force {
+			return api.Refuse(wire.CodeConflict, "%s; use --force, and grant them again", reason)
+		}
+		p.draft.server.Fleet().WarnOverridden(ctx, []string{s.path + " " + reason})
 	}
 	if stored, _ := kindBlockName.Get(p.draft.view, s.name); hash(stored) == id {
 		return nil
 	}
 	return p.draft.add(ctx, kindBlockName.Put(s.name, wanted.blockRule, nil))
+}
+
+// forceListBlock lifts the limit of addresses from a block on a list that was made without force. A feed's size shows only after the first
+// apply, so admins repeat it with force.
+func (p *planner) forceListBlock(ctx context.Context, b *fsm.Block) *wire.Problem {
+	if b == nil || b.Target.List == "" || b.Forced {
+		return nil
+	}
+	op := fsm.PatchBlock{ID: b.ID, Force: true}
+	if p.base.Writes() < fsm.FormatOf(op) {
+		return nil
+	}
+	p.draft.server.Fleet().WarnOverridden(ctx, []string{fmt.Sprintf("the limit of addresses for block %s on %s", b.ID, b.Target)})
+	return p.draft.add(ctx, op)
 }
 
 // normalizeBlock returns an entry as the state would have it, with defaults and sorted ports. It leaves the draft unchanged.
@@ -141,7 +162,7 @@ func (p *planner) normalizeBlock(ctx context.Context, s *step) (wanted standingB
 	checkpoint := *p.draft
 	defer func() { *p.draft = checkpoint }()
 	if problem = p.removeBlock(ctx, s.name); problem == nil { // the number of blocks on all VMs is limited
-		problem = s.route.Call(ctx, api.SimulatedRequest{Body: s.values, Force: true})
+		problem = s.route.Call(api.WithWarnings(ctx, http.Header{}), api.SimulatedRequest{Body: s.values, Force: true})
 	}
 	if problem != nil {
 		return wanted, problem
