@@ -158,6 +158,30 @@ final class Palisade
     }
 
     /**
+     * Sets the contact data of clients whose services reconcile() has reported. A missing field stays, and an empty one is cleared. Each
+     * 500 clients have their own timeout.
+     *
+     * @param array<array{account: int|string, name?: ?string, email?: ?string, language?: ?string}> $clients
+     *
+     * @return array the number of "changed" accounts, and "problems", each with its "account" and "problem"
+     */
+    public function setContacts(array $clients): array
+    {
+        $fields = array_flip(['account', 'name', 'email', 'language']);
+        $shorten = static fn ($value): string => substr((string) $value, 0, 800); // one client must not make the request too large
+        $total = ['changed' => 0, 'problems' => []];
+        foreach (array_chunk($clients, 500) as $chunk) {
+            $items = array_map(static fn (array $client): array => array_map($shorten, array_intersect_key($client, $fields)), $chunk);
+            $json = json_encode(['items' => $items], JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_UNICODE);
+            $result = $this->call($this->deadline(), 'POST', '/v1/account-profiles', [], $json);
+            $total['changed'] += $result['changed'];
+            array_push($total['problems'], ...$result['problems']);
+        }
+
+        return $total;
+    }
+
+    /**
      * Returns exactly one VM. Otherwise the problem is "vm_not_found", "ambiguous_name" or "other_owner".
      *
      * @param array{by?: string, owner?: string} $options

@@ -7,7 +7,8 @@ require_once __DIR__ . '/PalisadeReporter.php';
 
 /**
  * The services of a billing system whose products are VMs. An optional method exists(int $id): bool tells a service that has moved to
- * another product from a deleted one.
+ * another product from a deleted one. An optional method clients(int[] $ids): array returns the id, company, first_name, last_name, email
+ * and language of each client.
  */
 interface PalisadeServices
 {
@@ -47,7 +48,7 @@ final class PalisadeModule
     {
         $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
         $this->config += ['set_owners' => false, 'address_fields' => [], 'address_token' => '', 'usage' => false];
-        $this->config += ['keep_debtors_blocked' => false, 'event_timeout' => 5];
+        $this->config += ['keep_debtors_blocked' => false, 'event_timeout' => 5, 'send_contacts' => false];
         $this->system = $system;
         $this->log = $log;
     }
@@ -117,7 +118,7 @@ final class PalisadeModule
         });
     }
 
-    /** Reports all services, which repairs what was missed. Then it sets their addresses and quotas. */
+    /** Reports all services, which repairs what was missed. Then it sets their addresses, quotas and contact data. */
     public function sync(): void
     {
         $this->attempt('to compare the services', function (): void {
@@ -128,7 +129,33 @@ final class PalisadeModule
                 $this->attempt('to set addresses', fn () => $this->addresses($services)->apply(fn (string $text) => $this->say($text)));
             }
             $this->attempt('to compare the traffic quotas', fn () => $this->setQuotas($this->config, $services, true));
+            if ($this->config['send_contacts'] && method_exists($this->system, 'clients')) {
+                $this->attempt('to send contact data', fn () => $this->sendContacts($services));
+            }
         });
+    }
+
+    /** Sends the contact data of the services' clients. It has requests of its own, so that it never delays or fails a suspension. */
+    private function sendContacts(array $services): void
+    {
+        $contacts = [];
+        foreach (array_chunk(array_unique(array_map('intval', array_column($services, 'client'))), 1000) as $ids) {
+            foreach ($this->system->clients($ids) as $client) {
+                $name = trim((string) $client['company']) ?: "{$client['first_name']} {$client['last_name']}";
+                $contacts[] = ['account' => $this->config['account_prefix'] . $client['id'], 'name' => $name] + $client;
+            }
+        }
+        try {
+            $problems = (new Palisade($this->config))->setContacts($contacts)['problems'];
+        } catch (PalisadeError $e) {
+            throw $e->status === 404 ? new PalisadeSetupError('no contact data is stored until the nodes are upgraded') : $e;
+        }
+        foreach (array_slice($problems, 0, self::MAX_LOGGED) as $problem) {
+            $this->say("contact data of account {$problem['account']}: {$problem['problem']}");
+        }
+        if (count($problems) > self::MAX_LOGGED) {
+            $this->say('the contact data of ' . (count($problems) - self::MAX_LOGGED) . ' more accounts has problems');
+        }
     }
 
     private function reporter(array $config): PalisadeReporter

@@ -148,6 +148,11 @@ final class PalisadePanels implements PalisadeServices
         return $this->system->exists($id);
     }
 
+    public function clients(array $ids): array
+    {
+        return $this->system->clients($ids);
+    }
+
     /** Returns the VM in the rows of one service, or '' if the panel has not created it yet or has deleted it. */
     private function vmOf(array $rows): string
     {

@@ -47,6 +47,10 @@ return [
     // Setting addresses needs a second token, of the scope operator. Read in docs/guides/billing.md what that allows.
     'address_token' => '',
 
+    // true: each cron job sends the name, e-mail address and language of the clients who have a VM, so that staff see their names and
+    // Palisade can write to them. docs/guides/accounts.md says where this personal data is kept.
+    'send_contacts' => true,
+
     // The traffic quotas of products, by their numbers; each cron job sets those that differ. See docs/guides/quotas.md. For example:
     //     3 => ['bytes' => 2 * 10 ** 12, 'counts' => 'out', 'then' => 'limit', 'bits_per_second' => 10 ** 7],
     // Or your own function, which gets the number of the service and can return its billing day, too: static fn (int $service): ?array => ...

@@ -74,8 +74,8 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 		{"inner", "ip=203.0.113.9", "42[]", "overlaps with an address of service 7"},
 		{"mask", "ips=203.0.113.77/24", "42[]", `"203.0.113.77/24" is neither`},
 		{"large", "ips=203.0.0.0/16", "42[]", `"203.0.0.0/16" is neither`},
-		{"abuser", "client=66&ip=203.0.113.4", "[]", "blocked for another reason"},
-		{"vm-2", "vmid=mail", "[]", ""}, // its name, not its id
+		{"abuser", "client=66&ip=203.0.113.4", "66[203.0.113.4/32]", ""}, // a blocked account gets its new VM
+		{"vm-2", "vmid=mail", "[]", ""},                                  // its name, not its id
 	}
 	for _, c := range cases {
 		if _, known := f.View().VM(c.vm); !known {

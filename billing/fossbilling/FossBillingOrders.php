@@ -51,6 +51,13 @@ final class PalisadeFossBillingOrders implements PalisadeServices
         return $this->di['pdo']->query("SELECT id FROM client_order WHERE id = $id")->fetchAll() !== [];
     }
 
+    /** Returns the contact data of clients. */
+    public function clients(array $ids): array
+    {
+        return $this->di['pdo']->query('SELECT id, company, first_name, last_name, email, lang AS language
+            FROM client WHERE id IN (' . implode(',', $ids) . ')')->fetchAll(PDO::FETCH_ASSOC);
+    }
+
     /** Returns the note for the block of an order. */
     public static function note($di, int $id): string
     {

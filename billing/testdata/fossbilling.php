@@ -43,6 +43,8 @@ foreach (json_decode($orders, true) as [$product, $status, $domain, $vm]) {
     $pdo->prepare("INSERT INTO client_order_meta VALUES (NULL, ?, 'vmid', ?)")->execute([$pdo->lastInsertId(), $vm]);
 }
 $pdo->exec("INSERT INTO client_order_meta SELECT NULL, id, 'server', 'kvm2' FROM client_order");
+$pdo->exec("CREATE TABLE client (id INTEGER PRIMARY KEY, company, first_name, last_name, email, lang);
+    INSERT INTO client VALUES (7, NULL, 'Client', 'Seven', 'seven@example.net', 'de_DE')");
 $di = ['pdo' => $pdo, 'logger' => new Log()];
 if ($event === 'check') {
     touch("$installation/load.php");

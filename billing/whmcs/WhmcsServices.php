@@ -51,6 +51,21 @@ final class PalisadeWhmcsServices implements PalisadeServices
         return WHMCS\Database\Capsule::connection()->getPdo()->query("SELECT id FROM tblhosting WHERE id = $id")->fetchAll() !== [];
     }
 
+    /** Returns the contact data of clients. WHMCS stores texts with HTML entities, and no language for clients who use the default. */
+    public function clients(array $ids): array
+    {
+        $pdo = WHMCS\Database\Capsule::connection()->getPdo();
+        $default = $pdo->query("SELECT value FROM tblconfiguration WHERE setting = 'Language'")->fetchColumn();
+        $rows = $pdo->query('SELECT id, companyname AS company, firstname AS first_name, lastname AS last_name, email, language
+            FROM tblclients WHERE id IN (' . implode(',', $ids) . ')');
+        $decode = static fn ($text): string => html_entity_decode((string) $text, ENT_QUOTES, 'UTF-8');
+
+        return array_map(
+            static fn (array $row): array => array_map($decode, ['language' => $row['language'] ?: $default] + $row),
+            $rows->fetchAll(PDO::FETCH_ASSOC)
+        );
+    }
+
     /** Returns the id of the custom field of each product. */
     private function fields(PDO $pdo, array $products, string $name): array
     {

@@ -48,6 +48,7 @@ func Install(dir string, b billing.Bundle, servers []string, token, ca string) e
 		"['https://192.0.2.1:8440', 'https://192.0.2.2:8440']", "["+strings.Join(urls, ", ")+"]",
 		"'token' => ''", "'token' => "+strconv.Quote(token),
 		"__DIR__ . '/palisade-ca.pem'", strconv.Quote(ca),
+		"'send_contacts' => true", "'send_contacts' => false", // the stand-in has no table of clients
 		"'kind' => 'redirect'", "'kind' => 'drop'",
 		"'event_timeout' => 5", "'event_timeout' => 15", // an election on a busy machine can take longer
 		"'products' => []", "'products' => [1]", "'field' => ''", "'field' => 'vmid'", "'by' => ''", "'by' => 'name'",

@@ -13,7 +13,8 @@ type Account struct {
 	VMs             int       `json:"vms" doc:"How many VMs it owns"`
 	Blocks          []string  `json:"blocks" nullable:"false" doc:"Ids of the active blocks on the account itself"`
 	OtherReasons    bool      `json:"other_reasons,omitempty" doc:"It is also blocked for reasons that the caller's role may not read"`
-	// Restriction and Services are missing in events and dry runs.
+	// Name, Restriction and Services are missing in events and dry runs.
+	Name        string           `json:"name,omitempty" doc:"The customer's name. It is never accepted as a target"`
 	Restriction *Restriction     `json:"restriction,omitempty"`
 	Services    []AccountService `json:"services,omitempty" doc:"What it has besides VMs"`
 }

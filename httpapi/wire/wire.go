@@ -50,13 +50,16 @@ type Unconfirmed struct {
 
 // Block stops or limits the traffic of one target. Counters, receipts and unconfirmed are absent in events.
 type Block struct {
-	ID          string        `json:"id" example:"b17"`
-	Target      Target        `json:"target"`
-	VMName      string        `json:"vm_name,omitempty" doc:"Name of the target VM, if it has one"`
-	TargetLabel string        `json:"target_label,omitempty" doc:"Label of the target VM or account, if it has one"`
-	Reason      string        `json:"reason"`
-	Note        string        `json:"note" hide:"viewer"`
-	PublicNote  string        `json:"public_note,omitempty" doc:"What the customer reads on their page"`
+	ID          string `json:"id" example:"b17"`
+	Target      Target `json:"target"`
+	VMName      string `json:"vm_name,omitempty" doc:"Name of the target VM, if it has one"`
+	TargetLabel string `json:"target_label,omitempty" doc:"Label of the target VM or account, if it has one"`
+	Reason      string `json:"reason"`
+	Note        string `json:"note" hide:"viewer"`
+	PublicNote  string `json:"public_note,omitempty" doc:"What the customer reads on their page"`
+
+	MailCustomer string `json:"mail_customer,omitempty" enum:"yes,no" doc:"Whether the customer is mailed; absent if the reason decides"`
+
 	Actor       string        `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
 	Kind        string        `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" example:"drop"`
 	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`

@@ -38,7 +38,7 @@ func PrefixText(p netip.Prefix) string {
 // WireBlock converts a block for the API. It takes the name of the VM from the view.
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
-		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, Actor: b.Actor,
+		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, MailCustomer: b.MailCustomer, Actor: b.Actor,
 		Target: WireTarget(b.Target), Paused: b.Paused(), GraceUntil: b.GraceUntil(),
 		Kind: string(b.Kind), Direction: string(b.Direction), State: string(b.State),
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
@@ -337,6 +337,9 @@ func WireFleet(v *fsm.View, f *fsm.Fleet) wire.Fleet {
 		if cert, err := x509.ParseCertificate(ca.Certificate); err == nil {
 			h := pki.KeyHash(cert)
 			a.SHA256, a.NotAfter = hex.EncodeToString(h[:]), cert.NotAfter
+			if len(ca.Cross) > 0 {
+				a.RotatedAt = cert.NotAfter.Add(-pki.AuthorityLifetime)
+			}
 		}
 		out.Authorities = append(out.Authorities, a)
 	}

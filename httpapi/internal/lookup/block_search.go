@@ -15,7 +15,7 @@ type BlockSearch struct {
 	text   string          // lower case
 	prefix netip.Prefix    // valid if the text is a whole address or prefix
 	vms    map[string]bool // by id: true if the text matches the VM, false if it only shares an address with one that matches
-	owners map[string]bool // of all those VMs
+	owners map[string]bool // of all those VMs, and the accounts whose names match
 	Notes  bool            // the caller may read the notes of blocks
 }
 
@@ -29,7 +29,8 @@ func (x *Index) ForBlocks(ctx context.Context, text string) BlockSearch {
 	if _, isID := fsm.ParseBlockID(q.text); isID || q.text == "" {
 		return q // a block id such as b17 also occurs in many MAC addresses
 	}
-	v, found := x.Find(ctx, NewVMSearch(q.text, api.CallerOf(ctx).Scope))
+	v, found := x.FindForList(ctx, q.text)
+	q.owners = x.accountsForList(ctx, v, q.text)
 	take := func(vm *fsm.VM, found bool) {
 		q.vms[vm.ID] = q.vms[vm.ID] || found
 		if vm.Owner != "" {
@@ -67,13 +68,13 @@ func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
 		}
 	}
 	switch {
+	case t.Account != "":
+		return q.owners[t.Account]
 	case len(q.vms) == 0:
 		return false
 	case t.VM != "":
 		_, ok := q.vms[t.VM]
 		return ok
-	case t.Account != "":
-		return q.owners[t.Account]
 	}
 	for vm := range v.Targeted(t) {
 		if q.vms[vm.ID] {

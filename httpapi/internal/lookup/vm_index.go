@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
@@ -19,6 +20,8 @@ import (
 type Index struct {
 	feed func(from uint64) *fsm.Watcher
 	now  func() *fsm.View
+
+	accounts atomic.Pointer[accountNames]
 
 	mu      sync.Mutex
 	watcher *fsm.Watcher // nil before the first search

@@ -3,6 +3,7 @@ package vms
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,8 +16,8 @@ import (
 type listAccountsInput struct {
 	api.ReadInput
 	api.PageInput
-	All     bool   `query:"all" doc:"Also those for which nothing is set, if they own a VM or a service"`
-	Search  string `query:"search" maxLength:"255" doc:"Only those whose id or label contains this text, in any case"`
+	All     bool   `query:"all" doc:"Also those for which nothing is set, if they have a VM, a service or contact data"`
+	Search  string `query:"search" maxLength:"255" doc:"Only those whose id, name or label contains this text, in any case"`
 	Blocked string `query:"blocked" enum:"true,false" doc:"true: only those that are cut off or restricted, also through a VM; false: only the others"`
 	Sort    string `query:"sort" enum:"id,vms" default:"id" doc:"vms: by the number of VMs"`
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
@@ -76,11 +77,14 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput) (ids []string)
 	}
 	if in.All {
 		ids = append(slices.AppendSeq(ids, v.Owners("")), ownersOf(nil, s.AllServices())...)
+		ids = slices.AppendSeq(ids, maps.Keys(s.index.AccountNames(v)))
 		slices.Sort(ids)
 	}
 	search := strings.ToLower(text.Trim(in.Search))
+	named := s.index.AccountsByName(v, search)
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
-		return id == "" || !accountMatches(v, id, search) || in.Blocked != "" && isRestricted(v, id) != (in.Blocked == "true")
+		matches := named[id] || accountMatches(v, id, search)
+		return id == "" || !matches || in.Blocked != "" && isRestricted(v, id) != (in.Blocked == "true")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -19,6 +20,7 @@ func accountMatches(v *fsm.View, id, search string) bool {
 // wireAccount converts an account for the caller, with its services.
 func (s *Resource) wireAccount(ctx context.Context, v *fsm.View, a *fsm.Account) wire.Account {
 	out := api.WireAccount(v, a, api.CallerOf(ctx).Scope)
+	out.Name = shared.ProfileOf(v, a.ID).Name
 	out.Services = s.ServicesOf(a.ID)
 	out.Restriction = s.RestrictionOf(&api.Question{View: v, Target: fsm.Target{Account: a.ID}, Scope: api.CallerOf(ctx).Scope,
 		Members: s.Tracker.Unasked()})
@@ -30,7 +32,7 @@ type getAccountInput struct {
 	ID string `path:"id" maxLength:"255" example:"acct-42"`
 }
 
-// getAccount also returns an account for which nothing is set, if it owns a VM or a service, or is blocked.
+// getAccount also returns an account for which nothing is set, if it owns a VM or a service, has a profile, or is blocked.
 func (s *Resource) getAccount(ctx context.Context, in *getAccountInput) (*api.RevisionOutput[wire.Account], error) {
 	v, h, err := s.KnownView(ctx, in.ReadInput)
 	if err != nil {
@@ -42,7 +44,8 @@ func (s *Resource) getAccount(ctx context.Context, in *getAccountInput) (*api.Re
 		a = &fsm.Account{ID: in.ID}
 	}
 	out := &api.RevisionOutput[wire.Account]{ReadHeaders: h, ETag: api.ETag(a.Revision), Body: s.wireAccount(ctx, v, a)}
-	if !known && out.Body.VMs == 0 && len(out.Body.Blocks)+len(out.Body.Services) == 0 {
+	_, hasProfile := shared.Profiles.Object(v, shared.ProfileID(in.ID))
+	if !known && !hasProfile && out.Body.VMs == 0 && len(out.Body.Blocks)+len(out.Body.Services) == 0 {
 		return nil, api.NotFound("path.id", in.ID, "owns no VM, and nothing is set for it", "nothing is known of the account %q", api.Echo(in.ID))
 	}
 	return out, nil
@@ -55,12 +58,27 @@ type putAccountInput struct {
 	Body wire.AccountRequest
 }
 
+// accountRevision returns the revision that a write is meant for. As for quotas, the ETag "0" requires that nothing is set yet.
+func (s *Resource) accountRevision(ctx context.Context, in *putAccountInput) (uint64, error) {
+	if in.IfMatch != `"0"` {
+		return in.Revision()
+	}
+	v, err := s.StrongView(ctx) // the colleague may have used another node
+	if err != nil {
+		return 0, err
+	}
+	if _, exists := v.Account(in.ID); exists && !s.Fleet().Answered(ctx, in.Key) {
+		return 0, api.Refuse(wire.CodeRevision, "the account has changed since you read it; read it again")
+	}
+	return 0, nil
+}
+
 func (s *Resource) putAccount(ctx context.Context, in *putAccountInput) (*api.ObjectOutput[wire.Account], error) {
-	rev, err := in.Revision()
+	in.ID = text.Trim(in.ID)
+	rev, err := s.accountRevision(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	in.ID = text.Trim(in.ID)
 	var current time.Time
 	if a, ok := s.Opts.Backend.View().Account(in.ID); ok {
 		current = a.DoNotBlockUntil

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // SearchInput is the request of GET /v1/search.
@@ -34,7 +35,7 @@ func (s *Resource) Search(ctx context.Context, in *SearchInput) (*api.StateOutpu
 	text := lookup.Text(in.Query)
 	services := s.findServices(text)
 	out := &api.StateOutput[wire.Found]{ReadHeaders: h, Body: wire.Found{
-		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
+		VMs: s.bestVMs(ctx, v, vms, text, in.Limit), Accounts: s.findAccounts(ctx, v, ownersOf(vms, services), text, in.Limit),
 		Addresses: []wire.FoundAddress{}, Nodes: []wire.FoundNode{}, Lists: []wire.FoundList{}, Blocks: []wire.Block{},
 	}}
 	out.Body.AddressAt = s.addressAt(in.Query, in.Zone)
@@ -113,8 +114,8 @@ func ownersOf(vms []*fsm.VM, services []wire.AccountService) []string {
 	return append(owners, api.Each(services, func(s wire.AccountService) string { return s.Account })...)
 }
 
-// findAccounts searches the owners of what was found, and the accounts for which something is set.
-func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string, limit int) []wire.FoundAccount {
+// findAccounts searches the owners of what was found, the accounts for which something is set, and all names.
+func (s *Resource) findAccounts(ctx context.Context, v *fsm.View, owners []string, text string, limit int) []wire.FoundAccount {
 	ids := map[string]bool{}
 	take := func(id string) {
 		if _, seen := ids[id]; !seen {
@@ -129,10 +130,15 @@ func findAccounts(ctx context.Context, v *fsm.View, owners []string, text string
 	}
 	maps.DeleteFunc(ids, func(_ string, matches bool) bool { return !matches })
 	sorted := slices.SortedFunc(maps.Keys(ids), func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+	for _, id := range slices.Sorted(maps.Keys(s.index.AccountsByName(v, text))) { // last, so that a name never displaces an id
+		if !ids[id] {
+			sorted = append(sorted, id)
+		}
+	}
 	out := []wire.FoundAccount{}
 	for _, id := range sorted[:min(len(sorted), limit)] {
 		a := api.WireAccount(v, &fsm.Account{ID: id}, api.CallerOf(ctx).Scope)
-		out = append(out, wire.FoundAccount{ID: id, Label: a.Label, VMs: a.VMs, Blocks: a.Blocks})
+		out = append(out, wire.FoundAccount{ID: id, Label: cmp.Or(shared.ProfileOf(v, id).Name, a.Label), VMs: a.VMs, Blocks: a.Blocks})
 	}
 	return out
 }

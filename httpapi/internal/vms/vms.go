@@ -9,7 +9,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
-	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/idscope"
@@ -58,7 +57,7 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 		candidates := in.candidates(v)
 		if in.Search != "" || candidates == nil {
 			var found []*fsm.VM
-			v, found = s.index.Find(ctx, lookup.NewVMSearch(in.Search, api.CallerOf(ctx).Scope)) // a view that is as new or newer
+			v, found = s.index.FindForList(ctx, in.Search) // a view that is as new or newer
 			holds.view, h.Index, candidates = v, v.Index(), slices.Values(found)
 		}
 		wantBlocked := in.Blocked == "true"

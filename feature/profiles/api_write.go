@@ -1,0 +1,160 @@
+package profiles
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/text"
+)
+
+type profileChanges struct {
+	Items     []profileChange `json:"items" nullable:"false" maxItems:"500"`
+	CheckOnly bool            `json:"check_only,omitempty" doc:"true: change nothing, and answer what would happen"`
+}
+
+type setInput struct {
+	Key  string `header:"Idempotency-Key" maxLength:"255" doc:"For a day, staff's requests with the same key take effect only once"`
+	Body profileChanges
+}
+
+type profileProblem struct {
+	Account string `json:"account"`
+	Problem string `json:"problem" doc:"It never repeats a value"`
+}
+
+type profilesResult struct {
+	Changed  int              `json:"changed" doc:"The number of accounts whose data has changed"`
+	Problems []profileProblem `json:"problems" nullable:"false"`
+}
+
+func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.Output[profilesResult], error) {
+	view, err := f.ReadStrong(ctx) // billing may just have reported the services to another node
+	if err != nil {
+		return nil, err
+	}
+	if refused := kindProfile.CheckFormat(view, &profile{}); refused != nil {
+		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+	}
+	p := plan{view: view}
+	if f.Needs(ctx, httpapi.ScopeOperator, "") != nil {
+		p.billing, in.Key = f.Caller(ctx), ""
+	}
+	problems := p.addAll(in.Body.Items)
+	if len(problems) > 0 && p.billing == "" {
+		return nil, httpapi.Refuse(wire.CodeInvalid, "%s (account %q)", problems[0].Problem, problems[0].Account)
+	}
+	if !in.Body.CheckOnly {
+		err = commit(ctx, f, in.Key, p.ops)
+	}
+	return &feature.Output[profilesResult]{Body: profilesResult{Changed: len(p.ops), Problems: problems}}, err
+}
+
+// addAll plans the changes of a request. An invalid address clears the stored one, which may no longer be the customer's.
+func (p *plan) addAll(changes []profileChange) []profileProblem {
+	problems, occurrences := []profileProblem{}, map[string]int{}
+	for _, c := range changes {
+		occurrences[text.Trim(c.Account)]++
+	}
+	for _, c := range changes {
+		err := c.normalize()
+		switch {
+		case c.Account == "":
+		case occurrences[c.Account] > 1:
+			err = errors.New("the account occurs more than once")
+		default:
+			err = cmp.Or(p.add(c), err)
+		}
+		if err != nil {
+			problems = append(problems, profileProblem{Account: c.Account, Problem: err.Error()})
+		}
+	}
+	return problems
+}
+
+// commit writes ops in atomic batches. An idempotency key needs the role operator, and at most batchSize ops.
+func commit(ctx context.Context, f httpapi.Fleet, key string, ops []fsm.Op) (err error) {
+	for some := range slices.Chunk(ops, batchSize) {
+		var res fsm.Result
+		batch := fsm.Batch{Ops: some, Atomic: true}
+		if key == "" {
+			res, err = f.Commit(ctx, batch)
+		} else {
+			res, err = f.Propose(ctx, httpapi.WriteInput{Key: key}, batch, nil)
+		}
+		if err != nil {
+			return err
+		}
+		for _, r := range slices.Concat(res.Items, []fsm.Result{res}) {
+			if r.Err != nil && r.Err.Code != fsm.CodeAborted {
+				return httpapi.Refusal(r.Err, httpapi.Fields{})
+			}
+		}
+	}
+	return nil
+}
+
+type profileErasure struct {
+	Accounts []string `json:"accounts,omitempty" maxItems:"500"`
+	SentBy   string   `json:"sent_by,omitempty" maxLength:"255" doc:"In place of accounts: all values from this billing system" example:"token:billing"`
+}
+
+type eraseInput struct{ Body profileErasure }
+
+type erasedProfiles struct {
+	Erased      int `json:"erased" doc:"The number of accounts"`
+	StillBilled int `json:"still_billed" doc:"How many of them have a live service, so that billing may send their data again"`
+}
+
+func eraseProfiles(ctx context.Context, f httpapi.Fleet, in *eraseInput) (*feature.Output[erasedProfiles], error) {
+	view, err := f.ReadStrong(ctx)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := in.Body.changes(view)
+	if err != nil {
+		return nil, err
+	}
+	p, out := plan{view: view}, erasedProfiles{Erased: len(changes)}
+	for _, c := range changes {
+		if err := p.add(c); err != nil {
+			return nil, err
+		}
+		if len(syncstate.SystemsBilling(view, c.Account)) > 0 {
+			out.StillBilled++
+		}
+	}
+	return &feature.Output[erasedProfiles]{Body: out}, commit(ctx, f, "", p.ops)
+}
+
+// changes refuses what has no data, so that a mistyped id is not reported as erased.
+func (e *profileErasure) changes(view *fsm.View) (changes []profileChange, err error) {
+	if byAccount, bySender := len(e.Accounts) > 0, e.SentBy != ""; byAccount == bySender {
+		return nil, httpapi.Refuse(wire.CodeInvalid, "name either accounts, or the billing system that has sent the data")
+	}
+	for _, account := range slices.Compact(slices.Sorted(slices.Values(e.Accounts))) {
+		if _, exists := kindProfile.Object(view, shared.ProfileID(account)); !exists {
+			return nil, httpapi.Refuse(wire.CodeNotFound, "account %.255q has no contact data; nothing was erased", account)
+		}
+		changes = append(changes, profileChange{Account: account, Name: new(""), Email: new(""), Language: new("")})
+	}
+	if e.SentBy == "" {
+		return changes, nil
+	}
+	for _, p := range kindProfile.All(view) {
+		if p.SentBy == e.SentBy {
+			changes = append(changes, p.withoutBilling())
+		}
+	}
+	if len(changes) == 0 {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "%q has sent no contact data; palisade billing syncs lists the billing systems", e.SentBy)
+	}
+	return changes, nil
+}
