@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/links"
 	"github.com/palisade/palisade/internal/loop"
 )
@@ -240,6 +241,10 @@ func redirectOf(view *fsm.View, local enforce.Local, wanted netip.Addr) (page.Ho
 	if !ok {
 		return page.Hold{}, false
 	}
-	s := view.Settings()
-	return page.Hold{To: b.RedirectTo, Title: s.RedirectTitle, Text: s.RedirectText, Link: s.RedirectLink}, true
+	account := b.Target.Account
+	if vms := slices.Collect(view.VMsWithin(netip.PrefixFrom(wanted, wanted.BitLen()))); len(vms) == 1 {
+		account = vms[0].ConfirmedOwner()
+	}
+	s := language.SuspensionFor(view, account, b.Reason)
+	return page.Hold{To: b.RedirectTo, Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}, true
 }

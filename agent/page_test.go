@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -68,6 +69,17 @@ func TestWhatAVisitorGets(t *testing.T) {
 	p.known[addr] = lookedUp{ok: true, at: time.Now().Add(-lookupKeep)}
 	if _, ok := p.lookup(addr); ok {
 		t.Error("the page is still served for an address whose redirect was lifted")
+	}
+}
+
+func TestThePageFitsTheReasonAndTheAccount(t *testing.T) {
+	p, apply := newTestPager(t, 8079)
+	p.enforcer.SetLocal(func(l *enforce.Local) { l.PagePort = 8079 })
+	apply(fsm.DeclareVM{ID: "v1", Owner: "42", Addresses: []netip.Prefix{netip.MustParsePrefix("2001:db8::/64")}})
+	apply(shared.Profiles.Put(shared.ProfileID("42"), shared.Profile{Account: "42", Language: "de"}, nil))
+	apply(fsm.AddBlock{Target: fsm.Target{VM: "v1"}, Kind: fsm.Redirect, Reason: fsm.ReasonMaintenance})
+	if hold, _ := p.lookup(netip.MustParseAddr("2001:db8::7")); hold.Title != "Wartungsarbeiten" || hold.Language != "de" {
+		t.Errorf("%+v", hold)
 	}
 }
 

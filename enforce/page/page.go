@@ -25,6 +25,8 @@ type Hold struct {
 	To netip.AddrPort
 	// The content of the page. Text is plain text with line breaks. Link is an http or https URL, or empty.
 	Title, Text, Link string
+	// Language is the tag of the content's language; English if it is empty.
+	Language string
 }
 
 // Options of a Server.

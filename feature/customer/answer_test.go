@@ -37,7 +37,7 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 	}
 	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	forAll := b.Apply(mail).Block.ID
-	expect("online/restricted 1 1 0", "a part of its traffic is blocked", "tcp/25")
+	expect("online/restricted 1 1 0", "shop is online.", "Rules for all customers", "tcp/25")
 	b.Apply(feature.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
 	expect("online/online 1 0 0", "shop is online.", "!tcp/25")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, StartsAt: time.Now().Add(time.Hour)})

@@ -25,9 +25,10 @@ type commands struct {
 	} `cmd:"" help:"Tokens with which customers manage their own apps."`
 }
 
-// aliases keeps "palisade customer" working for scripts.
-type aliases struct {
-	Customer commands `cmd:"" hidden:"" help:"Older names of some commands of palisade account."`
+// rootCmd has the feature's own commands. "palisade customer" stays for scripts.
+type rootCmd struct {
+	Language languageCommands `cmd:"" help:"Translate or reword the pages and mails that customers read."`
+	Customer commands         `cmd:"" hidden:"" help:"Older names of some commands of palisade account."`
 }
 
 type siteCmd struct {
@@ -35,6 +36,9 @@ type siteCmd struct {
 	Name      string  `help:"Your company's name, as customers know it."`
 	Contact   *string `clear:"" help:"How customers reach your staff, such as support@example.net."`
 	ValidDays int     `placeholder:"DAYS" help:"How long a signed URL works, up to 90; 14 by default."`
+	TimeZone  *string `clear:"" placeholder:"ZONE" help:"Zone of the times that customers read, such as Europe/Berlin; UTC by default."`
+	Language  *string `clear:"" placeholder:"TAG" help:"Language for accounts that have none, such as de."`
+	PayURL    *string `clear:"" name:"pay-url" placeholder:"URL" help:"Where customers pay; {account} stands for the account's id."`
 }
 
 func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -44,7 +48,8 @@ func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	if *c != (siteCmd{}) {
 		site.URL, site.Name, site.ValidDays = cmp.Or(c.URL, site.URL), cmp.Or(c.Name, site.Name), cmp.Or(c.ValidDays, site.ValidDays)
-		site.Contact = *cmp.Or(c.Contact, &site.Contact)
+		site.Contact, site.PayURL = *cmp.Or(c.Contact, &site.Contact), *cmp.Or(c.PayURL, &site.PayURL)
+		site.TimeZone, site.Language = *cmp.Or(c.TimeZone, &site.TimeZone), *cmp.Or(c.Language, &site.Language)
 		if err := t.Put(ctx, sitePath, site, &site); err != nil {
 			return err
 		}
@@ -55,8 +60,8 @@ func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
 	case site.URL == "":
 		return t.PrintText("customers have no pages yet; give --url and --name\n")
 	}
-	return t.PrintTable([]string{"URL", "NAME", "CONTACT", "VALID DAYS"},
-		[][]string{{site.URL, site.Name, site.Contact, strconv.Itoa(site.ValidDays)}})
+	return t.PrintTable([]string{"URL", "NAME", "CONTACT", "VALID DAYS", "TIME ZONE", "LANGUAGE", "PAY URL"},
+		[][]string{{site.URL, site.Name, site.Contact, strconv.Itoa(site.ValidDays), site.TimeZone, site.Language, site.PayURL}})
 }
 
 type accountCmd struct {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -38,7 +39,7 @@ func (c *config) Validate() error {
 func New() feature.Feature {
 	cfg := &config{}
 	groups := map[string]any{"account": &commands{}}
-	return feature.Feature{Name: "customer", Config: cfg, Commands: &aliases{}, Subcommands: groups, New: func(n feature.Node) feature.Parts {
+	return feature.Feature{Name: "customer", Config: cfg, Commands: &rootCmd{}, Subcommands: groups, New: func(n feature.Node) feature.Parts {
 		s := &signer{node: n}
 		p := &pages{node: n, visits: login.NewLimiter(time.Now)}
 		topic, sign := askLink.By(s.Link)
@@ -46,7 +47,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Loops:     []feature.Loop{{Name: "tokens", Run: tokens.Run}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
-			Routes:    append(append(linkRoutes(n.Now), tokenRoutes()...), fixedRoute()),
+			Routes:    append(slices.Concat(linkRoutes(n.Now), tokenRoutes(), languageRoutes()), fixedRoute()),
 			Customers: &httpapi.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
@@ -78,6 +80,9 @@ func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Outp
 	if strings.TrimSpace(site.Name) == "" {
 		return nil, httpapi.RefuseField("body.name", site.Name, "is missing: customers must see whose page it is")
 	}
+	if err := checkLocale(f.View(), &site); err != nil {
+		return nil, err
+	}
 	// A leader of an earlier release would neither sign links nor put them into messages.
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
 		return nil, httpapi.Refusal(refused, nil)
@@ -87,6 +92,34 @@ func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Outp
 	}
 	_, err := linkFor(ctx, f, "any") // has the leader make the key, which messages need
 	return &feature.Output[customers.Site]{Body: site}, err
+}
+
+// checkLocale checks the site's time zone, payment link and language, and normalizes the language's tag.
+func checkLocale(view *fsm.View, site *customers.Site) error {
+	if _, err := time.LoadLocation(site.TimeZone); err != nil || strings.HasPrefix(strings.ToLower(site.TimeZone), "local") {
+		return httpapi.RefuseField("body.time_zone", site.TimeZone, "want the name of a time zone, such as Europe/Berlin")
+	}
+	if site.PayURL != "" && !isPayURL(site.PayURL) {
+		return httpapi.RefuseField("body.pay_url", site.PayURL, "want a URL such as https://pay.example/ or https://pay.example/?id={account}")
+	}
+	if site.Language != "" {
+		tag, _ := language.ParseTag(site.Language) // a wrong tag is not in the list
+		if tags := language.Tags(view); !slices.Contains(tags, tag) {
+			return httpapi.RefuseField("body.language", site.Language, `want one of %s; "palisade language load" adds others`,
+				strings.Join(tags, ", "))
+		}
+		site.Language = tag
+	}
+	if refused := customers.KindSite.CheckFormat(view, site); refused != nil {
+		return httpapi.Refusal(refused, nil)
+	}
+	return nil
+}
+
+func isPayURL(link string) bool {
+	u, err := url.Parse(link)
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") &&
+		!strings.ContainsAny(strings.ReplaceAll(link, "{account}", ""), "{} ")
 }
 
 // signed is the answer to askLink.

@@ -13,6 +13,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/retention"
 )
 
@@ -27,6 +29,7 @@ type accountPage struct {
 	Current    []card // abuse that needs the customer, then other blocks in force
 	Planned    []card
 	Exemptions []card
+	Rules      []card  // blocks on all VMs
 	Things     []thing // VMs and apps
 	More       string  // says how many VMs are not listed
 	Quotas     []quota
@@ -38,12 +41,13 @@ type accountPage struct {
 
 // card describes a block, an exemption or an incident.
 type card struct {
-	Title string
-	Lines []string    // what is restricted, and what to do
-	Pages []string    // to be removed; defanged
-	Facts [][2]string // a name and a text
-	Fixed string      // the value of its button; "" for none
-	Hint  string      // what the button does, or has done
+	Title  string
+	Lines  []string    // what is restricted, and what to do
+	Pages  []string    // to be removed; defanged
+	Facts  [][2]string // a name and a text
+	PayURL string
+	Fixed  string // the value of its button; "" for none
+	Hint   string // what the button does, or has done
 }
 
 func (c *card) add(name, text string) {
@@ -64,7 +68,8 @@ type visit struct {
 	view    *fsm.View
 	history *tenancy.History
 	account string
-	words   words
+	texts   language.Texts
+	zone    *time.Location
 	now     time.Time
 
 	vms []*fsm.VM
@@ -72,7 +77,7 @@ type visit struct {
 }
 
 func (v *visit) page(ctx context.Context) *accountPage {
-	v.out = accountPage{Account: v.account, At: stamp(v.now)}
+	v.out = accountPage{Account: v.account, At: v.stamp(v.now)}
 	for vm := range v.view.VMsOf(v.account) {
 		if vm.ConfirmedOwner() != v.account {
 			continue
@@ -89,7 +94,7 @@ func (v *visit) page(ctx context.Context) *accountPage {
 	v.addQuotas(ctx)
 	v.sum()
 	if planned {
-		v.out.Sentence += " " + v.words["will restrict"]
+		v.out.Sentence += " " + v.texts.Text("page_will_restrict")
 	}
 	if v.out.Tone == "good" && (planned || len(v.out.offers) > 0) {
 		v.out.Tone = "warn"
@@ -99,7 +104,21 @@ func (v *visit) page(ctx context.Context) *accountPage {
 
 func nameOf(vm *fsm.VM) string { return cmp.Or(vm.Name, vm.ID) }
 
-func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+// namesOf lists the first few of some VMs.
+func (v *visit) namesOf(vms []*fsm.VM) string {
+	const limit = 5
+	var names []string
+	for _, vm := range vms {
+		names = append(names, nameOf(vm))
+	}
+	slices.Sort(names)
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return strings.Join(names[:limit], ", ") + " " + v.texts.Text("page_more", "count", strconv.Itoa(len(names)-limit))
+}
+
+func (v *visit) stamp(t time.Time) string { return v.texts.Time(t, v.zone) }
 
 func (v *visit) addThings(ctx context.Context) {
 	for _, vm := range v.vms {
@@ -109,11 +128,12 @@ func (v *visit) addThings(ctx context.Context) {
 				addresses = append(addresses, fsm.Target{Prefix: p}.String())
 			}
 		}
-		if r := v.fleet.RestrictionDetails(ctx, fsm.Target{VM: vm.ID}); r != nil {
-			if r.Running == 0 && r.State != wire.VerdictCutOff { // the cards say what will restrict it once it runs
-				r.State = wire.VerdictStopped
+		// The verdict leaves out blocks on all VMs: they are terms of the service, and do not make one VM restricted.
+		if r := v.fleet.Restriction(ctx, fsm.Target{VM: vm.ID}); r != nil {
+			if !causes.Runs(vm) && r.Verdict != wire.VerdictCutOff { // the cards say what will restrict it once it runs
+				r.Verdict = wire.VerdictStopped
 			}
-			v.addThing(nameOf(vm), strings.Join(addresses, ", "), r.State)
+			v.addThing(nameOf(vm), strings.Join(addresses, ", "), r.Verdict)
 		}
 	}
 	stopped := false
@@ -133,16 +153,16 @@ func (v *visit) addThings(ctx context.Context) {
 			} else if slices.Contains(running, s.Name) {
 				verdict = wire.VerdictOnline
 			}
-			v.addThing(v.words.fill("app", "name", s.Name), strings.Join(s.Hosts, ", "), verdict)
+			v.addThing(v.texts.Text("page_app", "name", s.Name), strings.Join(s.Hosts, ", "), verdict)
 		}
 	}
 }
 
 func (v *visit) addThing(name, addresses string, verdict wire.Verdict) {
-	if verdict == wire.VerdictNotEnforced { // its packets pass
+	if verdict == wire.VerdictNotEnforced || verdict == wire.VerdictPlanned { // its packets pass
 		verdict = wire.VerdictOnline
 	}
-	v.out.Things = append(v.out.Things, thing{name, addresses, v.words[string(verdict)], toneOf(verdict), verdict})
+	v.out.Things = append(v.out.Things, thing{name, addresses, v.texts.Text("page_" + string(verdict)), toneOf(verdict), verdict})
 }
 
 func toneOf(verdict wire.Verdict) string {
@@ -155,21 +175,21 @@ func (v *visit) sum() {
 	all := v.out.Things
 	slices.SortStableFunc(all, func(a, b thing) int { return slices.Index(order, a.verdict) - slices.Index(order, b.verdict) })
 	if len(all) == 0 {
-		v.out.Sentence, v.out.Tone = v.words["nothing"], "warn"
+		v.out.Sentence, v.out.Tone = v.texts.Text("page_nothing"), "warn"
 		return
 	}
 	worst := all[0].verdict
 	count := len(slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.verdict != worst }))
-	form := "some "
+	form := "page_some_"
 	switch count {
 	case 1:
-		form = "one "
+		form = "page_one_"
 	case len(all):
-		form = "all "
+		form = "page_all_"
 	}
 	v.out.Tone = toneOf(worst)
-	v.out.Sentence = v.words.fill(form+string(worst), "name", all[0].Name, "count", strconv.Itoa(count), "all", strconv.Itoa(len(all)))
+	v.out.Sentence = v.texts.Text(form+string(worst), "name", all[0].Name, "count", strconv.Itoa(count), "all", strconv.Itoa(len(all)))
 	if len(all) > maxListed {
-		v.out.Things, v.out.More = all[:maxListed], v.words.fill("more", "count", strconv.Itoa(len(all)-maxListed))
+		v.out.Things, v.out.More = all[:maxListed], v.texts.Text("page_more", "count", strconv.Itoa(len(all)-maxListed))
 	}
 }

@@ -27,38 +27,46 @@ func (v *visit) abuseCard(group []*answered) card {
 		}
 	}
 	for _, b := range blocks {
-		c.add(v.words["note"], b.PublicNote)
+		c.add(v.texts.Text("page_note"), b.PublicNote)
 		if !slices.ContainsFunc(widest, func(w *fsm.Block) bool { return customers.Covers(w, b) }) {
 			widest = append(slices.DeleteFunc(widest, func(w *fsm.Block) bool { return customers.Covers(b, w) }), b)
 		}
 	}
 	smtp := &fsm.Block{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	for _, b := range widest {
-		c.Lines = append(c.Lines, customers.Effect(v.words, b))
+		c.Lines = append(c.Lines, customers.Effect(v.texts, b))
 		if customers.Cause(main.Kind) == "mail" && b.Kind == fsm.Ports && customers.Covers(b, smtp) {
-			c.Title = v.words.fill("closed "+main.Kind, "name", main.name())
+			c.Title = v.texts.Text("page_closed_"+main.Kind, "name", main.name())
 		}
 	}
 	if len(deadlines) > 0 {
-		form := "unless"
+		form := "deadline"
 		if len(blocks) > 0 {
-			form = "unless more"
+			form = "page_unless_more"
 		}
-		c.Lines = append(c.Lines, v.words.fill(form, "time", stamp(slices.MinFunc(deadlines, time.Time.Compare))))
+		c.Lines = append(c.Lines, v.texts.Text(form, "time", v.stamp(slices.MinFunc(deadlines, time.Time.Compare))))
 	}
-	if len(blocks) > 0 && !slices.ContainsFunc(group, func(i *answered) bool { return i.Ended == nil }) {
-		v.addEnd(&c, blocks)
+	if len(blocks) > 0 {
+		v.addEnd(&c, group, blocks)
 	}
-	c.Lines = append(c.Lines, customers.Advice(v.words, main.Kind))
+	if slices.ContainsFunc(group, func(i *answered) bool { return len(i.blocks) > 0 && i.answer.By == "" }) {
+		c.add(v.texts.Text("page_decision"), v.texts.Text("automatic"))
+	}
+	c.Lines = append(c.Lines, customers.Advice(v.texts, main.Kind))
 	v.addButton(&c, group, blocks)
 	return c
 }
 
-// addEnd says when the last of some blocks ends, if all of them do.
-func (v *visit) addEnd(c *card, blocks []*fsm.Block) {
+// addEnd says when the last of some blocks ends.
+func (v *visit) addEnd(c *card, group []*answered, blocks []*fsm.Block) {
 	byEnd := func(a, b *fsm.Block) int { return a.EndsAt.Compare(b.EndsAt) }
-	if !slices.MinFunc(blocks, byEnd).EndsAt.IsZero() {
-		c.add(v.words["until"], stamp(slices.MaxFunc(blocks, byEnd).EndsAt))
+	switch {
+	case slices.MinFunc(blocks, byEnd).EndsAt.IsZero():
+		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_lifted"))
+	case slices.ContainsFunc(group, func(i *answered) bool { return i.Ended == nil }):
+		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_over"))
+	default:
+		c.add(v.texts.Text("page_until"), v.stamp(slices.MaxFunc(blocks, byEnd).EndsAt))
 	}
 }
 
@@ -84,18 +92,18 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 			}
 		}
 	}
-	hint := v.words["tells"]
+	hint := v.texts.Text("page_tells")
 	switch {
 	case onTrial && len(blocks) == 0 && !startsTrial:
-		c.Hint = v.words["on trial"]
+		c.Hint = v.texts.Text("page_on_trial")
 		return
 	case !liftable:
 	case v.keptClosed(group[0].VM, blocks):
-		hint = v.words["others stay"]
+		hint = v.texts.Text("page_others_stay")
 	case from.After(v.now):
-		c.add(v.words["trial"], v.words.fill("next trial", "time", stamp(from)))
+		c.add(v.texts.Text("page_trial"), v.texts.Text("page_next_trial", "time", v.stamp(from)))
 	default:
-		hint = v.words["lifts"]
+		hint = v.texts.Text("page_lifts")
 	}
 	v.offer(c, fixed, hint, startsTrial)
 }
@@ -122,7 +130,7 @@ func (v *visit) offer(c *card, all []customers.Fixed, hint string, startsTrial b
 			c.Fixed, c.Hint, v.out.offers = id, hint, append(v.out.offers, all)
 			return
 		}
-		c.Hint = v.words.fill("told", "time", stamp(said.At))
+		c.Hint = v.texts.Text("page_told", "time", v.stamp(said.At))
 	}
 }
 

@@ -1,13 +1,11 @@
 package customer
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/text"
 )
 
 // addBlocks lists the blocks that apply to the account, or will. It leaves out those that the cards of incidents have described.
@@ -30,6 +28,10 @@ func (v *visit) addBlocks(described map[string]bool) {
 	for _, cause := range all[:min(len(all), maxListed)] {
 		b := cause.Block
 		c := v.blockCard(b, cause.VMs)
+		if b.Target.AllVMs {
+			v.out.Rules = append(v.out.Rules, c)
+			continue
+		}
 		if b.State == fsm.BlockPending {
 			v.out.Planned = append(v.out.Planned, c)
 			continue
@@ -39,7 +41,7 @@ func (v *visit) addBlocks(described map[string]bool) {
 			if len(cause.VMs) == 1 {
 				fixed.VM = cause.VMs[0].ID
 			}
-			v.offer(&c, []customers.Fixed{fixed}, v.words["tells"], false)
+			v.offer(&c, []customers.Fixed{fixed}, v.texts.Text("page_tells"), false)
 		}
 		v.out.Current = append(v.out.Current, c)
 	}
@@ -63,17 +65,12 @@ func (v *visit) sharesNetwork(b *fsm.Block) bool {
 }
 
 func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
-	var names []string
-	for _, vm := range vms {
-		names = append(names, nameOf(vm))
-	}
-	slices.Sort(names)
-	whom := text.FirstFew(names, 5, ", ")
+	whom := v.namesOf(vms)
 	switch {
 	case b.Target.Account == v.account && len(b.Exceptions()) == 0:
-		whom = v.words["everything"]
+		whom = v.texts.Text("page_everything")
 	case b.Target.Account == v.account && len(vms) == 0:
-		whom = v.words["everything else"]
+		whom = v.texts.Text("page_everything_else")
 	case b.Target.Prefix.IsSingleIP():
 		whom += " (" + b.Target.String() + ")"
 	}
@@ -83,21 +80,36 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	case b.Target.AllVMs:
 		reason, note = "rule", b.PublicNote
 	case v.customer().Owns(b):
-		if note = b.PublicNote; v.words["why "+b.Reason] != "" { // other reasons are free text, meant for the staff
-			reason = b.Reason
-		}
+		reason, note = b.Reason, b.PublicNote
 	case b.Target.List != "" || b.Target.Prefix.IsValid() && !b.Target.Prefix.IsSingleIP() && v.sharesNetwork(b):
 		note = b.PublicNote // it was written for all whom the block hits
 	}
-	if b.State == fsm.BlockPending {
-		c.add(v.words["from"], stamp(b.StartsAt))
-	} else {
-		c.add(v.words["since"], stamp(b.Since()))
+	v.addTerms(&c, b)
+	c.Lines = append(c.Lines, customers.Effect(v.texts, b), customers.Why(v.texts, reason)+" "+customers.Remedy(v.texts, reason))
+	if reason == fsm.ReasonUnpaid {
+		c.PayURL = customers.PayURL(v.view, v.account)
 	}
-	if end := causes.OriginOf(v.view, b).EndsAt; !end.IsZero() {
-		c.add(v.words["until"], stamp(end))
-	}
-	c.Lines = []string{customers.Effect(v.words, b), v.words["why "+reason], cmp.Or(v.words["do "+reason], v.words["do other"])}
-	c.add(v.words["note"], note)
+	c.add(v.texts.Text("page_note"), note)
 	return c
+}
+
+// addTerms says when a block starts and ends, and whether it is automatic.
+func (v *visit) addTerms(c *card, b *fsm.Block) {
+	if b.State == fsm.BlockPending {
+		c.Lines = append(c.Lines, v.texts.Text("page_starts", "time", v.stamp(b.StartsAt)))
+	} else {
+		c.add(v.texts.Text("page_since"), v.stamp(b.Since()))
+	}
+	origin, own := causes.OriginOf(v.view, b), v.customer().Owns(b)
+	switch {
+	case !origin.EndsAt.IsZero():
+		c.add(v.texts.Text("page_until"), v.stamp(origin.EndsAt))
+	case own && origin.Ends == causes.EndsWithIncident:
+		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_over"))
+	case !b.Target.AllVMs:
+		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_lifted"))
+	}
+	if own && customers.IsAutomatic(v.view, b) {
+		c.add(v.texts.Text("page_decision"), v.texts.Text("automatic"))
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/text"
 )
 
 // addExemptions lists the exemptions of the account, its VMs and their addresses. It reports whether a restriction awaits the end of one,
@@ -21,14 +20,14 @@ func (v *visit) addExemptions() (restricts bool) {
 		if title == "" || shown == nil {
 			continue
 		}
-		c := card{Title: title, Lines: []string{v.words.fill("exempt", "cause", customers.ExemptFrom(v.words, shown))}}
+		c := card{Title: title, Lines: []string{v.texts.Text("page_exempt", "cause", customers.ExemptFrom(v.texts, shown))}}
 		if !e.EndsAt.IsZero() {
-			c.add(v.words["until"], stamp(e.EndsAt))
-			outlook := v.words["nothing follows"]
+			c.add(v.texts.Text("page_until"), v.stamp(e.EndsAt))
+			outlook := v.texts.Text("nothing_follows")
 			if len(waivers) > 0 && !waivers[0].Returns.IsZero() {
 				next := waivers[0]
-				outlook = v.words.fill("restriction follows", "time", stamp(next.Returns))
-				c.add(v.words["afterwards"], customers.Effect(v.words, next.Block))
+				outlook = v.texts.Text("restriction_follows", "time", v.stamp(next.Returns))
+				c.add(v.texts.Text("page_afterwards"), customers.Effect(v.texts, next.Block))
 				restricts = restricts || !next.Block.Target.AllVMs
 			}
 			c.Lines = append(c.Lines, outlook)
@@ -62,18 +61,13 @@ func (v *visit) exemptions() []*fsm.Exemption {
 func (v *visit) exemptSubject(e *fsm.Exemption) (title string, waivers []causes.Waiver) {
 	waivers = causes.Waivers(v.view, e, e.EndsAt)
 	if e.Subject.Account != "" {
-		return v.words["your account"], waivers
+		return v.texts.Text("page_your_account"), waivers
 	}
 	vms := slices.DeleteFunc(causes.ExemptVMs(v.view, e), func(vm *fsm.VM) bool { return customers.ExemptOwner(e, vm) != v.account })
 	if len(vms) == 0 {
 		return "", nil
 	}
-	var names []string
-	for _, vm := range vms {
-		names = append(names, nameOf(vm))
-	}
-	slices.Sort(names)
-	title = text.FirstFew(names, 5, ", ")
+	title = v.namesOf(vms)
 	if e.Subject.Prefix.IsSingleIP() {
 		title += " (" + e.Subject.String() + ")"
 	}

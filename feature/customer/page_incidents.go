@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 // shownFor is how long an incident stays on the page after its end.
@@ -85,15 +86,16 @@ func (v *visit) readAnswer(i *answered) {
 		i.overridden = i.overridden || !known || b.State == fsm.BlockLifted || !b.EndsAt.Equal(i.answer.Until)
 	}
 	vm, known := v.view.VM(i.VM)
-	i.pending = known && vm.Owner == v.account && customers.IsAbuse(i.Kind) && (i.Ended == nil || len(i.blocks) > 0)
+	owned := known && vm.ConfirmedOwner() == v.account && !retention.Deleted(v.view, vm, v.now)
+	i.pending = owned && customers.IsAbuse(i.Kind) && (i.Ended == nil || len(i.blocks) > 0)
 }
 
 // incidentCard says what has happened in the incidents of one event, and when.
 func (v *visit) incidentCard(group []*answered) card {
 	main := mainOf(group)
-	c := card{Title: main.Whom() + ": " + cmp.Or(v.words["kind "+main.Kind], main.Kind)}
+	c := card{Title: main.Whom() + ": " + cmp.Or(v.texts.Text("kind_"+main.Kind), main.Kind)}
 	if customers.IsAbuse(main.Kind) {
-		c.Title = customers.Abuse(v.words, main.Kind, main.name())
+		c.Title = customers.Abuse(v.texts, main.Kind, main.name())
 	}
 	var begins, ends []time.Time
 	for _, i := range group {
@@ -102,9 +104,9 @@ func (v *visit) incidentCard(group []*answered) card {
 			ends = append(ends, *i.Ended)
 		}
 	}
-	c.add(v.words["began"], stamp(slices.MinFunc(begins, time.Time.Compare)))
+	c.add(v.texts.Text("page_began"), v.stamp(slices.MinFunc(begins, time.Time.Compare)))
 	if len(ends) == len(group) {
-		c.add(v.words["ended"], stamp(slices.MaxFunc(ends, time.Time.Compare)))
+		c.add(v.texts.Text("page_ended"), v.stamp(slices.MaxFunc(ends, time.Time.Compare)))
 	}
 	for _, i := range group {
 		v.addEvidence(&c, i)
@@ -113,20 +115,20 @@ func (v *visit) incidentCard(group []*answered) card {
 }
 
 func (v *visit) addEvidence(c *card, i *answered) {
-	measured := strconv.FormatFloat(i.Peak, 'f', 0, 64) + " " + v.words["unit "+i.Kind]
+	measured := strconv.FormatFloat(i.Peak, 'f', 0, 64) + " " + v.texts.Text("unit_"+i.Kind)
 	switch {
 	case i.Case == nil:
-		c.add(v.words["measured"], measured)
+		c.add(v.texts.Text("page_measured"), measured)
 	case i.Case.Check == incident.Confirmed && i.Peak > 0:
-		c.add(v.words["measured"], v.words.fill("window", "count", measured, "end", stamp(i.Case.To)))
+		c.add(v.texts.Text("page_measured"), v.texts.Text("page_window", "count", measured, "end", v.stamp(i.Case.To)))
 	case i.Case.To.Sub(i.Case.From) > checkedAround:
-		c.add(v.words["reported"], stamp(i.Case.From)+" – "+stamp(i.Case.To))
+		c.add(v.texts.Text("page_reported"), v.stamp(i.Case.From)+" – "+v.stamp(i.Case.To))
 	default:
 		middle := i.Case.From.Add(i.Case.To.Sub(i.Case.From) / 2)
 		if middle.After(v.now) { // the checked period of a fresh report reaches into the future
 			middle = i.Case.From
 		}
-		c.add(v.words["reported"], stamp(middle))
+		c.add(v.texts.Text("page_reported"), v.stamp(middle))
 	}
 	// Addresses are left out: they may be those of the reporter, or of another customer.
 	if seen, known := incident.Packets(i.object); known {
@@ -134,6 +136,6 @@ func (v *visit) addEvidence(c *card, i *answered) {
 		for _, p := range seen.ToPorts {
 			ports = append(ports, p.Of+" ("+strconv.Itoa(p.Percent)+" %)")
 		}
-		c.add(v.words["ports"], strings.Join(ports, ", "))
+		c.add(v.texts.Text("page_ports"), strings.Join(ports, ", "))
 	}
 }

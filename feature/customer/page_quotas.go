@@ -1,10 +1,8 @@
 package customer
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/supervise"
-	"github.com/palisade/palisade/internal/text"
 )
 
 // maxQuotas is the number of VMs whose quotas a page shows. Each one asks the nodes on which its VM has run.
@@ -61,21 +58,15 @@ func (v *visit) addQuotas(ctx context.Context) {
 				continue
 			}
 			listed[q.ID] = true
-			name, form, p := nameOf(vms[i]), "used", &q.Period
+			name, form, p := nameOf(vms[i]), "page_used", &q.Period
 			if q.VM == "" {
-				name = v.words["all VMs"]
+				name = v.texts.Text("page_all_vms")
 			}
 			if len(p.Incomplete) > 0 {
-				form = "used at least"
+				form = "page_used_at_least"
 			}
-			text := v.words.fill(form, "used", v.size(p.Used), "allowed", v.size(p.Allowed), "end", stamp(p.End))
+			text := v.texts.Text(form, "used", v.texts.Size(p.Used), "allowed", v.texts.Size(p.Allowed), "end", v.stamp(p.End))
 			v.out.Quotas = append(v.out.Quotas, quota{Name: name, Text: text, Used: min(p.Used, p.Allowed), Allowed: p.Allowed})
 		}
 	}
-}
-
-// size writes an amount of traffic with a decimal unit, as quotas are sold.
-func (v *visit) size(bytes uint64) string {
-	number, unit, _ := strings.Cut(text.Size(bytes, text.Decimal), " ")
-	return strings.Replace(number, ".", cmp.Or(v.words["point"], "."), 1) + " " + cmp.Or(v.words["unit "+unit], unit)
 }

@@ -167,10 +167,10 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "db"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, Reason: "troublemaker"})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", StartsAt: time.Now().Add(time.Hour)})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
-	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "A bill is not paid.",
+	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "an invoice is still unpaid",
 		"Traffic is limited", "A restriction is planned.",
 		"ports are closed: tcp/25", "!STAFF", "!troublemaker")
-	b.shows("bob", "shop is online, but a part", "This applies to all our customers.", "!Ticket", "!bill", "!web")
+	b.shows("bob", `class="good">shop is online.`, "!restricted", "This applies to all our customers.", "!Ticket", "!invoice", "!web")
 }
 
 func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
@@ -186,10 +186,10 @@ func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
 	}
 	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!scan", "!child", "!complaint")
 	b.give("twin", "carol", "192.0.2.1")
-	b.shows("carol", "twin (192.0.2.1)", "!ALICE", "!bill", "!legal")
+	b.shows("carol", "twin (192.0.2.1)", "!ALICE", "!invoice", "!legal")
 	b.Later(time.Second)
 	b.give("web", "bob", "192.0.2.1")
-	b.shows("bob", "web is cut off", "!ALICE", "!bill", "!legal", "!4711")
+	b.shows("bob", "web is cut off", "!ALICE", "!invoice", "!legal", "!4711")
 	b.shows("alice", "db is online", "4711", "!I have fixed it")
 }
 
@@ -209,15 +209,6 @@ func TestIHaveFixedIt(t *testing.T) {
 	fixed, _ := feature.GetObject[customers.Fixed](b.View(), customers.KindFixed.Name(), abuse)
 	if n := len(b.Proposals()) - before; n != 1 || fixed.Account != "alice" || fixed.VM != "web" {
 		t.Errorf("%d entries in the log, and %+v", n, fixed)
-	}
-}
-
-func TestBothLanguagesHaveAllWords(t *testing.T) {
-	en, ru := english(), russian()
-	for key, text := range en {
-		if (text == "") != (ru[key] == "") || strings.Count(text, "{") != strings.Count(ru[key], "{") {
-			t.Errorf("%s is %q in English, and %q in Russian", key, text, ru[key])
-		}
 	}
 }
 
@@ -247,7 +238,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 		}
 	}
 	answer("mail", time.Time{})
-	b.shows("alice", "<button", "!lifts", "!Until")
+	b.shows("alice", "<button", "!lifts", "!Until", "automatically", "until the incident is over")
 	answer("mail", now)
 	b.Apply(fsm.AddBlock{Target: closed.Target, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}})
 	b.shows("alice", "lifts the restriction")
@@ -260,6 +251,10 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 		}
 	}
 	b.shows("alice", "You told us", "!<button")
+	for id := range blocks {
+		b.Apply(shared.Answers.Put(id, shared.Answer{State: "acting", Blocks: blocks[id], By: "user:ann"}, nil))
+	}
+	b.shows("alice", "because it sent spam", "!automatically")
 }
 
 func TestAVagueReportShowsItsPeriod(t *testing.T) {

@@ -14,8 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/text/language"
-
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/tenancy"
@@ -23,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/language"
 )
 
 var (
@@ -47,9 +46,10 @@ func visitLimit() login.Limit { return login.Limit{Burst: 60, Every: time.Second
 
 // document is the data of page.html.
 type document struct {
-	Words words
-	Site  customers.Site
-	Style template.CSS
+	language.Texts
+	OtherLanguages []language.Texts
+	Site           customers.Site
+	Style          template.CSS
 	// Notice is the whole content of a page that shows no account.
 	Notice string
 	*accountPage
@@ -64,7 +64,8 @@ type section struct {
 // Sections returns the sections that have cards.
 func (d *document) Sections() []section {
 	all := []section{
-		{"", d.Current}, {d.Words["planned"], d.Planned}, {d.Words["exemptions"], d.Exemptions}, {d.Words["incidents"], d.Incidents},
+		{"", d.Current}, {d.Text("page_planned"), d.Planned}, {d.Text("page_exemptions"), d.Exemptions},
+		{d.Text("page_rules"), d.Rules}, {d.Text("page_incidents"), d.Incidents},
 	}
 	return slices.DeleteFunc(all, func(s section) bool { return len(s.Cards) == 0 })
 }
@@ -101,29 +102,31 @@ func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	view := f.View()
-	d := document{Words: wordsFor(r), Style: template.CSS(pageCSS)} //nolint:gosec // our own file
+	d := document{Style: template.CSS(pageCSS)} //nolint:gosec // our own file
 	d.Site, _ = customers.KindSite.Get(view, customers.Fleet)
 	part, isLink := strings.CutPrefix(r.URL.Path, customers.PagePath)
 	account, valid := customers.AccountOf(view, part, p.node.Now())
+	d.chooseLanguage(view, r, account)
 	status := http.StatusOK
 	switch {
 	case p.node.Doubt() != "": // this node may not know of a revocation, a sale or a block
-		status, d.Notice = http.StatusServiceUnavailable, d.Words["unavailable"]
+		status, d.Notice = http.StatusServiceUnavailable, d.Text("page_unavailable")
 	case !isLink || !valid:
-		status, d.Notice = http.StatusNotFound, d.Words["expired"]
+		status, d.Notice = http.StatusNotFound, d.Text("page_expired")
 	case p.visits.Try(map[string]login.Limit{account: visitLimit()}) > 0:
-		status, d.Notice = http.StatusTooManyRequests, d.Words["unavailable"]
+		status, d.Notice = http.StatusTooManyRequests, d.Text("page_unavailable")
 	default:
-		v := &visit{fleet: f, view: view, history: p.past.Read(view), account: account, words: d.Words, now: p.node.Now()}
+		v := &visit{fleet: f, view: view, history: p.past.Read(view), account: account, texts: d.Texts, now: p.node.Now()}
+		_, v.zone = customers.Voice(view, account)
 		d.accountPage = v.page(r.Context())
 	}
 	if d.accountPage != nil && r.Method == http.MethodPost {
 		if p.sayFixed(r, d.accountPage) {
-			w.Header().Set("Location", "?lang="+d.Words["lang"])
+			w.Header().Set("Location", "?lang="+d.Tag())
 			w.WriteHeader(http.StatusSeeOther)
 			return
 		}
-		status, d.Notice, d.accountPage = http.StatusServiceUnavailable, d.Words["unavailable"], nil
+		status, d.Notice, d.accountPage = http.StatusServiceUnavailable, d.Text("page_unavailable"), nil
 	}
 	p.write(w, status, &d)
 }
@@ -168,13 +171,4 @@ func (p *pages) write(w http.ResponseWriter, status int, d *document) {
 	h.Set("X-Robots-Tag", "noindex")
 	w.WriteHeader(status)
 	_, _ = w.Write(page.Bytes()) // the visitor may have gone
-}
-
-// wordsFor returns the words of the language that a visitor has chosen, or else that his browser prefers.
-func wordsFor(r *http.Request) words {
-	offered := language.NewMatcher([]language.Tag{language.English, language.Russian})
-	if _, i := language.MatchStrings(offered, r.URL.Query().Get("lang"), r.Header.Get("Accept-Language")); i == 1 {
-		return russian()
-	}
-	return english()
 }

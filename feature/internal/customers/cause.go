@@ -7,6 +7,8 @@ import (
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Cause returns the abuse behind a kind of incident. Measured and reported abuse have the same cause, and so have all outgoing floods.
@@ -19,6 +21,13 @@ func Cause(kind string) string {
 
 // IsAbuse reports whether incidents of a kind are about something that the customer has to stop.
 func IsAbuse(kind string) bool { return incident.KindOf(kind).FromVM && !incident.IsQuota(kind) }
+
+// IsAutomatic reports whether a block was set without a person's decision. A policy's proposal that staff have accepted is not automatic.
+func IsAutomatic(view *fsm.View, b *fsm.Block) bool {
+	origin := causes.OriginOf(view, b)
+	answer, _ := shared.Answers.Get(view, origin.Incident)
+	return causes.IsOfQuota(b) || origin.Policy != "" && answer.By == ""
+}
 
 // Covers reports whether block a stops all packets that block b stops. Both must apply to the same VM.
 func Covers(a, b *fsm.Block) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/language"
 )
 
 // ExemptOwner returns the customer who benefits from the exemption of a VM or of its address. It returns "" if the exemption was, or may
@@ -42,7 +43,7 @@ func (a Account) Exemption(e *fsm.Exemption, waivers []causes.Waiver) *wire.Exem
 	case !e.NewBlocksOnly && !a.ownsCause(e, waivers):
 	case c.Incident != "":
 		out.From.Incident = c.Incident
-	case englishExemptions()["from reason "+c.Reason] != "": // other reasons are free text, meant for the staff
+	case language.For(nil, language.English).Text("from_reason_"+c.Reason) != "": // other reasons are free text, meant for the staff
 		out.From.Reason = c.Reason
 	}
 	return out

@@ -3,12 +3,13 @@ package customers
 import (
 	"time"
 
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/objects"
 )
 
 // KindSite and KindKey have one object each, with the id Fleet.
 var (
-	KindSite = objects.Declare(objects.Spec[Site]{Name: "customer-site"})
+	KindSite = objects.Extend[Site](language.Sites)
 	KindKey  = objects.Declare(objects.Spec[Key]{Name: "customer-key"})
 )
 

@@ -14,12 +14,13 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/sealed"
 )
 
 // Fleet is the id of the only Site and the only Key.
-const Fleet = "fleet"
+const Fleet = language.SiteID
 
 // PagePath precedes the signed part of a link.
 const PagePath = "/c/"
@@ -30,6 +31,9 @@ type Site struct {
 	Name      string `json:"name" maxLength:"100" example:"Example Hosting" doc:"The hoster's name, as customers know it"`
 	Contact   string `json:"contact,omitempty" maxLength:"200" example:"support@example.net" doc:"How customers reach the staff"`
 	ValidDays int    `json:"valid_days,omitempty" minimum:"1" maximum:"90" default:"14" doc:"How long a signed URL works"`
+	TimeZone  string `json:"time_zone,omitempty" maxLength:"64" example:"Europe/Berlin" doc:"Zone of the times for customers; UTC if empty"`
+	Language  string `json:"language,omitempty" maxLength:"35" example:"de" doc:"For accounts that have no language; English if empty"`
+	PayURL    string `json:"pay_url,omitempty" maxLength:"500" doc:"Where customers pay; {account} stands for the account's id"`
 }
 
 // Key signs links. Every node can check a link, but only voters can make one.

@@ -1,0 +1,8 @@
+package notify
+
+import "github.com/palisade/palisade/internal/language"
+
+// Text implements customers.Texts with the shipped texts.
+func (w words) Text(key string, nameValuePairs ...string) string {
+	return language.For(nil, w["language"]).Text(key, nameValuePairs...)
+}
