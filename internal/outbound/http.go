@@ -17,7 +17,7 @@ func (n *Network) Client(s Server, redirects int) *http.Client {
 	var foreign atomic.Bool // a redirect has led to another host
 	t := &http.Transport{DisableKeepAlives: true, ForceAttemptHTTP2: true}
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		host, _, err := net.SplitHostPort(address)
+		host, port, err := net.SplitHostPort(address)
 		if err != nil {
 			return nil, err
 		}
@@ -26,6 +26,9 @@ func (n *Network) Client(s Server, redirects int) *http.Client {
 		}
 		to := s
 		to.foreign = foreign.Load()
+		if n.Tunnel != nil {
+			return n.dialWithTunnel(ctx, to, host, port)
+		}
 		return n.Dialer(to).DialContext(ctx, network, address)
 	}
 	if n.Proxy != nil {

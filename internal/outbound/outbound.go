@@ -29,6 +29,9 @@ type Network struct {
 	// Proxy returns the proxy for a request, as http.Transport.Proxy does; nil if none is used. Requests through a proxy are not checked,
 	// because only the proxy knows the addresses that it connects to.
 	Proxy func(*http.Request) (*url.URL, error)
+	// Tunnel returns an HTTP proxy, with its port, through which Client reaches public addresses; nil if there is none. Unlike with Proxy,
+	// all checks apply, so this node must be able to resolve the names.
+	Tunnel func() (*url.URL, error)
 	// Advice is the text that tells how to permit a refused address.
 	Advice string
 }

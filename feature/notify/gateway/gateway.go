@@ -25,6 +25,11 @@ type Message struct {
 	Subject  string // of an e-mail
 	Text     string
 	Document []byte `json:"-"` // JSON for programs
+
+	From     string `json:"-"` // of an e-mail; by default the channel's sender
+	FromName string `json:"-"`
+	ReplyTo  string `json:"-"`
+	Bulk     bool   `json:"-"` // other messages go first
 }
 
 // Channels of messages.

@@ -30,13 +30,13 @@ type Chat struct {
 func Find(address string) (*Chat, error) {
 	u, err := url.Parse(address)
 	if err == nil && u.Host != "" {
-		for _, service := range []func(*url.URL) *Chat{slack, teams, telegram, ntfy, mattermost} {
+		for _, service := range []func(*url.URL) *Chat{slack, discord, teams, telegram, ntfy, mattermost} {
 			if c := service(u); c != nil {
 				return c, nil
 			}
 		}
 	}
-	return nil, errors.New("want the webhook's URL from Slack, Mattermost or Microsoft Teams, " +
+	return nil, errors.New("want the webhook's URL from Slack, Discord, Mattermost or Microsoft Teams, " +
 		"telegram://BOT-TOKEN@CHAT-ID or ntfy://HOST/TOPIC")
 }
 

@@ -66,8 +66,9 @@ func (s *service) send(t *testing.T, address, text string) (*Chat, string, error
 }
 
 const (
-	slackURL = "https://hooks.slack.com/services/T0000/B0000/canary"
-	teamsURL = "https://default17.03.environment.api.powerplatform.com:443" + teamsPath
+	discordURL = "https://discord.com/api/webhooks/17/canary?thread_id=5"
+	slackURL   = "https://hooks.slack.com/services/T0000/B0000/canary"
+	teamsURL   = "https://default17.03.environment.api.powerplatform.com:443" + teamsPath
 	// teamsPath is shorter than real ones.
 	teamsPath = "/powerautomate/automations/direct/workflows/17/triggers/manual/paths/invoke?api-version=1&sig=canary"
 )
@@ -98,6 +99,10 @@ func TestWhatServicesGet(t *testing.T) {
 			"telegram://123:canary@@noc", "telegram", "/bot123:canary/sendMessage", ":",
 			`{"chat_id":"@noc","link_preview_options":{"is_disabled":true},"text":"` + text + `"}`,
 		},
+		{
+			discordURL, "discord", "/api/webhooks/17/canary?thread_id=5&wait=true", ":",
+			`{"allowed_mentions":{"parse":[]},"content":"` + text + `","flags":4}`,
+		},
 		{"https://ntfy.sh/noc", "ntfy", "/", ":", `{"message":"` + text + `","title":"2 changes","topic":"noc"}`},
 		{"ntfy://:tk_canary@ntfy.example.com/noc", "ntfy", "/", ":tk_canary", `{"message":"` + text + `","title":"2 changes","topic":"noc"}`},
 	} {
@@ -112,11 +117,19 @@ func TestWhatServicesGet(t *testing.T) {
 	}
 }
 
+func TestDiscordGetsALongTextAsAnEmbed(t *testing.T) {
+	s, text := newService(t), strings.Repeat("x", discordMaxContent+1)
+	s.answer = answer{status: http.StatusOK}
+	if _, _, err := s.send(t, discordURL, text); err != nil || !strings.HasSuffix(s.got, `"embeds":[{"description":"`+text+`"}]}`) {
+		t.Errorf("%s, %v", s.got, err)
+	}
+}
+
 // TestANameIsNoLink: customers choose the names of their VMs, so a name can have the form of a link in Markdown.
 func TestANameIsNoLink(t *testing.T) {
 	s := newService(t)
 	s.answer = answer{status: http.StatusOK}
-	for _, address := range []string{"https://chat.example.com/hooks/canary", teamsURL} {
+	for _, address := range []string{"https://chat.example.com/hooks/canary", teamsURL, discordURL} {
 		if _, _, err := s.send(t, address, "VM [https://panel.example.com](https://example.net)"); err != nil || strings.Contains(s.got, "](") {
 			t.Errorf("%s: %s, %v", address, s.got, err)
 		}
@@ -144,6 +157,10 @@ func TestWhatFollowsFromAnAnswer(t *testing.T) {
 			{status: 400, text: `{"id":"web.incoming_webhook.text.app_error","status_code":400}`, then: gateway.GoOn},
 			{status: 404, text: "the proxy does not find the server", then: later},
 			{status: 501, text: `{"id":"web.incoming_webhook.disabled.app_error"}`, then: later},
+		},
+		discordURL: {
+			{status: 404, text: `{"message": "Unknown Webhook", "code": 10015}`, then: gateway.Gone},
+			{status: 400, text: `{"message": "Invalid Form Body", "code": 50035}`, then: gateway.GoOn},
 		},
 		teamsURL: {
 			{status: 404, text: `{"error":{"code":"WorkflowNotFound"}}`, then: gateway.Gone},

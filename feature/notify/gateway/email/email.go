@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	netmail "net/mail"
 	"net/url"
 	"os"
 	"regexp"
@@ -179,13 +180,19 @@ func plainDomain(address string) string {
 // compose returns an e-mail. textBegins is called when its text is sent.
 func (s *Server) compose(m gateway.Message, textBegins func()) (*mail.Msg, error) {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
-	if err := msg.FromFormat("Palisade", plainDomain(s.From)); err != nil {
-		return nil, fmt.Errorf("the sender %q is not an e-mail address", s.From)
+	from := netmail.Address{Name: cmp.Or(m.FromName, "Palisade"), Address: plainDomain(cmp.Or(m.From, s.From))}
+	if err := msg.From(from.String()); err != nil {
+		return nil, fmt.Errorf("the sender %q is not an e-mail address", from.Address)
+	}
+	if m.ReplyTo != "" {
+		if err := msg.ReplyTo(plainDomain(m.ReplyTo)); err != nil {
+			return nil, fmt.Errorf("the address for replies, %q, is not an e-mail address", m.ReplyTo)
+		}
 	}
 	if err := msg.To(plainDomain(m.To)); err != nil {
 		return nil, &gateway.RefusedError{Answer: fmt.Sprintf("%q is not an e-mail address", m.To)}
 	}
-	_, domain, _ := strings.Cut(plainDomain(s.From), "@")
+	_, domain, _ := strings.Cut(from.Address, "@")
 	msg.SetMessageIDWithValue(m.ID + "@" + domain)
 	msg.SetDateWithValue(m.At)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no vacation notices come back

@@ -31,6 +31,9 @@ func (p *Provider) http(ctx context.Context, m gateway.Message) (string, error) 
 		return "", gateway.WithoutURL(err)
 	}
 	req.Header.Set("Idempotency-Key", m.ID)
+	if p.Bearer != "" {
+		req.Header.Set("Authorization", "Bearer "+p.Bearer)
+	}
 	answer, text, err := gateway.Request(p.Net, p.server(u.Scheme == "http"), req, nil)
 	expected := strings.Contains(text, p.Expect) || strings.HasPrefix(answer, p.Expect) // "200" can match the status, "OK" only the text
 	if err == nil && !expected {

@@ -14,6 +14,7 @@ type Provider struct {
 	URL    *url.URL
 	From   string // the number or name that a message shows as its sender
 	Body   string // of an HTTP request, with {to} and {text}; without it the request is a GET
+	Bearer string // token for the Authorization header of an HTTP request; empty: none
 	Expect string // text that the answer to an HTTP request has if the provider took the message; empty: the status is enough
 	Plain  bool   // messages by smpp, which is not encrypted, may pass through foreign networks
 	Net    *outbound.Network
