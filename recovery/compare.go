@@ -166,7 +166,7 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	op := fsm.AddBlock{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
-		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident,
+		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer,
 	}
 	if c.from.HasExemptions() {
 		op.Original = cmp.Or(b.Original, b.ID)

@@ -73,9 +73,25 @@ func (c *comparison) owners() {
 		l := Loss{Agreed: true, ops: c.register(vm.ID), What: fmt.Sprintf("VM %s (%s) belongs to %s, but in the restored state to %s",
 			vm.ID, vm.Name, objects.Owner{Account: vm.Owner}, objects.Owner{Account: restored.Owner})}
 		if known { // without OwnerOnly, which the format of an old fleet can't express
-			l.ops = []fsm.Op{fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}}
+			op := fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}
+			c.keepKindOfChange(&op, vm, restored)
+			l.ops = []fsm.Op{op}
 		}
 		c.add(l, restored.Owner != "")
+	}
+}
+
+// keepKindOfChange keeps an op that carries over a VM's owner from being a sale by staff, unless the original change was one.
+func (c *comparison) keepKindOfChange(op *fsm.DeclareVM, vm, restored *fsm.VM) {
+	recorded := min(c.from.Format(), c.to.Format()) >= fsm.FormatOf(fsm.DeclareVM{ByBilling: true})
+	switch {
+	case !recorded, vm.Owner == restored.Owner, vm.Life != restored.Life, vm.SoldAt.After(restored.SoldAt):
+	case vm.Sale != nil && vm.Sale.Index > restored.Revision:
+		op.ByBilling = true
+	case vm.ServiceMove != nil:
+		op.ByBilling, op.SameService = true, true
+	default:
+		op.SameCustomer = true
 	}
 }
 

@@ -182,3 +182,18 @@ func TestARestoreKeepsTheLivesOfAnIDApart(t *testing.T) {
 		t.Errorf("%d VMs are archived and %d blocks active; losses: %v", view.CountArchived(), view.CountActive(), losses)
 	}
 }
+
+func TestARestoreKeepsTheKindOfAChangeOfOwner(t *testing.T) {
+	for _, change := range []fsm.DeclareVM{{}, {SameCustomer: true}, {ByBilling: true}, {ByBilling: true, SameService: true}} {
+		change.ID, change.Owner = "vm1", "bob"
+		now, backup := states(t, []fsm.Op{owned("vm1", "ann")}, []fsm.Op{change})
+		restore(t, now, backup)
+		describe := func(l *log) string {
+			vm, _ := l.view().VM("vm1")
+			return fmt.Sprintf("%s: sold %t, by staff %t, moved %t", vm.Owner, vm.Sale != nil, !vm.SoldAt.IsZero(), vm.ServiceMove != nil)
+		}
+		if got, want := describe(backup), describe(now); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

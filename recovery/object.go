@@ -97,6 +97,7 @@ func (c *comparison) declare(vm *fsm.VM) []fsm.Op {
 	restored, known := c.to.VM(vm.ID)
 	if known {
 		d.DoNotBlockUntil, d.SourceGuard = restored.DoNotBlockUntil, fsm.SourceInherit // the restored state keeps its own
+		c.keepKindOfChange(&d, vm, restored)
 	}
 	n, listed := c.to.Node(vm.Node)
 	switch {

@@ -57,6 +57,9 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	if !notifiesStaff(view, "incident") {
 		add("no_incident_notifications", "No staff are notified of attacks or abuse", "palisade notify --help")
 	}
+	if shared.CustomerMails.Count(view) == 0 && hasCustomerAddress(view) {
+		add("no_customer_mail", "Customers are not mailed about restrictions", "palisade notify customers on --help")
+	}
 	if !hasFleetPolicy(view) {
 		add("no_policies", "No fleet-wide policy responds to attacks or abuse", "palisade policy --help")
 	}
@@ -78,6 +81,15 @@ func notifiesStaff(view *fsm.View, eventType string) bool {
 	}
 	for _, rule := range shared.NotifyRules.All(view) {
 		if len(rule.Owners) == 0 && slices.ContainsFunc(rule.Events, selects) && slices.ContainsFunc(rule.Recipients, isStaff) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasCustomerAddress(view *fsm.View) bool {
+	for _, p := range shared.Profiles.All(view) {
+		if p.Email != "" {
 			return true
 		}
 	}

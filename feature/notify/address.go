@@ -43,6 +43,9 @@ func (f *finder) address(view *fsm.View, rules []Rule, events []*Occurrence,
 				if to == nil || addressed[id] || !rule.open(now.In(to.zone())) {
 					continue
 				}
+				if to.Channel == gateway.Webhook && e.topic() == moveTopic {
+					continue
+				}
 				shown := e
 				if to.Account != "" {
 					shown = e.forAccount(view, &f.past, to.Account)
@@ -125,6 +128,9 @@ type bundler struct {
 func newBundler(view *fsm.View, now time.Time) *bundler {
 	b := &bundler{view: view, now: now, lately: map[[2]string]int{}, waiting: map[[2]string]int{}, collecting: map[[2]string]*fsm.Object{}}
 	for o, m := range kindMessage.All(view) {
+		if fromWrongClock(m.Created, now) {
+			continue
+		}
 		key, at := [2]string{m.Recipient, m.Topic}, m.Created
 		if m.After.After(at) {
 			at = m.After

@@ -76,12 +76,14 @@ func checkGateway(f httpapi.Fleet, id string, g *Gateway) (object string, err er
 	if g.MaxConnections != 0 && g.connectionLimit() == 0 {
 		return "", httpapi.RefuseField("body.max_connections", g.MaxConnections, "is only for mail servers and HTTP channels")
 	}
+	if err := checkBearer(f.View(), g, u); err != nil {
+		return "", err
+	}
 	if err := checkOAuth(g, u); err != nil {
 		return "", err
 	}
 	if (g.OAuth != "" || g.MaxConnections != 0) && f.View().Writes() < oauthFormat {
-		return "", httpapi.Refuse(wire.CodeUpgrade, "the earlier version would ignore OAuth and connection limits: "+
-			`upgrade all nodes and run "palisade upgrade finish" first; nothing was written`)
+		return "", refuseBeforeUpgrade("would ignore OAuth and connection limits")
 	}
 	return id, room(f, kindGateway.Name(), id, maxGateways)
 }
@@ -114,6 +116,14 @@ var phoneForm = regexp.MustCompile(`^\+[0-9]{6,15}$`)
 // chatFormat is the command format of the first release that knows chats.
 const chatFormat = 6
 
+// discordFormat is the command format of the first release that knows Discord.
+const discordFormat = 16
+
+func refuseBeforeUpgrade(why string) error {
+	return httpapi.Refuse(wire.CodeUpgrade,
+		`the earlier version %s: upgrade all nodes and run "palisade upgrade finish" first; nothing was written`, why)
+}
+
 func checkRecipient(f httpapi.Fleet, id string, r *Recipient) (object string, err error) {
 	switch r.Channel {
 	case gateway.Email:
@@ -131,8 +141,12 @@ func checkRecipient(f httpapi.Fleet, id string, r *Recipient) (object string, er
 			return "", httpapi.RefuseField("body.address", nil, "want a URL such as https://billing.example.com/palisade")
 		}
 	case gateway.Chat:
-		if _, err := chat.Find(r.Address); err != nil {
+		c, err := chat.Find(r.Address)
+		if err != nil {
 			return "", httpapi.RefuseField("body.address", nil, "%v", err)
+		}
+		if c.Service == "discord" && f.View().Writes() < discordFormat {
+			return "", refuseBeforeUpgrade("can't send to Discord")
 		}
 		for n := range f.View().Members() { // as the leader, an older build would write the address into the log unencrypted
 			if n.Format < chatFormat {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/notify/internal/customermail"
 	"github.com/palisade/palisade/internal/edit"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -23,13 +24,14 @@ type commands struct {
 }
 
 type notifyCmd struct {
-	Gateways   gatewayCmd   `cmd:"" aliases:"gateway" help:"Channels for e-mail and SMS."`
-	Recipients recipientCmd `cmd:"" aliases:"recipient" help:"People, chats and programs that get notifications."`
-	Rules      ruleCmd      `cmd:"" aliases:"rule" help:"Which recipients get notifications about which events, and when."`
-	Sent       sentCmd      `cmd:"" list:"created,done" help:"List sent, waiting and failed notifications."`
-	Retry      retryCmd     `cmd:"" help:"Retry failed notifications."`
-	Forget     forgetCmd    `cmd:"" help:"Delete failed notifications, which clears the problem in palisade status."`
-	Test       testCmd      `cmd:"" several:"" help:"Send a test notification to a recipient and show what the channel answered."`
+	Gateways   gatewayCmd            `cmd:"" aliases:"gateway" help:"Channels for e-mail and SMS."`
+	Recipients recipientCmd          `cmd:"" aliases:"recipient" help:"People, chats and programs that get notifications."`
+	Rules      ruleCmd               `cmd:"" aliases:"rule" help:"Which recipients get notifications about which events, and when."`
+	Customers  customermail.Commands `cmd:"" help:"Mails to all customers, in your name and their language."`
+	Sent       sentCmd               `cmd:"" list:"created,done" help:"List sent, waiting and failed notifications."`
+	Retry      retryCmd              `cmd:"" help:"Retry failed notifications."`
+	Forget     forgetCmd             `cmd:"" help:"Delete failed notifications, which clears the problem in palisade status."`
+	Test       testCmd               `cmd:"" several:"" help:"Send a test notification to a recipient and show what the channel answered."`
 }
 
 type gatewayCmd struct {
@@ -67,6 +69,7 @@ type gatewaySetCmd struct {
 	Plain    bool   `scope:"" help:"For an smpp URL: allow foreign networks on the way, where others can read the login and the notifications."`
 
 	OAuthFile      string `name:"oauth-file" sets:"oauth" placeholder:"FILE" help:"For Microsoft 365 or Google: JSON file with the credentials for an OAuth login; - is standard input."`
+	BearerFile     string `sets:"bearer" placeholder:"FILE" help:"For an HTTP channel: file with a bearer token; - is standard input."`
 	MaxConnections int    `placeholder:"N" help:"For a mail server or an HTTP channel: how many notifications are sent at once; 3 if not given."`
 }
 
@@ -94,6 +97,12 @@ func (c *gatewaySetCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.OAuthFile != "" {
 		var err error
 		if g.OAuth, err = wholeText(c.OAuthFile); err != nil {
+			return err
+		}
+	}
+	if c.BearerFile != "" {
+		var err error
+		if g.Bearer, err = wholeText(c.BearerFile); err != nil {
 			return err
 		}
 	}

@@ -41,7 +41,7 @@ type recipientSetCmd struct {
 	SMS         string `name:"sms" sets:"address" placeholder:"NUMBER" edit:"channel,address" noreset:"" help:"Phone number for SMS, with + and country code."`
 	Webhook     string `sets:"address" placeholder:"URL" edit:"channel,address" noreset:"" help:"URL of a program that gets signed webhooks. If it has a password or a token, use --webhook-file."`
 	WebhookFile string `sets:"address" placeholder:"FILE" edit:"channel,address" noreset:"" help:"File with the URL of a webhook, because others on the machine can read command lines; - is standard input."`
-	Chat        string `sets:"address" placeholder:"URL" edit:"channel,address" noreset:"" help:"URL of a chat: that of a webhook of Slack, Mattermost or Microsoft Teams, telegram://BOT-TOKEN@CHAT-ID or ntfy://HOST/TOPIC. It is a secret, so use --chat-file."`
+	Chat        string `sets:"address" placeholder:"URL" edit:"channel,address" noreset:"" help:"URL of a chat: that of a webhook of Slack, Discord, Mattermost or Microsoft Teams, telegram://BOT-TOKEN@CHAT-ID or ntfy://HOST/TOPIC. It is a secret, so use --chat-file."`
 	ChatFile    string `sets:"address" placeholder:"FILE" edit:"channel,address" noreset:"" help:"File with the URL of a chat, because others on the machine can read command lines; - is standard input."`
 	SecretFile  string `placeholder:"FILE" noreset:"" help:"File with the secret of the webhook; - is standard input. Without this flag, the secret stays as it is."`
 	Language    string `enum:"en,ru" default:"en" help:"Language of the notifications: ${enum}."`

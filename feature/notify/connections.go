@@ -53,6 +53,7 @@ func (c *channelStates) get(view *fsm.View, id string) *channelState {
 type channelState struct {
 	mu        sync.Mutex
 	open      int           // connections in use
+	urgent    int           // messages that wait for a connection, except bulk mail
 	freed     chan struct{} // closed and replaced when a connection ends
 	delivered time.Time     // when the server last accepted a message
 	tokens    *oauth.Source // nil without OAuth
@@ -65,12 +66,20 @@ type stopKey struct{}
 
 // acquire waits until fewer than limit connections are in use, for as long as the server keeps accepting other messages. If the server
 // hangs, acquire fails, so that the message goes to the next channel or is reported as stuck.
-func (c *channelState) acquire(ctx context.Context, limit int) error {
+//
+// Bulk mail lets all other messages go first, and leaves them one connection if there are several.
+func (c *channelState) acquire(ctx context.Context, limit int, bulk bool) error {
+	if bulk {
+		limit = max(1, limit-1)
+	} else {
+		c.addUrgent(1)
+		defer c.addUrgent(-1)
+	}
 	stop, _ := ctx.Value(stopKey{}).(<-chan struct{})
 	began := time.Now()
 	for {
 		c.mu.Lock()
-		if c.open < limit {
+		if c.open < limit && (!bulk || c.urgent == 0) {
 			c.open++
 			c.mu.Unlock()
 			return nil
@@ -91,6 +100,15 @@ func (c *channelState) acquire(ctx context.Context, limit int) error {
 	}
 }
 
+func (c *channelState) addUrgent(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.urgent += n
+	if c.urgent == 0 {
+		c.wakeWaiters()
+	}
+}
+
 func (c *channelState) release(delivered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,6 +116,10 @@ func (c *channelState) release(delivered bool) {
 	if delivered {
 		c.delivered = time.Now()
 	}
+	c.wakeWaiters()
+}
+
+func (c *channelState) wakeWaiters() {
 	close(c.freed)
 	c.freed = make(chan struct{})
 }
@@ -111,7 +133,7 @@ type limitedChannel struct {
 
 // Send implements gateway.Channel.
 func (c *limitedChannel) Send(ctx context.Context, m gateway.Message) (answer string, err error) {
-	if err := c.state.acquire(ctx, c.limit); err != nil {
+	if err := c.state.acquire(ctx, c.limit, m.Bulk); err != nil {
 		return "", err
 	}
 	defer func() { c.state.release(err == nil) }()

@@ -231,7 +231,7 @@ func (d *decider) keep(view *fsm.View, found []*Occurrence, previous *progress, 
 		if d.known[e.key] || e.Type == incidentBegun && slices.Contains(previous.Announced, e.announcement()) {
 			continue // an incident is written again while it grows, but nobody is told twice
 		}
-		if e.Type == decision && slices.Contains(previous.Announced, hash(e.key)) {
+		if e.isResponse() && slices.Contains(previous.Announced, hash(e.key)) {
 			continue
 		}
 		if !slices.ContainsFunc(rules, func(r Rule) bool { return r.matches(e) }) {
@@ -259,7 +259,7 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 		switch {
 		case e.Type == incidentBegun && announced[e]:
 			hashes = append(hashes, e.announcement())
-		case e.Type == decision && announced[e]:
+		case e.isResponse() && announced[e]:
 			hashes = append(hashes, hash(e.key))
 		case e.Type == incidentOver:
 			hashes = slices.DeleteFunc(hashes, func(h uint32) bool { return h == hash(e.Incident) || h == hash(e.Incident+unfounded) })
@@ -281,12 +281,17 @@ func remember(view *fsm.View, before []uint32, events []*Occurrence, announced m
 	return hashes[max(0, len(hashes)-maxAnnounced):]
 }
 
-// openHashes returns the hashes of the incidents that go on, and of the decisions that somebody still has to make.
+// openHashes returns the hashes of the incidents that go on, of the moves that last, and of the decisions that somebody still has to make.
 func openHashes(view *fsm.View) map[uint32]bool {
 	out := map[uint32]bool{}
 	for o, i := range shared.Incidents.All(view) {
 		if i.Ended == nil {
 			out[hash(o.ID)], out[hash(o.ID+unfounded)] = true, true
+		}
+	}
+	for o := range kindMove.Objects(view) {
+		if e := lastPolicyMove(view, o.ID); e != nil {
+			out[hash(e.key)] = true
 		}
 	}
 	for o := range shared.Answers.Objects(view) {

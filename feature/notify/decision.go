@@ -79,8 +79,8 @@ func pageAddress(view *fsm.View, node string) (address string) {
 	return address
 }
 
-// wantsDecision reports whether a rule covers decisions about incidents of a kind, although it names only the incidents. A rule for single
+// wantsResponses reports whether a rule covers responses to incidents of a kind, although it names only the incidents. A rule for single
 // accounts does not, because customers can't decide.
-func (r *Rule) wantsDecision(kind string) bool {
+func (r *Rule) wantsResponses(kind string) bool {
 	return len(r.Owners) == 0 && (slices.Contains(r.Events, incidentBegun) || slices.Contains(r.Events, incidentBegun+":"+kind))
 }

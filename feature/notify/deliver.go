@@ -29,9 +29,11 @@ func (w *way) send(ctx context.Context, m gateway.Message) (answer string, err e
 	return w.secrets.hide(answer), w.secrets.hideIn(err)
 }
 
-// deliver hands a message over once. Gateways for the channel are tried in the order of their names until one takes it. If there are
-// several gateways, a slow mail server delays the first attempt only briefly.
+// deliver hands a message over once.
 func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool) (delivery, error) {
+	if m.Topic == topicCustomer {
+		return s.deliverToCustomer(ctx, id, first)
+	}
 	view := s.node.View()
 	o, known := kindRecipient.Object(view, m.Recipient)
 	if !known {
@@ -42,7 +44,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 	if err != nil {
 		return delivery{}, err
 	}
-	m = s.withLinks(view, m)
+	m = s.withLinks(view, m.withBlocks(view))
 	subject, text := write(m, &to.Recipient)
 	result := delivery{subject: subject}
 	letter := gateway.Message{ID: id, At: m.Created, To: to.Address, Subject: subject, Text: text}
@@ -57,11 +59,25 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		}
 		return result, err
 	}
+	return s.sendThroughGateways(ctx, letter, gatewayChoice{channel: to.Channel, first: first})
+}
+
+// gatewayChoice says which gateways may take a message.
+type gatewayChoice struct {
+	channel string
+	only    string // the id of one gateway; "" for all of the channel
+	first   bool   // messages to this recipient have not failed before
+}
+
+// sendThroughGateways tries gateways in the order of their names until one takes the message. If there are several, a slow mail server
+// delays the first attempt only briefly.
+func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message, choice gatewayChoice) (delivery, error) {
+	view, result := s.node.View(), delivery{subject: letter.Subject}
 	var failures []error
-	hurry := first && several(view, to.Channel)
+	hurry := choice.first && choice.only == "" && several(view, choice.channel)
 	refused, reaction, after := true, gateway.GiveUp, giveUp
 	for o, g := range kindSealedGateway.All(view) {
-		if g.channel() != to.Channel {
+		if g.channel() != choice.channel || choice.only != "" && o.ID != choice.only {
 			continue
 		}
 		way, err := s.wayThrough(ctx, o, &g, hurry)
@@ -85,8 +101,11 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		after = min(after, later.After)
 		failures = append(failures, fmt.Errorf("%s: %w", o.ID, err))
 	}
+	if failures == nil && choice.only != "" {
+		return delivery{}, fmt.Errorf("the channel %s is gone: an admin has to choose another one", choice.only)
+	}
 	if failures == nil {
-		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", to.Channel)
+		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", choice.channel)
 	}
 	answer := errors.Join(failures...).Error()
 	if refused {

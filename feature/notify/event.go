@@ -20,7 +20,7 @@ import (
 
 // Occurrence is an event that people or programs get messages about.
 type Occurrence struct {
-	Type string    `json:"type" enum:"incident,incident_over,incident_fixed,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test,exemption_granted,exemption_ending,exemption_ended,volume_full"`
+	Type string    `json:"type" enum:"incident,incident_over,incident_fixed,decision,block_set,block_started,block_lifted,block_ended,problem,problem_over,hourly,daily,test,exemption_granted,exemption_ending,exemption_ended,volume_full,move_done,move_still_away"`
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind,omitempty" doc:"Kind of the incident, reason of the block, or code of the problem"`
 
@@ -35,7 +35,7 @@ type Occurrence struct {
 	Peak     float64     `json:"peak,omitempty" doc:"Highest value of the incident so far, or how full a volume is in percent"`
 	Block    string      `json:"block,omitempty" doc:"Id of the block"`
 	Index    uint64      `json:"index,omitempty" doc:"Log index at which the block changed, as in GET /v1/events"`
-	Target   string      `json:"target,omitempty" doc:"Target of the block: VM, address, account or list. For an incident: the account, if it is about all VMs of the account together"`
+	Target   string      `json:"target,omitempty" doc:"Target of the block: VM, address, account or list. For an incident: the account, if it is about all VMs of the account together. For a move: the node to which the VM can return"`
 	Blocked  bool        `json:"blocked,omitempty" doc:"After the end of a block: others still apply to the VM, or to a VM of the account"`
 	CutOff   bool        `json:"cut_off,omitempty" doc:"With blocked: the other blocks apply to all traffic, not only to a part. This is not a receipt"`
 	By       string      `json:"by,omitempty" doc:"Who set or lifted the block"`
@@ -63,6 +63,8 @@ type Occurrence struct {
 
 	// facts is set only with ToOwner, while the message is being sent. It is a pointer so that programs can compare occurrences.
 	facts *customerFacts
+
+	block *fsm.Block // set while the message is being sent
 
 	routing *exemptionRouting // set with Exemption, until the message is written
 
@@ -104,6 +106,9 @@ func (e *Occurrence) topic() string {
 	topic, _, _ := strings.Cut(e.Type, "_")
 	return topic
 }
+
+// isResponse reports whether the event is about a policy's response to an incident. Its object may be written several times.
+func (e *Occurrence) isResponse() bool { return e.Type == decision || e.topic() == moveTopic }
 
 // Limits of texts in events, in characters. They keep messages within the limit of objects.
 const (
@@ -340,7 +345,7 @@ func (f *finder) changes(view *fsm.View, feed []*fsm.Event) (out []*Occurrence) 
 			out = append(out, f.blockOccurrences(view, c.Block, c.Type)...)
 		case c.Type == fsm.EventObjectChanged:
 			out = append(out, f.incidentOccurrences(view, c.Object)...)
-			if e := cmp.Or(decisionOf(view, c.Object), fixedOf(view, c.Object), fullVolumeOf(c.Object)); e != nil {
+			if e := cmp.Or(decisionOf(view, c.Object), fixedOf(view, c.Object), fullVolumeOf(c.Object), moveOf(view, c.Object)); e != nil {
 				out = append(out, e)
 			}
 		}
@@ -371,9 +376,10 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 			out = append(out, f.incidentOccurrences(view, o)...)
 		}
 	}
-	for _, kind := range []string{feature.ObjectAnswer, customers.KindFixed.Name(), customers.KindFullVolume.Name()} {
+	kinds := []string{feature.ObjectAnswer, customers.KindFixed.Name(), customers.KindFullVolume.Name(), kindMove.Name(), incident.Object}
+	for _, kind := range kinds {
 		for o := range view.Objects(kind) {
-			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o), fullVolumeOf(o)); e != nil && o.Revision > index {
+			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o), fullVolumeOf(o), moveOf(view, o)); e != nil && o.Revision > index {
 				out = append(out, e)
 			}
 		}

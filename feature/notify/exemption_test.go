@@ -111,13 +111,13 @@ func TestAnExemptVMIsWarnedOfItsOutage(t *testing.T) {
 	b.expect()
 	b.pass(time.Hour)
 	b.expect(toAll(exemptionEnding)...)
-	b.reads("alice", "will apply from "+end, "No traffic passes.", "С "+end)
+	b.reads("alice", "will apply from "+end, "All network traffic is blocked.", "С "+end)
 	b.pass(time.Hour)
 	b.expect()
 	b.pass(23 * time.Hour)
 	b.Apply(fsm.EndExemption{ID: e.ID})
 	b.expect(toAll(exemptionEnded)...)
-	b.reads("alice", "A restriction applies now.", "Трафик не проходит.")
+	b.reads("alice", "A restriction applies now.", "Весь сетевой трафик блокируется.")
 }
 
 func TestAPauseIsOneFact(t *testing.T) {

@@ -29,6 +29,8 @@ type heartbeat struct {
 	doubt func() string // see feature.Node
 	log   *slog.Logger
 	why   atomic.Pointer[string] // why the last call failed, nil if it did not
+
+	tunnel func() (*url.URL, error) // see outbound.Network
 }
 
 func (h *heartbeat) round(ctx context.Context) (time.Duration, error) {
@@ -69,7 +71,11 @@ func (h *heartbeat) beat(ctx context.Context) error {
 	if err != nil {
 		return errors.New("the URL can't be called")
 	}
-	answer, err := watchdogNetwork().Client(outbound.Server{Host: u.Hostname(), Inner: true}, 0).Do(r)
+	network := watchdogNetwork()
+	if u.Scheme == "https" && h.tunnel != nil {
+		network.Proxy, network.Tunnel = nil, h.tunnel
+	}
+	answer, err := network.Client(outbound.Server{Host: u.Hostname(), Inner: true}, 0).Do(r)
 	if err != nil {
 		return fmt.Errorf("%s does not answer: %w", u.Hostname(), gateway.WithoutURL(err))
 	}

@@ -143,6 +143,10 @@ func (h *hostedMail) replyTo(command string) string {
 			return fmt.Sprintf("535 5.7.3 refused: %q", login)
 		}
 		return "235 welcome"
+	case strings.HasPrefix(argument, "TO:<unknown@"):
+		return "550 5.1.1 " + argument + ": user unknown"
+	case strings.HasPrefix(argument, "TO:<deferred@"):
+		return "450 4.1.2 " + argument + ": domain not found"
 	case verb == "DATA" && h.reply != "":
 		return h.reply
 	case verb == "DATA":

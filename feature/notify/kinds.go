@@ -12,7 +12,9 @@ var (
 	kindGateway   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Access: private})
 	kindRecipient = objects.Extend[Recipient](shared.Recipients)
 	kindRule      = objects.Extend[Rule](shared.NotifyRules)
-	kindMessage   = objects.Declare(objects.Spec[Message]{Name: "notify-message", Access: private})
+	kindMessage   = objects.Extend[Message](shared.Notifications)
+
+	kindCustomerMessage = objects.Extend[customerMessage](kindMessage)
 
 	// The same objects with their sealed secrets, which the API never returns.
 	kindSealedGateway   = objects.Extend[sealedGateway](kindGateway)

@@ -68,20 +68,29 @@ func (l *lane) problem(recipient string, now time.Time) string {
 		}
 		return recipient + " is paused, because " + why + "; change its address, or send it a test notification, to go on"
 	}
-	since := l.since
-	for _, d := range l.refused {
-		if since.IsZero() || d.since.Before(since) {
-			since = d.since
-		}
-	}
+	since := l.failingSince()
 	if since.IsZero() || now.Sub(since) < alarmAfter {
 		return ""
 	}
 	return fmt.Sprintf("notifications to %s have failed since %s", recipient, since.UTC().Format("2006-01-02 15:04:05Z"))
 }
 
+// failingSince returns the time of the earliest failure that no success has followed, or the zero time.
+func (l *lane) failingSince() time.Time {
+	since := l.since
+	for _, d := range l.refused {
+		if since.IsZero() || d.since.Before(since) {
+			since = d.since
+		}
+	}
+	return since
+}
+
 // about names the VMs, targets and nodes that a message is about. Messages about the same one stay in order.
 func (m *Message) about() (out []string) {
+	if m.Topic == topicCustomer {
+		return []string{m.Recipient}
+	}
 	for i := range m.Events {
 		switch e := &m.Events[i]; {
 		case e.VM != "":

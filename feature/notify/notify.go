@@ -9,6 +9,7 @@ import (
 	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/notify/internal/customermail"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/configtype"
 	"github.com/palisade/palisade/internal/nodereport"
@@ -25,6 +26,10 @@ type Config struct {
 	PhoneDir string `toml:"phone_dir"`
 	// HeartbeatFile has the URL of a watchdog outside of the fleet, which this node calls.
 	HeartbeatFile string `toml:"heartbeat_file"`
+	// Proxy is the URL of an HTTP proxy for HTTPS requests to public addresses; empty: none.
+	Proxy string `toml:"proxy"`
+	// ProxyPasswordFile has the password of the user in Proxy.
+	ProxyPasswordFile string `toml:"proxy_password_file"`
 }
 
 // Validate implements feature.Config.
@@ -35,7 +40,7 @@ func (c *Config) Validate() error {
 	if c.HeartbeatFile != "" && !filepath.IsAbs(c.HeartbeatFile) {
 		return fmt.Errorf("heartbeat_file: %q is not an absolute path", c.HeartbeatFile)
 	}
-	return nil
+	return c.checkProxy()
 }
 
 // New returns the feature.
@@ -46,15 +51,16 @@ func New() feature.Feature {
 		t := &traffic{node: n, started: time.Now(), sum: series.Ring[Bytes]{Step: quarter, Size: quarters}}
 		w := &watch{node: n}
 		s := newSender(n, &outbound.Network{
-			Allowed: configtype.Prefixes(cfg.Allow), Nodes: n.FleetAddresses,
+			Allowed: configtype.Prefixes(cfg.Allow), Nodes: n.FleetAddresses, Tunnel: cfg.tunnel(),
 			Advice: "add it to notify.allow in the config file of every node that can lead",
 		})
-		h := &heartbeat{file: cfg.HeartbeatFile, doubt: n.Doubt, log: n.Log}
+		h := &heartbeat{file: cfg.HeartbeatFile, tunnel: cfg.tunnel(), doubt: n.Doubt, log: n.Log}
 		beats := reconcile.Loop{Node: &n, Retry: heartbeatEvery, OwnProblem: true, Reconcile: h.round}
 		d := &decider{node: n, nodes: w, wake: s.wake}
 		a := &alone{sender: s}
 		answers := map[string]fsm.Answerer{}
 		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
+		declareDependencies(answers, &n, cfg)
 		add(askPhone.By(p.Answer))
 		add(askLoad.By(t.Answer))
 		add(askTest.By(s.Test))
@@ -62,9 +68,12 @@ func New() feature.Feature {
 		add(askHandled.By(s.Handled))
 		add(askCanSend.By(a.CanSend))
 		return feature.Parts{
-			Samples:  t.take,
-			Loops:    []feature.Loop{{Name: "heartbeat", Run: beats.Run}, {Name: "alone", Run: a.run}},
-			Leading:  []feature.Loop{{Name: "nodes", Run: w.Run}, {Name: "decide", Run: d.Run}, {Name: "send", Run: s.Run}},
+			Samples: t.take,
+			Loops:   []feature.Loop{{Name: "heartbeat", Run: beats.Run}, {Name: "alone", Run: a.run}},
+			Leading: []feature.Loop{
+				{Name: "nodes", Run: w.Run}, {Name: "decide", Run: d.Run}, {Name: "send", Run: s.Run},
+				{Name: "customers", Run: (&customerQueue{node: n, wake: s.wake}).run},
+			},
 			Answers:  answers,
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{loadSection()}},
 			Problems: []feature.Problem{{
@@ -84,7 +93,7 @@ func New() feature.Feature {
 				Advice: "The external watchdog may report the fleet as down. Check its URL in notify.heartbeat_file, and that this node reaches it.",
 				Look:   h.problem,
 			}},
-			Routes: routes(),
+			Routes: append(routes(), customermail.Routes(mailChannels)...),
 			Screen: (&screener{n}).screen, Screened: []string{kindGateway.Name(), kindRecipient.Name()},
 		}
 	}}

@@ -18,12 +18,14 @@ type Gateway struct {
 
 	OAuth          string `json:"oauth,omitempty" maxLength:"6000" doc:"For a mail server with an OAuth login: credentials as JSON. For Microsoft 365 they have tenant_id, client_id and client_secret; for Google they are the file of a service account or an authorized user. They are shown as xxxxx, and stay if they are sent back like that for the same server and mailbox"`
 	MaxConnections int    `json:"max_connections,omitempty" minimum:"0" maximum:"200" doc:"For a mail server or an HTTP channel: how many notifications are sent at once; 3 if it is missing or 0"`
+
+	Bearer string `json:"bearer,omitempty" maxLength:"4000" doc:"For an HTTP channel: a bearer token for the Authorization header. It is shown as xxxxx, and stays if it is sent back like that for the same server"`
 }
 
 // Recipient is a person, a chat or a program that gets messages.
 type Recipient struct {
 	Channel  string `json:"channel" enum:"email,sms,webhook,chat"`
-	Address  string `json:"address" minLength:"1" maxLength:"2000" example:"ann@example.com" doc:"E-mail address; phone number with + and country code; or URL. For a chat: the URL of a webhook of Slack, Mattermost or Microsoft Teams; telegram://BOT-TOKEN@CHAT-ID; or ntfy://HOST/TOPIC"`
+	Address  string `json:"address" minLength:"1" maxLength:"2000" example:"ann@example.com" doc:"E-mail address; phone number with + and country code; or URL. For a chat: the URL of a webhook of Slack, Discord, Mattermost or Microsoft Teams; telegram://BOT-TOKEN@CHAT-ID; or ntfy://HOST/TOPIC"`
 	Secret   string `json:"secret,omitempty" maxLength:"255" doc:"For a webhook: whsec_ and 24 to 64 random bytes in base64. It is never shown, and stays if it is not given"`
 	Language string `json:"language,omitempty" enum:"en,ru" default:"en"`
 	TimeZone string `json:"time_zone,omitempty" maxLength:"64" example:"Europe/Moscow" doc:"Time zone for the hours of rules and the times in notifications; UTC if it is missing"`
@@ -47,9 +49,10 @@ type Rule struct {
 // secrets; the embedded Gateway or Recipient is without them.
 type sealedGateway struct {
 	Gateway
-	Sealed      []byte `json:"sealed,omitempty"` // the whole URL
-	SealedBody  []byte `json:"sealed_body,omitempty"`
-	SealedOAuth []byte `json:"sealed_oauth,omitempty"`
+	Sealed       []byte `json:"sealed,omitempty"` // the whole URL
+	SealedBody   []byte `json:"sealed_body,omitempty"`
+	SealedOAuth  []byte `json:"sealed_oauth,omitempty"`
+	SealedBearer []byte `json:"sealed_bearer,omitempty"`
 	// Asked says that the URL was set by a build that knows Plain. A gateway from an older build is called as if Plain were set.
 	Asked bool `json:"asked,omitempty"`
 }
@@ -103,11 +106,14 @@ func (m *Message) dueSince() time.Time {
 	return m.Created
 }
 
+// fromWrongClock reports whether a stored time was taken from a clock that was ahead. Nothing may wait for such a time.
+func fromWrongClock(stored, now time.Time) bool { return stored.Sub(now) > 5*time.Minute }
+
 // Message tells one recipient of one or more events of a topic.
 type Message struct {
 	Recipient string       `json:"recipient"`
 	State     string       `json:"state" enum:"waiting,sent,failed"`
-	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption,volume"`
+	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption,volume,customer,move"`
 	Created   time.Time    `json:"created" doc:"When the notification was made"`
 	After     time.Time    `json:"after,omitzero" doc:"Until when further events are added to the notification before it is sent; or when somebody had a notification sent again that was given up"`
 	Count     int          `json:"count" doc:"Number of events that the notification is about"`

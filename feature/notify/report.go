@@ -32,6 +32,9 @@ func (c condition) reports(view *fsm.View, last, now time.Time) (out []*notice) 
 	if c == nil {
 		return nil
 	}
+	if fromWrongClock(last, now) {
+		last = time.Time{}
+	}
 	addressed := map[string]bool{}
 	for o, rule := range kindRule.All(view) {
 		if !rule.wants(hourly, daily) {

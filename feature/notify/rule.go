@@ -22,7 +22,7 @@ func (r *Rule) matches(e *Occurrence) bool {
 			return slices.Contains(r.Events, t) || slices.Contains(r.Events, t+":"+e.Kind)
 		})
 	}
-	if !named && (e.Type != decision || !r.wantsDecision(e.Kind)) && (!e.leaderless() || !r.wants(hourly, daily)) {
+	if !named && (!e.isResponse() || !r.wantsResponses(e.Kind)) && (!e.leaderless() || !r.wants(hourly, daily)) {
 		return false
 	}
 	if e.customer && len(r.Owners) == 0 || e.staffOnly && len(r.Owners) > 0 {

@@ -48,7 +48,7 @@ func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused stri
 	if sealed = &g; !ok {
 		return nil, "is not a channel", nil
 	}
-	if sealed.Sealed != nil || sealed.SealedBody != nil || sealed.SealedOAuth != nil {
+	if sealed.Sealed != nil || sealed.SealedBody != nil || sealed.SealedOAuth != nil || sealed.SealedBearer != nil {
 		return sealed, "", nil
 	}
 	previous, known := kindSealedGateway.Get(s.node.View(), p.ID)
@@ -59,6 +59,9 @@ func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused stri
 	sealed.URL, sealed.Sealed = u.Shown, []byte(u.Sealed)
 	sealed.Asked = !known || previous.Asked || previous.URL != sealed.URL
 	if refused, err := s.oauthCredentials(p.ID, sealed, &previous); refused != "" || err != nil {
+		return nil, refused, err
+	}
+	if refused, err := s.bearerToken(p.ID, sealed, &previous); refused != "" || err != nil {
 		return nil, refused, err
 	}
 	if sealed.Body == feature.Hidden {

@@ -12,6 +12,10 @@ var (
 		Name: "notify body", Title: "request bodies of SMS channels", Advice: "Get a new API key, then: palisade notify channels set",
 		Find: sealed.In(kindSealedGateway, func(g *sealedGateway) []byte { return g.SealedBody }),
 	})
+	sealBearer = sealed.Declare(sealed.Kind{
+		Name: "notify bearer", Title: "bearer tokens of SMS channels", Advice: "Get a new token, then: palisade notify channels set",
+		Find: sealed.In(kindSealedGateway, func(g *sealedGateway) []byte { return g.SealedBearer }),
+	})
 	sealOAuth = sealed.Declare(sealed.Kind{
 		Name: "notify oauth", Title: "OAuth credentials of mail channels", Advice: "Get new ones, then: palisade notify channels set",
 		Find: sealed.In(kindSealedGateway, func(g *sealedGateway) []byte { return g.SealedOAuth }),

@@ -121,7 +121,7 @@ func (s *sender) messages(view *fsm.View) []stored {
 func pending(messages []stored, now time.Time) map[string][]stored {
 	out := map[string][]stored{}
 	for _, m := range messages {
-		if m.State == waiting && !m.After.After(now) {
+		if m.State == waiting && (!m.After.After(now) || fromWrongClock(m.Created, now)) {
 			out[m.Recipient] = append(out[m.Recipient], m)
 		}
 	}
@@ -137,7 +137,11 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 	setup := versionOf(view, kindGateway.Name(), kindRecipient.Name())
 	changed := setup != s.setup
 	s.setup = setup
+	busyCustomers := 0
 	for id, l := range s.lanes {
+		if l.busy && isCustomer(id) {
+			busyCustomers++
+		}
 		to, known := kindRecipient.Object(view, id)
 		if l.paused != 0 && (!known || to.Revision != l.paused) {
 			l.paused = 0
@@ -156,6 +160,12 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 		}
 		if l.busy || l.next.After(now) {
 			continue
+		}
+		if isCustomer(id) {
+			busyCustomers++
+			if busyCustomers > customerLanes {
+				continue
+			}
 		}
 		l.busy = true
 		s.work.Go(func() {
@@ -263,7 +273,7 @@ func (s *sender) Problem(now time.Time) string {
 	}
 	var texts []string
 	for _, id := range slices.Sorted(maps.Keys(s.lanes)) {
-		if text := s.lanes[id].problem(id, now); text != "" {
+		if text := s.lanes[id].problem(id, now); text != "" && !isCustomer(id) {
 			texts = append(texts, text)
 		}
 	}
@@ -277,6 +287,9 @@ func (s *sender) Problem(now time.Time) string {
 	}
 	if lost > 0 {
 		texts = append(texts, fmt.Sprintf("notifications given up in the last day: %d, the last one %s", lost, last))
+	}
+	if text := s.customerProblem(view, now); text != "" {
+		texts = append(texts, text)
 	}
 	const limit = 2
 	return text.FirstFew(texts, limit, "; ")
@@ -317,6 +330,9 @@ func old(messages []stored, now time.Time) (ops []fsm.Op) {
 	all, seen := make([]ranked, 0, len(messages)), map[[3]string]int{}
 	for i, m := range slices.Backward(messages) {
 		group := [3]string{m.State, m.Recipient, m.Topic}
+		if m.Topic == topicCustomer { // thousands of accounts count as one recipient
+			group[1] = ""
+		}
 		all = append(all, ranked{stored: &messages[i], newer: seen[group]})
 		seen[group]++
 	}

@@ -44,6 +44,10 @@ func write(m *Message, to *Recipient) (subject, text string) {
 			link := " " + m.Events[0].Link
 			return subject, line(subject, max(maxSMS-len(link), maxSMS/2)) + link
 		}
+		if m.Topic == moveTopic && len(m.Events) > 0 { // a shortened command could name another node
+			command := words["move back"] + m.Events[0].returnCommand()
+			return subject, line(subject, max(maxSMS-len([]rune(command)), maxSMS/2)) + command
+		}
 		return subject, strings.Join(append([]string{line(subject, maxSMS)}, m.customerLinks(1)...), " ")
 	}
 	var out strings.Builder
@@ -53,6 +57,8 @@ func write(m *Message, to *Recipient) (subject, text string) {
 			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].customerFacts())
 			if e := &m.Events[i]; e.Type != incidentOver && e.Link != "" { // subjects and SMS have no room for it
 				l += " " + e.Link
+			} else if e.topic() == moveTopic {
+				l += words["move back"] + e.returnCommand()
 			}
 		}
 		if to.Channel == gateway.Chat && i > 0 && out.Len()+len(l) >= maxChat {
@@ -134,7 +140,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	kind := cmp.Or(w["kind "+e.Kind], e.Kind)
 	vm := cmp.Or(e.Name, e.VM)
 	target := e.Target
-	if vm != "" && (target == e.VM || target == "") {
+	if vm != "" && (target == e.VM || target == "" || e.topic() == moveTopic) {
 		target = vm
 	}
 	ofAccount := target == "account "+e.Owner
@@ -160,6 +166,10 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	}
 	if e.topic() == "block" {
 		return w.ofBlock(e, values)
+	}
+	if e.topic() == moveTopic {
+		values["home"] = e.Target
+		return w.fill(e.Type, values)
 	}
 	text := e.Type
 	if e.leaderless() {

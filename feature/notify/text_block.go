@@ -11,7 +11,7 @@ import (
 
 // ofBlock describes a change of a block to the staff, in whole sentences.
 func (w words) ofBlock(e *Occurrence, values map[string]string) string {
-	values["by"] = w.actor(e.By)
+	values["by"], values["effect"] = w.actor(e.By), w.staffEffect(e.block)
 	note := e.Text
 	if id, kindName := causes.ReadPolicyNote(note); id != "" {
 		note, values["kind"] = "", kindName
@@ -35,6 +35,13 @@ func (w words) ofBlock(e *Occurrence, values map[string]string) string {
 		first = reassigned
 	}
 	out := []string{w.fill(first, values)}
+	if e.block != nil && e.Type != blockSet {
+		effect := "effect ended"
+		if e.Type == blockStarted {
+			effect = "effect started"
+		}
+		out = append(out, w.fill(effect, values))
+	}
 	if e.Type == blockLifted && !e.Starts.IsZero() {
 		out = append(out, w.fill("returns", values))
 	}

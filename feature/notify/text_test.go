@@ -20,7 +20,7 @@ func TestTextFromElsewhereStaysText(t *testing.T) {
 	e := new(finder).ofBlock(b.View(), block, fsm.EventBlockAdded)
 	m := &Message{Topic: "block", Count: 1, Events: []Occurrence{*e}}
 	subject, text := write(m, &Recipient{Channel: gateway.Email, Language: "ru", TimeZone: "Europe/Moscow"})
-	want := "Магазин \"Ромашка\" {by} <b>'; DROP: блокировка установлена узлом n1 (причина: злоупотребление). " +
+	want := "Магазин \"Ромашка\" {by} <b>'; DROP: ограничение трафика. Блокировка установлена узлом n1 (причина: злоупотребление). " +
 		"Заметка: one Bcc: all@example.com  . QUIT"
 	if subject != want || strings.Count(text, "\n") != 1 || !strings.HasSuffix(text, "MSK  "+want+"\n") {
 		t.Errorf("the subject is %q\nwant %q\nthe text is %q", subject, want, text)
@@ -80,12 +80,12 @@ func TestTextsOfEvents(t *testing.T) {
 		{"mass mailing: VM shop (acct) on n1, up to 340 connections to mail servers a minute",
 			"массовая рассылка почты: ВМ shop (acct) на n1, до 340 соединений/мин",
 			Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Name: "shop", Owner: "acct", Node: "n1", Peak: 340.4}},
-		{"192.0.2.7 will be blocked on 2026-12-21 13:00 UTC, as planned by ann (reason: unpaid). The block ends on 2026-12-21 14:00 UTC.",
+		{"192.0.2.7 will be restricted on 2026-12-21 13:00 UTC, as planned by ann (reason: unpaid). The block ends on 2026-12-21 14:00 UTC.",
 			"192.0.2.7: блокировка запланирована пользователем ann на 2026-12-21 13:00 UTC (причина: неоплата). " +
-				"Блокировка закончится 2026-12-21 14:00 UTC.",
+				"Её действие: ограничение трафика. Блокировка закончится 2026-12-21 14:00 UTC.",
 			Occurrence{Type: blockSet, Kind: "unpaid", Target: "192.0.2.7", By: "user:ann", Starts: at, Ends: at.Add(time.Hour)}},
-		{"shop was blocked by policy spam (reason: mass mailing). The block is extended while the incident is open.",
-			"shop: блокировка установлена политикой spam (причина: массовая рассылка почты). Блокировка продлевается, пока инцидент открыт.",
+		{"shop was restricted by policy spam (reason: mass mailing). The block is extended while the incident is open.",
+			"shop: ограничение трафика. Блокировка установлена политикой spam (причина: массовая рассылка почты). Блокировка продлевается, пока инцидент открыт.",
 			Occurrence{Type: blockSet, Kind: "abuse", VM: "shop", By: "policy:spam", Ends: at, Text: "incident i1: mass mailing, by policy spam"}},
 		{"The block on account acct (unpaid) was lifted by ann.", "клиент acct: блокировка с причиной «неоплата» снята пользователем ann.",
 			Occurrence{Type: blockLifted, Kind: "unpaid", Target: "account acct", Owner: "acct", By: "user:ann"}},

@@ -42,8 +42,16 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 			}
 		}
 	} else {
+		token, err := g.bearer(s.node.Secrets, o.ID)
+		if err != nil {
+			return nil, err
+		}
+		if token != "" {
+			out.secrets = append(secretTexts{token}, out.secrets...) // first, because it may contain one of the others
+		}
 		out.Channel = &sms.Provider{
 			URL: u, From: g.From, Body: body, Expect: g.Expect, Plain: g.plain(), Net: s.network, Inner: inner, Sessions: &s.sessions,
+			Bearer: token,
 		}
 	}
 	if limit := g.connectionLimit(); limit > 0 {

@@ -66,6 +66,14 @@ func (m *Moment) ofFixed(id string, c *change) {
 	}
 }
 
+// ofMail describes that a mail to a customer was sent or given up.
+func (m *Moment) ofMail(_ string, c *change) {
+	mail, _ := read(shared.Notifications, c.After)
+	if account, ok := strings.CutPrefix(mail.Recipient, shared.AccountRecipient); ok && mail.State != "waiting" {
+		m.Type, m.Text, m.Target, m.Actor = "mail_"+mail.State, mail.Subject, &wire.Target{Account: account}, ""
+	}
+}
+
 // setPolicy names the policy that has made a block, and its incident. It reads the block's note, because the audit outlives incidents.
 func (m *Moment) setPolicy(block *state) {
 	policy, byPolicy := strings.CutPrefix(block.Actor, "policy:")

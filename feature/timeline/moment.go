@@ -17,7 +17,7 @@ import (
 type Moment struct {
 	ID     string       `json:"id" doc:"Number of its record in the audit log. If a record has several moments, a suffix tells them apart"`
 	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner,exception,quota,quota_added,quota_reset,fixed,exemption"`
+	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner,exception,quota,quota_added,quota_reset,fixed,exemption,mail_sent,mail_failed"`
 	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
 	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
 	Name   string       `json:"name,omitempty" doc:"Name of the VM, service or host"`
@@ -31,7 +31,7 @@ type Moment struct {
 	Node     string `json:"node,omitempty" doc:"Node where it happened, or to which the VM moved"`
 	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
 	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
-	Text     string `json:"text,omitempty" doc:"Of a problem"`
+	Text     string `json:"text,omitempty" doc:"Of a problem, or the subject of a mail"`
 	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service, host, exception, exemption or quota"`
 	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
 	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`

@@ -26,6 +26,8 @@ func readerOf(kind string) func(m *Moment, id string, c *change) {
 		return (*Moment).ofQuota
 	case customers.KindFixed.Name():
 		return (*Moment).ofFixed
+	case shared.Notifications.Name():
+		return (*Moment).ofMail
 	case shared.Moves.Name():
 		return (*Moment).ofMove
 	case shared.AppHosts.Name():

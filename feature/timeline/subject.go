@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // subject is what a caller wants to know about. The zero value is everything.
@@ -84,6 +85,13 @@ func (s *subject) search(f httpapi.Fleet, text string) {
 		s.addAccount(v, text)
 		return
 	}
+	_, isUser := v.User(text)
+	_, isToken := v.Token(text)
+	isActor := isUser || isToken || strings.Contains(text, ":") // a customer's name must not hide what staff have done
+	if named := shared.AccountsNamed(v, text); len(named) == 1 && !isActor {
+		s.addAccount(v, named[0])
+		return
+	}
 	s.actor = text
 }
 
@@ -146,6 +154,8 @@ func (s *subject) includes(m *Moment) bool {
 		}
 	}
 	switch {
+	case strings.HasPrefix(m.Type, "mail_"): // elsewhere, they would double the lines of a bulk action
+		return m.Target.Account == s.account
 	case !s.given:
 		return true
 	case m.account != "":

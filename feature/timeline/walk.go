@@ -161,6 +161,7 @@ func (w *walk) selected(line []byte) (moments []Moment, err error) {
 	}
 	w.cost += decodeCost
 	r, err := readHead(line)
+	r.Time = w.view.CorrectedTime(r.Index, r.Time)
 	if err != nil || r.Time.Before(w.since) || r.Time.After(w.until) {
 		return nil, err
 	}
@@ -202,7 +203,7 @@ func (w *walk) lastUntil(ctx context.Context, head uint64) (uint64, error) {
 		err := w.audit.Read(ctx, uint64(i), func(line []byte) bool {
 			r, err := readHead(line)
 			broken = errors.Join(broken, err)
-			later = r.Time.After(w.until)
+			later = w.view.CorrectedTime(r.Index, r.Time).After(w.until)
 			return false
 		})
 		broken = errors.Join(broken, err)

@@ -1,0 +1,50 @@
+package notify
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// withBlocks returns a copy of a message whose events have their blocks. What a block does is not stored in the event, because webhooks get
+// all stored fields.
+func (m *Message) withBlocks(view *fsm.View) *Message {
+	out := *m
+	out.Events = slices.Clone(m.Events)
+	for i := range out.Events {
+		out.Events[i].block, _ = view.Block(out.Events[i].Block)
+	}
+	return &out
+}
+
+// staffEffect says what a block does, in words that complete "shop was". A block that the state no longer has is nil.
+func (w words) staffEffect(b *fsm.Block) string {
+	if b == nil {
+		return w["state unknown"]
+	}
+	effect, _ := httpapi.EffectOf(b)
+	var ports []string
+	for _, p := range effect.Ports {
+		ports = append(ports, p.String())
+	}
+	const maxPorts = 6
+	values := map[string]string{
+		"ports": text.FirstFew(ports, maxPorts, ", "), "rate": w.staffRate(b.Rate), "direction": w["direction "+string(b.Direction)],
+	}
+	out := w.fill("state "+string(b.Kind), values)
+	if b.PublicOnly {
+		out += w["state public"]
+	}
+	return out
+}
+
+func (w words) staffRate(r fsm.Rate) string {
+	amount, unit := float64(r.Bits)/1e6, "rate megabits"
+	if r.Bits == 0 {
+		amount, unit = float64(r.Packets), "rate packets"
+	}
+	return strconv.FormatFloat(amount, 'f', -1, 64) + " " + w[unit]
+}
