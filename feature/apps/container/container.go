@@ -11,9 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
-	"time"
 
 	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
@@ -56,7 +54,6 @@ type Container struct {
 	output  *output
 	disk    disk
 	process specs.Process // of the app
-	started time.Time
 
 	done chan struct{} // closed when the app has ended and exit is set
 	exit error
@@ -124,7 +121,6 @@ func (c *Container) Namespace() string { return fmt.Sprintf("/proc/%d/ns/net", c
 
 // Start runs the app.
 func (c *Container) Start(ctx context.Context) error {
-	c.started = time.Now()
 	return c.runtime.run(ctx, "start", c.o.ID)
 }
 
@@ -168,44 +164,6 @@ func describe(s *os.ProcessState) string {
 		return "signal " + unix.SignalName(w.Signal())
 	}
 	return fmt.Sprintf("exit code %d", s.ExitCode())
-}
-
-// graceAfter is how long an app must have run to get a grace time when it is stopped. Before that, it may not handle the signal yet, and
-// has no work to finish.
-const graceAfter = 2 * time.Second
-
-// Stop sends the app its stop signal, and kills it after the grace time. An app that ignores the signal is killed at once.
-func (c *Container) Stop(grace time.Duration) {
-	signal := unix.SignalNum(c.o.Stop)
-	if signal == 0 {
-		signal = unix.SIGTERM
-	}
-	if time.Since(c.started) < graceAfter || !c.listens(signal) {
-		grace = 0
-	}
-	_ = c.init.Signal(signal) // it may have ended
-	select {
-	case <-c.done:
-	case <-time.After(grace):
-		_ = c.init.Kill()
-		<-c.done
-	}
-}
-
-// listens reports whether the app catches a signal, or blocks it to read it later. If the app does neither, the kernel drops the signal,
-// because the app is the first process of its container.
-func (c *Container) listens(signal unix.Signal) bool {
-	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.init.Pid)) // it may have ended
-	for line := range strings.Lines(string(b)) {
-		name, value, _ := strings.Cut(line, ":")
-		if name != "SigCgt" && name != "SigBlk" {
-			continue
-		}
-		if mask, err := strconv.ParseUint(strings.TrimSpace(value), 16, 64); err == nil && mask&(1<<(signal-1)) != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // Delete kills the app and removes the container. What the app has written stays in Dir for the next container.

@@ -129,6 +129,16 @@ func TestAnAppRunsWithoutRightsOverItsHost(t *testing.T) {
 	}
 }
 
+func TestAnAppHasTheDefaultsOfDocker(t *testing.T) {
+	testenv.NeedRoot(t)
+	r := run(t, image(t), `echo $(cat /proc/sys/net/ipv4/ping_group_range; grep NoNewPrivs /proc/1/status; chroot / sh -c 'echo chroot')`,
+		func(o *container.Options) { o.Limits.Files = 1 << 40 })
+	r.wait(t)
+	if got := r.output(); got != "0 65535 NoNewPrivs: 0 chroot" {
+		t.Errorf("the app wrote %q", got)
+	}
+}
+
 func TestLimitsHold(t *testing.T) {
 	testenv.NeedRoot(t)
 	root := image(t)
@@ -207,13 +217,26 @@ func TestAnAppThatNobodyCanReachIsExplained(t *testing.T) {
 func TestAnAppIsAskedToEnd(t *testing.T) {
 	testenv.NeedRoot(t)
 	root := image(t)
-	polite := run(t, root, `trap 'echo bye; exit 0' TERM; while :; do sleep 0.1; done`, nil)
-	deaf := run(t, root, `while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" })
-	time.Sleep(2100 * time.Millisecond) // Stop gives a container no grace time before it is 2 s old
-	stopped := make(chan struct{})
-	go func() { polite.Stop(2 * wait.Patience); deaf.Stop(2 * wait.Patience); close(stopped) }()
-	wait.Receive(t, "an app that does not hear the signal is stopped without grace time", stopped)
-	if got := polite.output(); got != "bye" {
-		t.Errorf("the app was not asked to end; it wrote %q", got)
+	var used container.Options
+	for by, stop := range map[string]func(*result){
+		"owner":   func(r *result) { r.Stop(wait.Patience) },
+		"service": func(*result) { container.Signal(t.Context(), used.ID, used.Dir, "usr1") },
+	} {
+		polite := run(t, root, `trap 'sleep 0.2; exit 7' USR1; echo ready; while :; do sleep 0.1; done`, func(o *container.Options) {
+			o.Stop, o.Dir = "10", o.Dir+by
+			used = *o
+		})
+		wait.Until(t, "the app handles its signal", func() bool { return polite.output() == "ready" })
+		stop(polite)
+		polite.Stop(0)
+		if polite.ExitCode() != 7 {
+			t.Errorf("its %s has not let the app finish: %v", by, polite.Err())
+		}
+	}
+	// From outside, this app looks like tini.
+	deaf, began := run(t, root, `while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" }), time.Now()
+	deaf.Stop(300 * time.Millisecond)
+	if took := time.Since(began); took < 300*time.Millisecond {
+		t.Errorf("an app without a signal handler was killed after %v", took)
 	}
 }

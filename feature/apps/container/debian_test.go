@@ -9,7 +9,7 @@ import (
 // TestSlowDebiansKernel runs tests of containers as on an ordinary machine with Debian 12: with cgroup version 2, and with crun or runc.
 func TestSlowDebiansKernel(t *testing.T) {
 	for runtime, tests := range map[string]string{
-		"crun": "^(TestAnAppRunsWithoutRightsOverItsHost|TestLimitsHold|TestAnAppThatDoesNotStartSaysWhy|TestAnAppIsAskedToEnd|TestACommandRunsInALiveContainer)$",
+		"crun": "^(TestAnAppRunsWithoutRightsOverItsHost|TestLimitsHold|TestAnAppHasTheDefaultsOfDocker|TestAnAppThatDoesNotStartSaysWhy|TestAnAppIsAskedToEnd|TestACommandRunsInALiveContainer)$",
 		"runc": "^TestAnAppRunsWithoutRightsOverItsHost$",
 	} {
 		t.Run(runtime, func(t *testing.T) {

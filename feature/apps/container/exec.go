@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -67,6 +68,9 @@ type Command struct {
 	ID, Dir        string // as in Options
 	Args           []string
 	Stdout, Stderr io.Writer // are written concurrently
+	User           string    // as in Program; "" for the app's user
+	// Input writes the standard input; nil for none. If it fails, the command is killed without seeing the end of its input.
+	Input func(context.Context, io.Writer) error
 }
 
 // Run returns the exit code once all output is written. The command is killed when ctx ends, or a write fails.
@@ -87,6 +91,24 @@ func (c Command) Run(ctx context.Context) (int, error) {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	cmd := r.exec(ctx, c.ID, processFile, filepath.Join(scratch, "pid"))
+	if c.Input != nil {
+		out, in, err := os.Pipe()
+		if err != nil {
+			return 0, err
+		}
+		defer out.Close()
+		defer in.Close()
+		_ = out.Chown(user, -1) // only needed to open /dev/stdin by name
+		cmd.Stdin = out
+		go func() {
+			if err := c.Input(ctx, in); err != nil {
+				cancel(fmt.Errorf("its input is incomplete: %w", err))
+				return
+			}
+			_ = in.Close()
+		}()
+	}
 	stdout, awaitStdout, err := outputPipe(ctx, user, c.Stdout, cancel)
 	if err != nil {
 		return 0, err
@@ -96,7 +118,6 @@ func (c Command) Run(ctx context.Context) (int, error) {
 		awaitStdout()
 		return 0, err
 	}
-	cmd := r.exec(ctx, c.ID, processFile, filepath.Join(scratch, "pid"))
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	err = cmd.Run()
 	awaitStdout()
@@ -104,7 +125,7 @@ func (c Command) Run(ctx context.Context) (int, error) {
 	if code := cmd.ProcessState.ExitCode(); code >= 0 {
 		return code, context.Cause(ctx)
 	}
-	return 0, err
+	return 0, cmp.Or(context.Cause(ctx), err)
 }
 
 // writeProcess describes the command for the runtime, and returns the id that its user has on this machine.
@@ -118,6 +139,11 @@ func (c Command) writeProcess(file string) (user int, _ error) {
 		return 0, err
 	}
 	config.Process.Args = c.Args
+	if c.User != "" {
+		if err := setUser(config.Process, disk{dir: c.Dir}.root(), c.User); err != nil {
+			return 0, err
+		}
+	}
 	if text, err = json.Marshal(config.Process); err != nil {
 		return 0, err
 	}

@@ -2,7 +2,9 @@ package container_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -20,6 +22,19 @@ func TestACommandRunsInALiveContainer(t *testing.T) {
 	c.Args = []string{"/bin/sh", "-c", "head -c 300000 /dev/zero; echo $GREETING $(id -u) >/dev/stderr; exit 7"}
 	if code, err := c.Run(t.Context()); code != 7 || err != nil || stdout.Len() != 300000 || stderr.String() != "hello 33\n" {
 		t.Errorf("exit code %d (%v), %d bytes, and %q", code, err, stdout.Len(), &stderr)
+	}
+
+	withInput := c
+	withInput.User, withInput.Args = "root:logs", []string{"/bin/sh", "-c", "echo $(wc -c </dev/stdin; id -u; id -g)"}
+	for want, fault := range map[string]error{"300000 0 44\n": nil, "": io.ErrUnexpectedEOF} {
+		stdout.Reset()
+		withInput.Input = func(_ context.Context, w io.Writer) error {
+			_, err := w.Write(make([]byte, 300000))
+			return cmp.Or(err, fault)
+		}
+		if _, err := withInput.Run(t.Context()); !errors.Is(err, fault) || stdout.String() != want {
+			t.Errorf("with an input that ends with %v: %q, %q, %v", fault, &stdout, &stderr, err)
+		}
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moby/profiles/seccomp"
 	"github.com/opencontainers/runtime-spec/specs-go"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -17,10 +18,10 @@ const (
 	ids       = 65536   // users and groups in a container
 )
 
-// capabilities are what images such as NGINX's need to bind port 80 and to become another user. They count inside the container's user
-// namespace only.
+// capabilities are Docker's, except for those that DESIGN.md gives a reason for. They count inside the container's user namespace only.
 var capabilities = []string{ //nolint:gochecknoglobals // a constant
 	"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_NET_BIND_SERVICE", "CAP_SETGID", "CAP_SETUID",
+	"CAP_FSETID", "CAP_SETFCAP", "CAP_SETPCAP", "CAP_SYS_CHROOT",
 }
 
 // spec returns the container's config.json.
@@ -28,25 +29,20 @@ func spec(o Options, root string) (*specs.Spec, error) {
 	if len(o.Args) == 0 {
 		return nil, errors.New("the image does not say what to run: it has neither ENTRYPOINT nor CMD")
 	}
-	files, err := os.OpenRoot(root)
-	if err != nil {
+	var allowed unix.Rlimit // a host that is a container itself can't exceed its own limit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &allowed); err != nil {
 		return nil, err
 	}
-	defer func() { _ = files.Close() }()
-	runAs, err := user(files, o.User)
-	if err != nil {
-		return nil, err
-	}
+	files := min(o.Limits.Files, allowed.Max)
 	period, quota := uint64(cpuPeriod), int64(o.Limits.CPU*cpuPeriod)
 	s := &specs.Spec{
 		Version:  "1.0.2",
 		Hostname: o.ID,
 		Root:     &specs.Root{Path: root},
 		Process: &specs.Process{
-			Args: o.Args, Cwd: path.Join("/", o.Program.Dir), User: runAs, NoNewPrivileges: true,
-			Env:          environment(o),
-			Capabilities: &specs.LinuxCapabilities{Bounding: capabilities},
-			Rlimits:      []specs.POSIXRlimit{{Type: "RLIMIT_NOFILE", Hard: o.Limits.Files, Soft: o.Limits.Files}, {Type: "RLIMIT_CORE"}},
+			Args: o.Args, Cwd: path.Join("/", o.Program.Dir),
+			Env:     environment(o),
+			Rlimits: []specs.POSIXRlimit{{Type: "RLIMIT_NOFILE", Hard: files, Soft: files}, {Type: "RLIMIT_CORE"}},
 		},
 		Linux: &specs.Linux{
 			CgroupsPath: cgroupsPath + o.ID,
@@ -58,15 +54,16 @@ func spec(o Options, root string) (*specs.Spec, error) {
 			},
 			UIDMappings: []specs.LinuxIDMapping{{HostID: Shift, Size: ids}},
 			GIDMappings: []specs.LinuxIDMapping{{HostID: Shift, Size: ids}},
-			// An image's user other than root has no capabilities, but expects to open port 80, as with Docker.
-			Sysctl: map[string]string{"net.ipv4.ip_unprivileged_port_start": "0"},
+			// An image's user other than root has no capabilities, but expects to open port 80 and to ping, as with Docker.
+			Sysctl: map[string]string{"net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0 65535"},
 			MaskedPaths: []string{"/proc/acpi", "/proc/kcore", "/proc/keys", "/proc/latency_stats", "/proc/timer_list",
 				"/proc/timer_stats", "/proc/sched_debug", "/proc/scsi", "/sys/firmware", "/sys/devices/virtual/powercap"},
 			ReadonlyPaths: []string{"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"},
 		},
 	}
-	if runAs.UID == 0 {
-		s.Process.Capabilities.Effective, s.Process.Capabilities.Permitted = capabilities, capabilities
+	err := setUser(s.Process, root, o.User)
+	if err != nil {
+		return nil, err
 	}
 	for _, kind := range []specs.LinuxNamespaceType{
 		specs.PIDNamespace, specs.MountNamespace, specs.IPCNamespace, specs.UTSNamespace, specs.CgroupNamespace, specs.NetworkNamespace,
@@ -87,7 +84,7 @@ func mounts(o Options) ([]specs.Mount, error) {
 	}
 	all := []specs.Mount{
 		mount("/proc", "proc", "nosuid", "noexec", "nodev"),
-		mount("/dev", "tmpfs", "nosuid", "strictatime", "mode=755", "size=64k"),
+		mount("/dev", "tmpfs", "nosuid", "strictatime", "mode=755", "size=64m"),
 		mount("/dev/pts", "devpts", "nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620"),
 		mount("/dev/shm", "tmpfs", "nosuid", "noexec", "nodev", "mode=1777", "size=64m"),
 		mount("/dev/mqueue", "mqueue", "nosuid", "noexec", "nodev"),

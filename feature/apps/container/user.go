@@ -6,9 +6,27 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/opencontainers/runtime-spec/specs-go"
 )
+
+// setUser gives a process a user of the container with this root folder, and that user's capabilities.
+func setUser(p *specs.Process, root, name string) error {
+	files, err := os.OpenRoot(root)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = files.Close() }()
+	if p.User, err = user(files, name); err != nil {
+		return err
+	}
+	p.Capabilities = &specs.LinuxCapabilities{Bounding: capabilities}
+	if p.User.UID == 0 {
+		p.Capabilities.Effective, p.Capabilities.Permitted = capabilities, capabilities
+	}
+	return nil
+}
 
 // user finds the user that an image names, as "name", "id", "name:group" or "id:group", in the image's /etc/passwd and /etc/group.
 func user(root *os.Root, name string) (specs.User, error) {
@@ -24,7 +42,7 @@ func user(root *os.Root, name string) (specs.User, error) {
 	case err == nil:
 		u.UID = uint32(id)
 	default:
-		return u, fmt.Errorf("the image's user %q is not in its /etc/passwd", login)
+		return u, fmt.Errorf("the user %q is not in the image's /etc/passwd", login)
 	}
 	if withGroup {
 		entry := find(root, "etc/group", group)
@@ -34,7 +52,7 @@ func user(root *os.Root, name string) (specs.User, error) {
 		case err == nil:
 			u.GID = uint32(id)
 		default:
-			return u, fmt.Errorf("the image's group %q is not in its /etc/group", group)
+			return u, fmt.Errorf("the group %q is not in the image's /etc/group", group)
 		}
 		return u, nil
 	}
@@ -59,11 +77,14 @@ func find(root *os.Root, file, name string) []string {
 }
 
 func lines(root *os.Root, file string) []string {
-	f, err := root.Open(file)
+	f, err := root.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the app may have replaced it by a pipe
 	if err != nil {
 		return nil // images without users are normal
 	}
 	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
 	b, _ := io.ReadAll(io.LimitReader(f, 1<<20))
 	return strings.Split(strings.TrimSpace(string(b)), "\n")
 }

@@ -75,6 +75,9 @@ func (v Volume) Replace(ctx context.Context, size int64, fill func(folder string
 	}); err != nil {
 		return err
 	}
+	if err := ctx.Err(); err != nil { // the load may have been cancelled while its data was synced
+		return err
+	}
 	if err := errors.Join(v.disk().unmount(), os.Rename(next.file(), v.disk().file())); err != nil {
 		return err
 	}

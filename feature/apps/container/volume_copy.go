@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -30,11 +31,29 @@ func (v Volume) RoomForSnapshot() error {
 // Snapshot returns a local copy of the volume, which stays until RemoveSnapshot. The caller must hold the lock, but needs none to use
 // the copy.
 func (v Volume) Snapshot(ctx context.Context) (Volume, error) {
+	if err := v.Use(ctx, func(string) error { return nil }); err != nil { // flushes what a crashed process has left mounted
+		return "", err
+	}
 	return v.snapshot(), v.clone(ctx, v.snapshot().disk())
 }
 
-// RemoveSnapshot deletes the snapshot, if there is one.
+// LiveSnapshot is Snapshot for a volume that a container uses, and needs no lock. The app's writes wait meanwhile, but no longer than
+// limit, even if this process dies. The copy has all that the app wrote before, like the disk of an app that was killed.
+func (v Volume) LiveSnapshot(ctx context.Context, limit time.Duration) (Volume, error) {
+	before, err := os.Stat(v.disk().file())
+	if err != nil {
+		return "", err
+	}
+	err = v.disk().frozen(ctx, limit, func(ctx context.Context) error { return v.clone(ctx, v.snapshot().disk()) })
+	if after, _ := os.Stat(v.disk().file()); !os.SameFile(before, after) {
+		return "", errors.New("the volume was enlarged meanwhile")
+	}
+	return v.snapshot(), err
+}
+
+// RemoveSnapshot deletes the snapshot, if there is one, and thaws the volume if a crash has left it frozen.
 func (v Volume) RemoveSnapshot() error {
+	v.disk().thaw()
 	if err := v.snapshot().disk().unmount(); err != nil {
 		return err
 	}
@@ -62,9 +81,6 @@ func (v Volume) Grow(ctx context.Context, size int64) error {
 
 // clone copies the file system of the volume.
 func (v Volume) clone(ctx context.Context, to disk) error {
-	if err := v.Use(ctx, func(string) error { return nil }); err != nil { // flushes what a crashed process has left mounted
-		return err
-	}
 	if err := errors.Join(to.unmount(), os.RemoveAll(to.dir), os.MkdirAll(to.dir, 0o711)); err != nil {
 		return err
 	}
@@ -77,6 +93,9 @@ func (v Volume) clone(ctx context.Context, to disk) error {
 	if err != nil {
 		return err
 	}
+	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) == nil { // XFS and Btrfs share the blocks
+		return out.Close()
+	}
 	return errors.Join(copySparse(ctx, out, in), out.Close())
 }
 
@@ -88,6 +107,8 @@ func copySparse(ctx context.Context, out, in *os.File) error {
 	}
 	// Reserved blocks count as data once they are in the page cache, so reading ahead would make the whole file count.
 	_ = unix.Fadvise(int(in.Fd()), 0, 0, unix.FADV_RANDOM)
+	const chunk = 4 << 20
+	buffer := make([]byte, chunk)
 	for end := int64(0); ctx.Err() == nil; {
 		start, err := in.Seek(end, unix.SEEK_DATA)
 		if errors.Is(err, unix.ENXIO) {
@@ -99,9 +120,11 @@ func copySparse(ctx context.Context, out, in *os.File) error {
 		if end, err = in.Seek(start, unix.SEEK_HOLE); err != nil {
 			return err
 		}
-		from := io.NewSectionReader(in, start, end-start)
-		if _, err := io.CopyBuffer(io.NewOffsetWriter(out, start), from, make([]byte, min(end-start, 4<<20))); err != nil {
-			return err
+		for ; start < end && ctx.Err() == nil; start += chunk {
+			from := io.NewSectionReader(in, start, min(end-start, chunk))
+			if _, err := io.CopyBuffer(io.NewOffsetWriter(out, start), from, buffer); err != nil {
+				return err
+			}
 		}
 	}
 	return ctx.Err()

@@ -1,6 +1,7 @@
 package container_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"testing"
@@ -36,5 +37,15 @@ func TestAVolumeThatCannotGrowKeepsItsData(t *testing.T) {
 			t.Error(err)
 		}
 		_ = os.Remove(tools + "/cp")
+	}
+}
+
+func TestACancelledLoadReplacesNothing(t *testing.T) {
+	testenv.NeedRoot(t)
+	v := container.Volume(t.TempDir())
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := v.Replace(ctx, 16<<20, func(string) error { cancel(); return nil }); !errors.Is(err, context.Canceled) || v.Exists() {
+		t.Errorf("the volume exists: %t (%v)", v.Exists(), err)
 	}
 }
