@@ -121,8 +121,7 @@ func (b blog) run(t *testing.T) {
 	}
 	w.check(b.publish(reader, title))
 	reader.client.Jar = nil
-	command("app volume copy db") // brings the daily copy forward, which would otherwise restart the database among the requests
-	w.Eventually(t, "the post is there after the copy", func() error { return reader.finds(title) })
+	command("app volume copy db")
 	reader.findsAThousandTimes(t, title)
 
 	w.check(w.KillApps(t.Context(), w.hostOf("web")))

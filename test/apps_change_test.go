@@ -17,7 +17,8 @@ import (
 var changeSeed = flag.Uint64("change-seed", 1, "what TestSlowChangesNeverTakeAnAppDown draws the order of its changes from")
 
 // moodySite is a site that shows its variable LABEL, and behaves as its variable MOOD says.
-const moodySite = `serve() { /bin/busybox httpd -f -p 8080 -h /www; }
+const moodySite = `trap exit TERM
+serve() { /bin/busybox httpd -f -p 8080 -h /www; }
 echo "hello from $LABEL" > /www/index.html
 case $MOOD in
 crashes) echo "no database"; exit 1 ;;
@@ -25,7 +26,7 @@ dies) serve & /bin/busybox sleep 8; exit 1 ;;
 errors) /bin/busybox rm /www/index.html ;;
 warms) /bin/busybox mv /www/index.html /www/later; (/bin/busybox sleep 5; /bin/busybox mv /www/later /www/index.html) & ;;
 esac
-serve`
+serve & wait $!`
 
 // serverError is what busybox runs for a site without an index.html.
 const serverError = "#!/bin/busybox sh\nprintf 'Status: 500 Internal Server Error\\r\\n\\r\\n'\n"
@@ -64,7 +65,7 @@ func appChanges() []appChange {
 		{args: update("crashes"), fault: "no database"},
 		{args: update("dies"), fault: "keeps running"},
 		{args: update("errors", "--wait", "20s"), fault: "500"},
-		{args: update("huge", "--memory", "64GiB"), fault: "memory"},
+		{args: update("huge", "--memory", "64GiB"), fault: "too few hosts"},
 		{args: []string{"app", "rollback", "shop", "1"}, label: "first"},
 	}
 }
@@ -76,12 +77,12 @@ func TestSlowChangesNeverTakeAnAppDown(t *testing.T) {
 	for i, hosts := range []struct{ name, memory string }{{"roomy", "1GiB"}, {"full", "300MiB"}} {
 		t.Run(hosts.name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+			l := newAppsLab(t)
 			l.lend(t, "front")
 			l.lendWith(t, []string{"--memory", hosts.memory}, "one", "two")
 			address := l.palisade(t, "app", "run", writeMoodySite(t), "--backs", "2", "--cpu", "0.2", "--disk", "64MiB", "--env", "LABEL=first")
 			l.awaitBacks(t, "shop", 2)
-			v := &visitors{l: l, url: strings.TrimSpace(address)}
+			v := &visitors{l: l.lab, url: strings.TrimSpace(address)}
 			defer v.start(t, 50*time.Millisecond)()
 
 			changes := appChanges()

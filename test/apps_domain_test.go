@@ -88,7 +88,7 @@ func TestSlowAnAppAnswersAtItsNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	broken := strings.ReplaceAll(string(image), "exec /bin/busybox httpd", "exec /bin/busybox false")
+	broken := strings.ReplaceAll(string(image), "/bin/busybox httpd", "/bin/busybox false")
 	if err := os.WriteFile(site, []byte(broken), 0o600); err != nil {
 		t.Fatal(err)
 	}

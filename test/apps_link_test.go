@@ -64,7 +64,8 @@ func TestSlowAnAppReachesOnlyItsOwnVMs(t *testing.T) {
 	}
 	sites := map[string]string{}
 	for _, owner := range []string{"alice", "bob", "dave"} {
-		image := busyboxImage(t, owner, "exec /bin/busybox httpd -f -p 8080 -h /www", map[string][]byte{"www/cgi-bin/get": []byte(fetcher)})
+		image := busyboxImage(t, owner, "trap exit TERM; /bin/busybox httpd -f -p 8080 -h /www & wait",
+			map[string][]byte{"www/cgi-bin/get": []byte(fetcher)})
 		sites[owner] = strings.TrimSpace(l.palisade(t, "app", "run", image, "--account", owner, "--disk", "64MiB", "--cpu", "0.2"))
 	}
 	gets := func(app, from, want string) error {

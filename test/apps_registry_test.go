@@ -46,6 +46,7 @@ type workstation struct {
 	*lab
 
 	t     *testing.T
+	user  *appsLab
 	dir   string
 	roots *x509.CertPool
 }
@@ -54,10 +55,8 @@ type workstation struct {
 func newWorkstation(t *testing.T) *workstation {
 	t.Helper()
 	testenv.NeedPrograms(t, "docker-registry")
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig + "[customer]\nlisten = \":8443\"\n"})
-	w := &workstation{lab: l, t: t, dir: t.TempDir(), roots: x509.NewCertPool()}
-	l.palisade(t, "app", "quota", "ann", "--apps", "2", "--cpu", "2", "--memory", "4GiB", "--disk", "8GiB")
-	w.write("token", []byte(l.palisade(t, "account", "token", "create", "ann")))
+	ann := newAppsLab(t)
+	w := &workstation{lab: ann.lab, user: ann, t: t, dir: t.TempDir(), roots: x509.NewCertPool()}
 	hash, err := bcrypt.GenerateFromPassword([]byte(registryPassword), bcrypt.MinCost)
 	w.check(err)
 	w.write("htpasswd", append([]byte(registryUser+":"), hash...))
@@ -175,9 +174,8 @@ func (w *workstation) push(tagged string, image remote.Taggable) {
 // try runs palisade with the customer's token.
 func (w *workstation) try(args ...string) (string, error) {
 	c, err := w.Command(w.t.Context(), fleet.Outside, slices.Concat([]string{
-		"env", "-i", "DOCKER_CONFIG=" + w.dir, "SSL_CERT_FILE=" + w.dir + "/ca.pem", w.Binary("node-1"),
-		"--server", "https://" + w.Nodes()[0].Addresses[0] + ":8443", "--ca", w.CAFile(), "--token-file", w.dir + "/token",
-	}, args)...)
+		"env", "-i", "DOCKER_CONFIG=" + w.dir, "SSL_CERT_FILE=" + w.dir + "/ca.pem",
+	}, w.user.argv(args...))...)
 	w.check(err)
 	out, err := c.CombinedOutput()
 	return string(out), err
@@ -235,6 +233,8 @@ func TestSlowImagesArePulledFromARegistry(t *testing.T) {
 	runs(image + ":1@" + digest.String())
 	w.must("app", "update", "shop", tokenRegistry+"/shop:1@"+digest.String(), "--wait", "0")
 	runs(tokenRegistry + "/shop@" + digest.String())
+
+	w.changeOneLine(3 << 20)
 
 	refused := func(want string, args ...string) {
 		t.Helper()

@@ -89,7 +89,7 @@ func debianImage(t *testing.T, name string, command []string, more map[string]st
 // longer than its timeout.
 func TestSlowRealServersRunAsApps(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newAppsLab(t)
 	l.lend(t, "front", "one")
 	run := func(image string, flags ...string) string {
 		return strings.TrimSpace(l.palisade(t, append([]string{"app", "run", image, "--disk", "64MiB"}, flags...)...))

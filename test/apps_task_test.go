@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/palisade/palisade/deploy/fleet"
 )
 
 // slowWorker never finishes the job that it has when it is asked to end.
@@ -16,7 +14,7 @@ const slowWorker = `trap "echo finishing" TERM; echo working on $QUEUE; while :;
 // TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
 func TestSlowWorkersAndTasks(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newAppsLab(t)
 	l.lend(t, "front", "one")
 	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
 		"--before", "/bin/busybox echo prepared", "--stop-timeout", "2s", "--", "/bin/busybox", "sh", "-c", slowWorker); out != "" {
@@ -27,10 +25,8 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 		t.Errorf("the worker has written %q", logs)
 	}
 
-	node := l.Nodes()[0]
-	out, err := exec.CommandContext(t.Context(), l.Binary(node.Name), "--socket", node.Socket,
-		"app", "task", "mailer", "--", "/bin/busybox", "sh", "-c", "echo $QUEUE; echo done; exit 42").Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 42 || string(out) != "mail\ndone\n" {
+	out, err := l.Palisade(t.Context(), "app", "task", "mailer", "--", "/bin/busybox", "sh", "-c", "echo $QUEUE; echo done; exit 42")
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 42 || out != "mail\ndone\n" {
 		t.Errorf("a task prints %q, and ends with %v", out, err)
 	}
 	if _, err := l.Palisade(t.Context(), "app", "task", "mailer", "--", "/no/such"); err == nil || !strings.Contains(err.Error(), "/no/such") {

@@ -56,7 +56,7 @@ func (l *lab) lendWith(t *testing.T, flags []string, names ...string) (machines 
 // TestAnAppRunsOnMachinesOfOthers: a front and two machines behind routers join with the output of "host invite". "app run" returns an
 // address that answers until the account is blocked. Then the machines leave.
 func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newAppsLab(t)
 	palisade := func(args ...string) string { return l.palisade(t, args...) }
 	machines := l.lend(t, "one", "two", "front")
 	site := filepath.Join(t.TempDir(), "shop.tar")
@@ -65,8 +65,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	}
 
 	begin := time.Now()
-	address := strings.TrimSpace(palisade("app", "run", site, "--backs", "2", "--account", "acct-1",
-		"--env", "GREETING=hello"))
+	address := strings.TrimSpace(palisade("app", "run", site, "--backs", "2", "--env", "GREETING=hello"))
 	t.Logf("from app run to its address %s: %v", address, time.Since(begin))
 	visit := func() (string, error) {
 		out, err := l.Exec(t.Context(), fleet.Outside, "curl", "-sS", "--max-time", "5", address)
@@ -75,7 +74,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	if got, err := visit(); !strings.HasPrefix(got, "hello from ") {
 		t.Errorf("a visitor of %s reads %q (%v)", address, got, err)
 	}
-	if accounts := l.raw(t, "node-1", "GET", "/v1/accounts?all=true", "").body; !strings.Contains(string(accounts), `"acct-1"`) {
+	if accounts := l.raw(t, "node-1", "GET", "/v1/accounts?all=true", "").body; !strings.Contains(string(accounts), `"ann"`) {
 		t.Errorf("the account, which has only this app, is not listed: %s", accounts)
 	}
 	l.Eventually(t, "both copies run, and what they have written is there", func() error {
@@ -98,7 +97,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	})
 
 	l.Eventually(t, "the metrics have the app", func() error {
-		const want = `palisade_app_copies_healthy{account="acct-1",app="shop"} 2`
+		const want = `palisade_app_copies_healthy{account="ann",app="shop"} 2`
 		if !strings.Contains(string(l.raw(t, "node-1", "GET", "/metrics", "").body), want) {
 			return errors.New("they lack " + want)
 		}
@@ -109,7 +108,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 		return l.inside(t, fleet.Outside, "find", machines[0].Dir, machines[1].Dir, "-xdev", "-name", "disk.img", "-printf", "%i %p\n")
 	}
 	disks := listDisks()
-	palisade("block", "add", "acct-1", "--account", "--reason", "unpaid", "--kind", "redirect")
+	palisade("block", "add", "ann", "--account", "--reason", "unpaid", "--kind", "redirect")
 	l.Eventually(t, "a blocked account's app shows why it is off", func() error {
 		if got, err := visit(); !strings.Contains(got, "Suspended") {
 			return fmt.Errorf("a visitor reads %q, %w", got, err)

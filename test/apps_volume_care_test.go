@@ -1,11 +1,11 @@
 package test
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,15 +15,15 @@ import (
 
 // dataApp is the app "db", which serves its folder /data.
 type dataApp struct {
-	*lab
+	*appsLab
 	t    *testing.T
 	site string
 }
 
-func runDataApp(t *testing.T, l *lab, flags string) dataApp {
+func runDataApp(t *testing.T, l *appsLab, flags string) dataApp {
 	t.Helper()
 	image := busyboxImage(t, "db", "exit 1", map[string][]byte{"data/index.html": []byte("image\n"), "var/log/first": []byte("seed\n")})
-	flags += " --disk 16MiB --volume-size 16MiB --cpu 0.2 --keep-entrypoint -- /bin/busybox httpd -f -p 8080 -h /data"
+	flags += " --disk 16MiB --volume-size 16MiB --cpu 0.2 --stop-timeout 1s --keep-entrypoint -- /bin/busybox httpd -f -p 8080 -h /data"
 	return dataApp{l, t, strings.TrimSpace(l.palisade(t, append([]string{"app", "run", image}, strings.Fields(flags)...)...))}
 }
 
@@ -81,19 +81,21 @@ func (a dataApp) start(args ...string) <-chan error {
 
 func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newAppsLab(t)
 	one := l.lend(t, "front", "one")[1]
 	a := runDataApp(t, l, "--volume /data --volume /var/log --daily-copy")
 	a.prints("app show db", "none, so the data is on only one host")
 
 	sum := a.sh("head -c 2000000 /dev/urandom >/var/log/dump; echo post >/data/index.html; sha256sum </var/log/dump")
-	node, stderr := l.Nodes()[0], &bytes.Buffer{}
-	dump := exec.CommandContext(t.Context(), l.Binary(node.Name), "--socket", node.Socket,
+	out, err := l.Palisade(t.Context(),
 		"app", "exec", "db", "--", "/bin/busybox", "sh", "-c", "cat /var/log/dump; cat /var/log/first >&2; exit 42")
-	dump.Stderr = stderr
-	out, err := dump.Output()
-	if dump.ProcessState.ExitCode() != 42 || fmt.Sprintf("%x  -\n", sha256.Sum256(out)) != sum || !strings.HasPrefix(stderr.String(), "seed") {
-		t.Errorf("a dump has %d bytes and the errors %q, and ends with %v", len(out), stderr, err)
+	if fmt.Sprintf("%x  -\n", sha256.Sum256([]byte(out))) != sum || !strings.Contains(fmt.Sprint(err), "exit status 42: seed") {
+		t.Errorf("a dump has %d bytes, and ends with %v", len(out), err)
+	}
+	out, err = l.pipe(t.Context(), strings.NewReader(out),
+		"app", "exec", "db", "-i", "--user", "70", "--", "/bin/busybox", "sh", "-c", "sha256sum; id -u")
+	if out != sum+"70\n" {
+		t.Errorf("a command that gets the dump prints %q, and ends with %v", out, err)
 	}
 	a.prints("audit -o json", "exit 42")
 	a.prints("app exec db -- /no/such", "/no/such")
@@ -111,11 +113,15 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	a.do("app update db --volume-size 48MiB")
 	a.sh("head -c 20000000 /dev/zero >/data/zeros; rm /data/zeros")
 
-	// With this limit, the upload would take 4 minutes. The app restarts, which empties /dev/shm, and serves meanwhile.
+	// With this limit, the upload would take 4 minutes. The app serves meanwhile. A restart would empty /dev/shm.
 	a.sh("touch /dev/shm/before")
 	a.check(l.OnLent(t.Context(), one, "host", "limit", "--upload", "16KiB"))
 	copied := a.start("app", "volume", "copy", "db")
-	a.sh("test ! -e /dev/shm/before; echo later >/data/index.html")
+	l.Eventually(t, "the host has made its local copy", func() error {
+		copies, err := filepath.Glob(one.Dir + "/places/*/snapshot/volume/disk")
+		return errors.Join(err, errorUnless(len(copies) > 0, "not yet"))
+	})
+	a.sh("test -e /dev/shm/before; echo later >/data/index.html")
 	a.serves("later")
 	a.prints("app show db", "one is being made")
 	a.check(l.OnLent(t.Context(), one, "host", "limit", "--upload", "1MiB"), wait.Receive(t, "the copy ends", copied))
@@ -137,11 +143,11 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	a.serves("later")
 }
 
-// TestSlowAVolumeOnAHostOfTheLastRelease: the app's process is from before the upgrade of its host, and must learn to grow the volume.
+// TestSlowAVolumeOnAHostOfTheLastRelease: the app's process is from before the upgrade of its host, and must be replaced at an update.
 func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	release := releases(t)[0]
-	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Config: appsConfig})
+	l := newAppsLab(t)
 	one := l.lend(t, "front", "one")[1]
 	old := exec.CommandContext(t.Context(), "nsenter", "--net=/run/netns/"+one.Netns, release, "host", "run", "--state", one.Dir)
 	if err := errors.Join(l.KillHost(t.Context(), one), old.Start()); err != nil {
@@ -151,11 +157,8 @@ func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	a.do("app volume save db " + t.TempDir() + "/saved.tar.gz")
 	a.serves("image")
 	const grow = "app update db --volume /data --volume /var/log --volume-size 48MiB"
-	if version, _ := exec.CommandContext(t.Context(), release, "version").Output(); bytes.Contains(version, []byte("0.7.")) {
-		for _, command := range []string{grow, "app volume copy db", "app exec db -- true"} {
-			a.prints(command, "must be upgraded")
-		}
-	}
+	a.prints("app exec db --user 70 -- true", "must be upgraded")
+	a.prints("app show db", "restarts the app")
 
 	a.check(old.Process.Kill())
 	_ = old.Wait() // it was killed
@@ -163,6 +166,7 @@ func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	a.sh("echo post >/data/index.html")
 	a.do("app volume copy db")
 	a.do(grow)
+	a.sh("grep -q 'NoNewPrivs:.0' /proc/1/status")                                   // so the old process has not started this container
 	a.sh("head -c 30000000 /dev/zero >/var/log/zeros; echo later >/data/index.html") // more than its disk, and than the old volume
 	a.serves("later")
 	a.do("app volume restore db") // on the same host

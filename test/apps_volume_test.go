@@ -12,8 +12,8 @@ import (
 )
 
 // diary is a site that shows its file /data/log, to which each start adds the variable LABEL.
-const diary = `[ $LABEL = broken ] && exit 1
-echo -n "$LABEL " >> /data/log; /bin/busybox ln -sf log /data/index.html; exec /bin/busybox httpd -f -p 8080 -h /data`
+const diary = `trap exit TERM; [ $LABEL = broken ] && exit 1
+echo -n "$LABEL " >> /data/log; /bin/busybox ln -sf log /data/index.html; /bin/busybox httpd -f -p 8080 -h /data & wait`
 
 func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	t.Parallel()

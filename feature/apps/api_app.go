@@ -19,8 +19,12 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// The limits of each replica that no request sets.
+const maxProcesses, maxOpenFiles = 4096, 65536
+
 type uploadInput struct {
 	Name string `query:"name" maxLength:"255" doc:"The image to take, if the archive has several"`
+	Base string `query:"base" maxLength:"80" doc:"Digest of an image that an app has. Its layers may be empty files in the archive"`
 }
 
 func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
@@ -29,6 +33,9 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 	}
 	customer := f.Customer(ctx)
 	if customer != "" {
+		if in.Base != "" && !hasImage(state.ReadAccount(f.View(), customer), customer, in.Base) {
+			return errNoBase()
+		}
 		done, err := s.admitUpload(f.View(), customer, false)
 		if err != nil {
 			return err
@@ -38,7 +45,7 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 	if err := f.Record(ctx, in.Name); err != nil {
 		return err
 	}
-	stored, config, err := s.images.Add(ctx, r.Body, r.ContentLength, in.Name, s.arch())
+	stored, config, err := s.images.Add(ctx, r.Body, imagestore.Upload{Size: r.ContentLength, Name: in.Name, Arch: s.arch(), Base: in.Base})
 	if err == nil && customer != "" {
 		err = s.noteUpload(ctx, f, stored, false)
 	}
@@ -47,6 +54,8 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 		return httpapi.Refuse(wire.CodeConflict, "%s", imagestore.ErrFull)
 	case errors.Is(err, imagestore.ErrFull):
 		return httpapi.Refuse(wire.CodeConflict, "%s", err)
+	case errors.Is(err, imagestore.ErrNoImage):
+		return errNoBase()
 	case errors.Is(err, imagestore.ErrArchive):
 		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
 	case err != nil:
@@ -56,6 +65,10 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 		return err
 	}
 	return write(w, StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports, Volumes: config.Volumes})
+}
+
+func errNoBase() error {
+	return httpapi.Refuse(wire.CodeNotFound, "the base image is not available; send all layers")
 }
 
 // arch returns the processor type of most backs, the hosts that run the apps. An uploaded image must be for it.
@@ -119,9 +132,12 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 	case !known && !withImage:
 		return nil, errNeedsImage(in.Name)
 	case !known:
-		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: 256, Files: 4096}
+		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: maxProcesses, Files: maxOpenFiles}
 		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
 		a.OwnHosts = ownHostsByDefault(v, b)
+		if requireFormat(v, state.LiveDataFormat) == nil {
+			a.CopyMode = state.CopyAuto
+		}
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || withImage):
 		return nil, otherAccount(a)
 	}
@@ -155,6 +171,8 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
+	case b.StopForCopy != nil && !*b.StopForCopy:
+		return requireFormat(f.View(), state.LiveDataFormat)
 	case len(b.Args) > 0, len(b.VolumeFolders) > 0, b.DailyCopy != nil && *b.DailyCopy:
 		return requireFormat(f.View(), state.VolumeCareFormat)
 	case b.StopTimeout != 0, b.Restart, b.OwnHosts != nil && *b.OwnHosts:
@@ -249,13 +267,17 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 	if b.Restart {
 		a.Restarts++
 	}
+	newImage := b.Image != "" && b.Image != a.Image.Digest
+	if b.Restart || newImage { // an older app has lower limits, and raising them needs new containers
+		a.Limits.Processes, a.Limits.Files = maxProcesses, maxOpenFiles
+	}
 	if len(b.Before) > 0 {
 		a.Before = &state.FirstTask{Command: b.Before, Asked: s.node.Now()}
 	}
 	if b.Image != "" {
 		a.Failed = nil
 	}
-	if b.Image != "" && b.Image != a.Image.Digest {
+	if newImage {
 		if err := s.setImage(ctx, a, b.Image); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -28,6 +29,7 @@ func (s *service) checkApp(ctx context.Context, f httpapi.Fleet, in *checkAppInp
 		Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker,
 		RecordsSource: requireFormat(f.View(), state.ImageSourceFormat) == nil,
 	}
+	present := a.Image.Digest
 	a.Image, a.Port = hostapi.Image{}, cmp.Or(a.Port, 80) // the best case: an image that has a port and takes no room
 	a.Command = *cmp.Or(in.Body.Command, &in.Body.Args)
 	if err := checkFields(a); err != nil {
@@ -37,6 +39,11 @@ func (s *service) checkApp(ctx context.Context, f httpapi.Fleet, in *checkAppInp
 		if _, err := s.withinQuota(f.View(), a); err != nil {
 			return nil, err
 		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // this node may have to fetch the image; without it, the client sends all layers
+	defer cancel()
+	if _, config, err := s.images.Describe(ctx, present); err == nil {
+		needs.Base, needs.BaseLayers = present, config.Layers
 	}
 	return &feature.Output[apitypes.ImageRequirements]{Body: needs}, nil
 }

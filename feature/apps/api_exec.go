@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ type startExecOutput struct {
 
 // startExec stores a command for a replica. The audit log has that write, with the caller and the command.
 func (s *service) startExec(ctx context.Context, f httpapi.Fleet, in *startExecInput) (*startExecOutput, error) {
-	c, a, err := s.existingApp(ctx, f, in.Name)
+	_, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -51,21 +52,10 @@ func (s *service) startExec(ctx context.Context, f httpapi.Fleet, in *startExecI
 			return &startExecOutput{httpapi.Wrote(done, 0), e.AppExec}, nil
 		}
 	}
-	if err := requireFormat(f.View(), state.VolumeCareFormat); err != nil {
-		return nil, err
-	}
-	if why := state.CommandFault(in.Body.Command); why != "" {
-		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
-	}
-	place, err := replicaForExec(s.contacts.Snapshot(ctx, c), a, in.Body.Replica)
-	if err == nil && f.Customer(ctx) != "" {
-		err = s.admitExec(f.View(), a.Account)
-	}
+	e, err := s.newExec(ctx, f, execOrder{ExecRequest: in.Body, app: a})
 	if err != nil {
 		return nil, err
 	}
-	e := state.Exec{Account: a.Account}
-	e.AppExec = state.AppExec{ID: state.NewID("x"), App: a.ID, Place: place.ID, Command: in.Body.Command, Asked: s.node.Now()}
 	res, err := f.Propose(ctx, in.WriteInput, e.Put(), httpapi.Fields{})
 	if err != nil {
 		return nil, err
@@ -73,8 +63,47 @@ func (s *service) startExec(ctx context.Context, f httpapi.Fleet, in *startExecI
 	return &startExecOutput{httpapi.Wrote(res, 0), e.AppExec}, nil
 }
 
-// replicaForExec returns the running replica with this id, or for an empty id one that serves.
-func replicaForExec(p *live.Snapshot, a *state.App, id string) (*state.Place, error) {
+// execOrder is a request for a command in an app that the caller may use.
+type execOrder struct {
+	apitypes.ExecRequest
+	app      *state.App
+	hasInput bool
+}
+
+// needsLiveData reports whether a node or host from before state.LiveDataFormat would run the command wrongly.
+func (o execOrder) needsLiveData() bool { return o.hasInput || o.User != "" }
+
+var execUser = regexp.MustCompile(`^([\w.-]+(:[\w.-]+)?)?$`)
+
+// newExec checks a request, and returns its exec without storing it.
+func (s *service) newExec(ctx context.Context, f httpapi.Fleet, o execOrder) (*state.Exec, error) {
+	a, format := o.app, uint32(state.VolumeCareFormat)
+	if o.needsLiveData() {
+		format = state.LiveDataFormat
+	}
+	if err := requireFormat(f.View(), format); err != nil {
+		return nil, err
+	}
+	if why := state.CommandFault(o.Command); why != "" {
+		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
+	}
+	if !execUser.MatchString(o.User) {
+		return nil, httpapi.RefuseField("body.user", o.User, "is not a user, such as postgres or 1000:1000")
+	}
+	place, err := replicaForExec(s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID)), o)
+	if err == nil && f.Customer(ctx) != "" {
+		err = s.admitExec(f.View(), a.Account)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e := state.AppExec{ID: state.NewID("x"), App: a.ID, Place: place.ID, Command: o.Command, User: o.User, Asked: s.node.Now()}
+	return &state.Exec{AppExec: e, Account: a.Account}, nil
+}
+
+// replicaForExec returns the running replica that a request names, or else one that serves.
+func replicaForExec(p *live.Snapshot, o execOrder) (*state.Place, error) {
+	a, id := o.app, o.Replica
 	if p.Stopped[a.Account] != nil {
 		return nil, httpapi.Refuse(wire.CodeConflict, "%s does not run, because the account is blocked", a.ID)
 	}
@@ -83,7 +112,7 @@ func replicaForExec(p *live.Snapshot, a *state.App, id string) (*state.Place, er
 		serves := !place.Trial && place.Drain.IsZero() && (place.Volume == 0 || place.ID == p.VolumeOf(a).Place)
 		switch wanted := place.ID == id || id == "" && serves; {
 		case !wanted || place.Front || a.Disowns(place) || !p.Runs(place):
-		case p.Contacts[place.Host].LacksVolumeCare():
+		case p.Contacts[place.Host].LacksVolumeCare(), o.needsLiveData() && p.Contacts[place.Host].LacksLiveData():
 			err = errOldHost(a)
 		default:
 			return place, nil

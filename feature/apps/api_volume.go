@@ -28,7 +28,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 	v, out := p.VolumeOf(a), &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
 	out.Replaced = p.ReplacedVolume(a)
 	if v.Job != nil {
-		out.Job = v.Job.ID
+		out.Job, out.Restoring = v.Job.ID, v.Restoring()
 	}
 	if v.Last.Job != "" {
 		out.Last = &v.Last
@@ -40,6 +40,8 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 		}
 	}
 	out.DailyCopy, out.CopyOverdue = a.DailyCopy, v.Copies.Overdue(p.Now)
+	place := p.Places[v.Place]
+	out.LiveCopy = a.FreezesForCopy() && (place == nil || !p.Contacts[place.Host].LacksLiveData())
 	out.Copied, out.PreviousCopy = v.Copies.Newest.At, v.Copies.Previous.At
 	if v.Copies.Job != nil {
 		out.CopyJob = v.Copies.Job.ID
@@ -55,18 +57,26 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 	before, asked := *a, cmp.Or(b.Volume, &state.VolumeSpec{})
 	if b.Volume != nil {
 		a.Volume.Path = cmp.Or(a.Volume.Path, asked.Path)
-		a.Volume.Size = cmp.Or(asked.Size, a.Volume.Size, min(1<<30, s.cfg.MaxImageBytes))
+		a.Volume.Size = cmp.Or(asked.Size, a.Volume.Size, 1<<30)
 	}
 	if asked.Path != "" && !a.SetFolders(append([]string{asked.Path}, b.VolumeFolders...), a.AllFolders()) {
 		return httpapi.RefuseField("body.volume", asked.Path, "would lose data: name all folders that it has (%s), and any new ones",
 			strings.Join(a.AllFolders(), ", "))
 	}
 	a.DailyCopy = *cmp.Or(b.DailyCopy, &a.DailyCopy)
-	switch why := a.VolumeFault(max(s.cfg.MaxImageBytes, before.Volume.Size)); { // the setting may have been lowered
+	if b.StopForCopy != nil {
+		a.CopyMode = state.CopyFrozen
+		if *b.StopForCopy {
+			a.CopyMode = state.CopyStopped
+		}
+	}
+	switch why := a.VolumeFault(state.MaxVolumeBytes); {
 	case asked.Path == "" && len(b.VolumeFolders) > 0:
 		return httpapi.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")
 	case a.DailyCopy && a.Volume.Path == "":
 		return httpapi.RefuseField("body.daily_copy", true, "is only for an app with a volume")
+	case b.StopForCopy != nil && a.Volume.Path == "":
+		return httpapi.RefuseField("body.stop_for_copy", *b.StopForCopy, "is only for an app with a volume")
 	case why != "":
 		return httpapi.RefuseField("body.volume", nil, "%s", why)
 	case a.Volume.Size < before.Volume.Size:
@@ -141,7 +151,7 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 	job := &state.VolumeJob{ID: state.NewID("j")}
 	archive := hostapi.Image{Size: a.Volume.Size}
 	if !save {
-		archive, err = s.storeArchive(body)
+		archive, err = s.storeArchive(body, a.Volume.Size)
 	}
 	if err == nil && f.Customer(ctx) != "" {
 		err = s.noteUpload(ctx, f, hostapi.Image{Digest: job.ID, Size: archive.Size}, save)
@@ -181,8 +191,8 @@ func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput,
 }
 
 // storeArchive stores the archive of a volume beside the images, so that nodes and hosts can fetch it in the same way.
-func (s *service) storeArchive(body io.Reader) (hostapi.Image, error) {
-	return archiveResult(s.images.AddFile(body))
+func (s *service) storeArchive(body io.Reader, volumeSize int64) (hostapi.Image, error) {
+	return archiveResult(s.images.AddFile(http.MaxBytesReader(nil, io.NopCloser(body), state.ArchiveLimit(volumeSize))))
 }
 
 // archiveResult translates the outcome of storing an archive for the API.
@@ -247,7 +257,7 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 	if v.Job == nil {
 		archive, err = s.storeCopy(r.Body, &a, &v)
 	} else {
-		archive, err = s.storeArchive(r.Body)
+		archive, err = s.storeArchive(r.Body, max(a.Volume.Size, v.Kept.Spec.Size))
 	}
 	if err != nil {
 		return err

@@ -26,7 +26,8 @@ const maxSparseRatio = 16
 type volumeOutput = feature.Output[*apitypes.AppVolume]
 
 func (s *service) roomForCopies(v *state.Volume) int64 {
-	return s.catalogs.Now().RoomForCopies(v, state.CopyBudget(s.node.View(), s.cfg.MaxCopyBytes))
+	_, maxBytes := s.fleetLimits()
+	return s.catalogs.Now().RoomForCopies(v, state.CopyBudget(s.node.View(), maxBytes))
 }
 
 // copyVolume starts a job that copies a volume. It replaces a job that is under way, whose data would be older than the request.

@@ -97,8 +97,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.wakeCleaner = s.catalogs.Subscribe()
 	s.images.Created = s.wakeCleaner
-	s.placer = placement.NewPlacer(n, cfg.Network, s.catalogs, s.contacts)
-	s.placer.MaxCopyBytes = cfg.MaxCopyBytes
+	s.placer = placement.NewPlacer(n, s.fleetLimits, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)
 	s.linker = vmlink.NewLinker(n, s.catalogs)

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -76,6 +77,11 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Gate, Reason: "attacked"})
 	if block := state.ReadAll(b.View()).Stopped[account]; block != nil {
 		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", block.Reason)
+	}
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Redirect, Reason: "maintenance"})
+	for tag, title := range map[string]string{"en": "Down for maintenance", "de": "Wartungsarbeiten"} {
+		b.Apply(language.Sites.Put(language.SiteID, language.Site{Language: tag}, nil))
+		wait.Until(t, "visitors read "+title, func() bool { return b.catalogs.Now().Pages[account].Title == title })
 	}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "unpaid"})
 	if back.follow(); len(back.want.Backs) != 1 || !back.want.Backs[0].Suspended || show().State != "blocked" {

@@ -3,6 +3,8 @@ package apps
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -65,10 +67,24 @@ func (s *service) admitChange(v *fsm.View, account string, in *putAppInput, a *s
 	case taken && !withImage:
 		return errNeedsImage(name)
 	case taken: // names are a part of host names, so all accounts share them
-		return httpapi.Refuse(wire.CodeConflict, "the name %s is taken; give the app another one", httpapi.Echo(name))
+		return errNameTaken(name, account, b.Worker)
 	}
 	b.Account = &account
 	return nil
+}
+
+// errNameTaken suggests a name that other accounts are unlikely to want.
+func errNameTaken(name, account string, worker bool) error {
+	own := strings.Join(append(regexp.MustCompile(`[a-z0-9]+`).FindAllString(strings.ToLower(account), -1), name), "-")
+	if own == name || !state.AppName.MatchString(own) {
+		own = "PREFIX-" + name
+	}
+	advice := "--name " + own
+	if worker {
+		advice += fmt.Sprintf(". With --connect %[1]s=%[2]s:PORT, your apps still reach it as %[1]s", name, own)
+	}
+	return httpapi.Refuse(wire.CodeConflict, "the name %s is taken, because all accounts share the names of apps; add your own prefix: %s",
+		httpapi.Echo(name), advice)
 }
 
 // hasImage reports whether an app of an account runs an image, or can be rolled back to it.
@@ -96,7 +112,7 @@ func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func
 	case usedUp && save:
 		return nil, httpapi.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")
 	case usedUp:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the account has uploaded as many images as it may in an hour")
+		return nil, httpapi.Refuse(wire.CodeConflict, "the account has uploaded as much as it may in an hour")
 	}
 	if _, busy := s.uploading.LoadOrStore(account, true); busy {
 		return nil, httpapi.Refuse(wire.CodeConflict, "another upload of the account is not finished yet")

@@ -82,8 +82,8 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		{"POST", "/transfer", apitypes.AppTransfer{Account: "bob"}},
 		{"POST", "/tasks", apitypes.TaskRequest{Command: []string{"env"}}}, {"DELETE", "/tasks", nil},
 		{"POST", "/volume/save", nil}, {"POST", "/volume/load", nil}, {"GET", "/volume/saved/j1", nil},
-		{"POST", "/volume/copy", nil}, {"POST", "/volume/restore", apitypes.VolumeRestore{}},
-		{"POST", "/execs", apitypes.ExecRequest{Command: []string{"env"}}},
+		{"POST", "/volume/copy", nil}, {"POST", "/volume/restore", apitypes.VolumeRestore{}}, {"DELETE", "/volume/jobs/j1", nil},
+		{"POST", "/execs", apitypes.ExecRequest{Command: []string{"env"}}}, {"POST", "/execs-with-input", nil},
 		{"GET", "/execs/x1", nil}, {"DELETE", "/execs/x1", nil}, {"GET", "/execs/x1/output", nil},
 	} {
 		foreign, missing := b.as("bob", q.method, "/v1/apps/shop"+q.path, q.body, 404), b.as("bob", q.method, "/v1/apps/none"+q.path, q.body, 404)
@@ -95,8 +95,13 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: anns}, 422) +
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Listen: 9000}, 403) +
 		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Account: new("")}, 403)
+	b.as("bob", "POST", "/v1/app-images?base="+anns, imagetest.Archive(t, "bob"), 404)
 	told += b.as("bob", "POST", "/v1/apps/shop/check", AppRequest{UnsetVariables: []string{"X"}}, 409)
-	told = strings.Replace(told, "name shop", "", 2) + b.as("bob", "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409) +
+	if !strings.Contains(told, "--name bob-shop") {
+		t.Errorf("the refusal suggests no name: %s", told)
+	}
+	told = strings.NewReplacer("name shop", "", "name bob-shop", "").Replace(told) +
+		b.as("bob", "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409) +
 		b.as("bob", "GET", "/v1/apps", nil, 200) + b.as("bob", "GET", "/v1/app-usage", nil, 200) +
 		b.as("bob", "GET", "/v1/app-usage?account=ann", nil, 403) + b.as("bob", "GET", "/v1/app-quota?account=ann", nil, 403)
 	if strings.Contains(told, "shop") || strings.Contains(told, "ann") || b.View().Index() != before {

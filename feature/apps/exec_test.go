@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto/rand"
 	"io"
+	"net/url"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/execstream"
@@ -52,4 +54,24 @@ func TestAnExecIsStartedOnceAndBounded(t *testing.T) {
 	if n := state.Execs.Count(b.View()); n > 0 {
 		t.Errorf("%d old commands are kept", n)
 	}
+}
+
+func TestTheInputOfAnExecReachesOnlyItsHost(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	path := "/v1/apps/shop/execs-with-input?user=postgres&command=" + url.QueryEscape(`["psql"]`)
+	call[any](b, "POST", path, io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF)), 408)
+	b.as("ann", "POST", path, strings.NewReader("dump"), 200)
+	for len(m.want.Execs) == 0 {
+		m.follow()
+	}
+	e, got := m.want.Execs[0], &bytes.Buffer{}
+	if err := m.Image(t.Context(), e.Input, got); err != nil || got.String() != "dump" || e.User != "postgres" || len(m.want.Execs) != 1 {
+		t.Errorf("the host is assigned %+v, and gets %q: %v", m.want.Execs, got, err)
+	}
+	if err := b.join(Invitation{Role: state.Back}).Image(t.Context(), e.Input, got); code(err) != wire.CodeNotFound {
+		t.Errorf("another host asks for the input: %v", err)
+	}
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: e.Input.Digest}, 422)
+	b.contacts.NoteLevel(m.id, 2)
+	b.as("ann", "POST", path, strings.NewReader("dump"), 409)
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func (s *service) hostRoutes() []httpapi.Route {
 	}
 	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
 	exec := op(http.MethodPut, "execs/{id}", "host-exec", "Send the output and the result of a command that this host is to run")
-	volume.MaxBody, exec.MaxBody = s.cfg.MaxImageBytes, s.cfg.MaxImageBytes
+	volume.MaxBody, exec.MaxBody = state.ArchiveLimit(state.MaxVolumeBytes), s.cfg.MaxImageBytes
 	return []httpapi.Route{
 		httpapi.Stream(httpapi.Streaming{
 			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
@@ -169,8 +170,10 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 	c := s.catalogs.Now()
 	for _, p := range c.OnHost[host] {
 		a, v := c.Apps[p.App], c.Volumes[p.App]
-		if !p.Front && p.Image.Digest == in.Digest && a != nil && c.Stopped[a.Account] == nil ||
-			v != nil && v.Place == p.ID && v.Loads() && v.Job.Archive.Digest == in.Digest {
+		isImage := !p.Front && p.Image.Digest == in.Digest && a != nil && c.Stopped[a.Account] == nil
+		isArchive := v != nil && v.Place == p.ID && v.Loads() && v.Job.Archive.Digest == in.Digest
+		isInput := slices.ContainsFunc(c.Execs[p.ID], func(e *state.Exec) bool { return e.Runs() && e.Input.Digest == in.Digest })
+		if isImage || isArchive || isInput {
 			file, err := s.images.Open(ctx, in.Digest)
 			if err != nil {
 				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -59,11 +60,15 @@ func (s *service) customerRoutes() []httpapi.Route {
 		"Check the settings of an app before its image is uploaded, and change nothing", operator, wire.CodeConflict, wire.CodeUpgrade)
 	check.Secret, check.NoSideEffects = true, true
 	upload := op(http.MethodPost, "/v1/app-images", "add-app-image", "Store a container image from an archive of docker save", operator,
-		wire.CodeConflict)
+		wire.CodeNotFound, wire.CodeConflict)
+	withInput := op(http.MethodPost, "/v1/apps/{name}/execs-with-input", "start-app-exec-with-input",
+		"Upload the standard input of a command, and then run it in a live replica", operator, wire.CodeNotFound, wire.CodeConflict,
+		wire.CodeUpgrade)
+	withInput.MaxBody = state.MaxExecInput
 	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
 	load := op(http.MethodPost, "/v1/apps/{name}/volume/load", "load-app-volume", "Begin to replace the files in the volume of an app",
 		operator, wire.CodeNotFound, wire.CodeConflict)
-	load.MaxBody = s.cfg.MaxImageBytes
+	load.MaxBody = state.ArchiveLimit(state.MaxVolumeBytes)
 	put.Secret, upload.MaxBody, usage.Billing = true, s.cfg.MaxImageBytes, true
 	return []httpapi.Route{
 		httpapi.Handle(usage, s.showUsage),
@@ -100,6 +105,11 @@ func (s *service) customerRoutes() []httpapi.Route {
 			wire.CodeNotFound, wire.CodeRevision), s.cancelTask),
 		handleChange(op(http.MethodPost, "/v1/apps/{name}/execs", "start-app-exec", "Run a command in a live replica of an app", operator,
 			wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.startExec),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: withInput, Request: httpapi.Body{Description: "Up to 4 GiB", Types: map[string]any{"application/octet-stream": nil}},
+			Response:    httpapi.Body{Types: map[string]any{"application/json": state.AppExec{}}},
+			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
+		}, s.startExecWithInput),
 		httpapi.Handle(op(http.MethodGet, "/v1/apps/{name}/execs/{id}", "show-app-exec", "Show whether a command has ended, and how", operator,
 			wire.CodeNotFound), showExec),
 		handleChange(op(http.MethodDelete, "/v1/apps/{name}/execs/{id}", "cancel-app-exec", "Kill a command in a replica", operator,
@@ -119,6 +129,8 @@ func (s *service) customerRoutes() []httpapi.Route {
 			operator, wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade), s.copyVolume),
 		handleChange(op(http.MethodPost, "/v1/apps/{name}/volume/restore", "restore-app-volume",
 			"Begin to restore a volume from its copy, and keep its present data", operator, wire.CodeNotFound, wire.CodeConflict), s.restoreVolume),
+		handleChange(op(http.MethodDelete, "/v1/apps/{name}/volume/jobs/{job}", "cancel-app-volume-job",
+			"Cancel the restore or load of a volume", operator, wire.CodeNotFound, wire.CodeConflict), s.cancelRestore),
 		httpapi.Stream(httpapi.Streaming{
 			Operation: get("/v1/apps/{name}/volume/saved/{job}", "get-app-volume", "Get the copy of a volume, within an hour", operator,
 				wire.CodeNotFound, wire.CodeConflict),

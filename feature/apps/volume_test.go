@@ -76,8 +76,7 @@ func TestAVolumeOnlyGainsFoldersAndSize(t *testing.T) {
 	put(422, 0, "/data", "/logs", "/data/inner")
 	put(422, 1<<29, "")
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Size: 3 << 30}}, 409) // her quota
-	b.cfg.MaxImageBytes = 1 << 40
-	put(409, 11<<30, "") // the host's offer
+	put(409, 11<<30, "")                                                                           // the host's offer
 	put(200, 3<<29, "")
 	b.plan1(m)
 	back := m.want.Backs[0]
@@ -123,7 +122,7 @@ func TestOnlyAWholeArchiveBecomesACopy(t *testing.T) {
 
 func TestCopiesStayWithinTheirBound(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	b.cfg.MaxCopyBytes = 10_000
+	b.limitCopies(10_000)
 	b.as("ann", "POST", "/v1/apps/shop/volume/restore", apitypes.VolumeRestore{}, 409)
 	for _, step := range []struct{ size, newest, previous int64 }{{3, 3, 0}, {4, 4, 3}, {11, 4, 3}, {8, 8, 4}} {
 		job := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/copy", nil, 200).CopyJob
@@ -141,6 +140,42 @@ func TestCopiesStayWithinTheirBound(t *testing.T) {
 			t.Errorf("another volume has room for %d bytes", room)
 		}
 	}
+}
+
+func TestACancelledRestoreLeavesTheAppItsData(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	const path = "/v1/apps/shop/volume/"
+	job := call[apitypes.AppVolume](b, "POST", path+"copy", nil, 200).CopyJob
+	if err := m.SaveVolume(t.Context(), job, bytes.NewReader(archiveOf(t, 1))); err != nil {
+		t.Fatal(err)
+	}
+	job = call[apitypes.AppVolume](b, "POST", path+"restore", apitypes.VolumeRestore{}, 200).Job
+	m.tell()
+	b.plan1()
+	old := state.ReadAll(b.View()).Volumes["shop"].Old
+	b.as("ann", "DELETE", path+"jobs/another", nil, 409)
+	b.as("ann", "DELETE", path+"jobs/"+job, nil, 204)
+	b.plan1()
+	if backs := assign.ForHost(state.ReadAll(b.View()), m.id).Backs; len(backs) != 1 || backs[0].ID != old || backs[0].Volume.Hold {
+		t.Errorf("the data is in %q, and the host is assigned %+v", old, backs)
+	}
+}
+
+func TestOnlyNewAppsAreFrozenUnasked(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	version := b.shop().Version
+	freezes := func(r AppRequest, want bool) {
+		t.Helper()
+		shown := call[AppStatus](b, "PUT", "/v1/apps/shop", r, 200)
+		assigned := assign.ForHost(state.ReadAll(b.View()), m.id).Backs[0].Volume
+		if assigned.Freeze != want || shown.Volume.LiveCopy != want || shown.Version != version {
+			t.Errorf("version %d has the volume %+v, and its host is assigned %+v", shown.Version, shown.Volume, assigned)
+		}
+	}
+	freezes(AppRequest{DailyCopy: new(true)}, true)
+	freezes(AppRequest{StopForCopy: new(true)}, false) // now it is stored like an app of an earlier release
+	freezes(AppRequest{DailyCopy: new(true)}, false)
+	freezes(AppRequest{DailyCopy: new(false), StopForCopy: new(false)}, true)
 }
 
 func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
@@ -170,7 +205,7 @@ func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
 
 func TestScheduledBackupsCountAgainstTheBoundOnCopies(t *testing.T) {
 	b, _, _ := annsVolume(t)
-	b.cfg.MaxCopyBytes = 9000
+	b.limitCopies(9000)
 	b.Apply(shared.BackupSchedules.Put("fleet", shared.BackupSchedule{Keep: new(7)}, nil))
 	if room := b.roomForCopies(&state.Volume{}); room != 1000 {
 		t.Errorf("with 7 backups, copies may take %d of 9000 bytes", room)

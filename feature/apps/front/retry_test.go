@@ -1,6 +1,7 @@
 package front_test
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -15,32 +16,46 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/apps/front"
+	"github.com/palisade/palisade/internal/testutil/tier"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
+
+// keepBytes attaches a filter that cuts each incoming packet of a socket to n bytes.
+func keepBytes(socket any, n uint32) error {
+	program := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: n}}
+	raw, err := socket.(syscall.Conn).SyscallConn()
+	if err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &program)
+		})
+	}
+	return err
+}
+
+func needSocketFilters(t *testing.T) {
+	t.Helper()
+	if errors.Is(keepBytes(newApp(t, "probe", hello).Listener, 0), unix.EPERM) && !tier.Strict() {
+		t.Skip("needs root with NET_ADMIN, to filter a TCP socket on this kernel")
+	}
+}
 
 // dropPackets makes a socket lose all incoming packets for a while. It returns a channel that is closed afterwards.
 func dropPackets(t *testing.T, socket any, d time.Duration) <-chan struct{} {
 	t.Helper()
-	keepBytes := func(n uint32) {
-		program := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: n}}
-		raw, err := socket.(syscall.Conn).SyscallConn()
-		if err == nil {
-			_ = raw.Control(func(fd uintptr) {
-				err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &program)
-			})
-		}
-		if err != nil {
+	keep := func(n uint32) {
+		if err := keepBytes(socket, n); err != nil {
 			t.Error(err)
 		}
 	}
-	keepBytes(0)
+	keep(0)
 	done := make(chan struct{})
-	time.AfterFunc(d, func() { keepBytes(1 << 20); close(done) })
+	time.AfterFunc(d, func() { keep(1 << 20); close(done) })
 	return done
 }
 
 func TestLostSYNsDoNotMoveAVisitor(t *testing.T) {
 	t.Parallel()
+	needSocketFilters(t)
 	own, other := newApp(t, "own", hello), newApp(t, "other", hello)
 	b, _ := serve(t, other.Back, own.Back)
 	b.SetCookie("replica")
@@ -56,6 +71,7 @@ func TestLostSYNsDoNotMoveAVisitor(t *testing.T) {
 
 func TestSlowALostKeepaliveProbeDoesNotEndARequest(t *testing.T) {
 	t.Parallel()
+	needSocketFilters(t)
 	_, s := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) {
 		c, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {

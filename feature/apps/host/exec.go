@@ -50,7 +50,11 @@ func (s *Service) runExec(ctx context.Context, e hostapi.Exec) {
 	if err == nil {
 		err = send(func(ctx context.Context, stdout, stderr io.Writer) execstream.Result {
 			dir := place.ContainerDir(s.dir.place(e.Place))
-			code, err := container.Command{ID: e.Place, Dir: dir, Args: e.Command, Stdout: stdout, Stderr: stderr}.Run(ctx)
+			command := container.Command{ID: e.Place, Dir: dir, Args: e.Command, User: e.User, Stdout: stdout, Stderr: stderr}
+			if e.Input.Size > 0 {
+				command.Input = func(ctx context.Context, w io.Writer) error { return s.client.Image(ctx, e.Input, w) }
+			}
+			code, err := command.Run(ctx)
 			if err != nil {
 				return execstream.Result{Reason: faultText(err)}
 			}

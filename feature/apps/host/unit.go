@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -92,6 +94,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer c.Close()
+	var killsEarly atomic.Bool
 	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
 	go func() {
 		defer close(gone)
@@ -101,6 +104,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			if d.Decode(&places) != nil {
 				return // the process has ended, or this connection
 			}
+			killsEarly.Store(len(places) > 0 && places[0].Level < graceLevel)
 			u.report(places)
 			if len(places) > 0 && places[0].Level < volumeLevel {
 				loop.Wake(outdated)
@@ -132,11 +136,35 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		case <-tooOld:
 			orders, replace = place.Orders{Stop: true}, true
 		case <-u.woken:
+			running := orders.Back
 			if orders, err = u.orders(ctx); err != nil {
 				return false, err
 			}
+			if killsEarly.Load() && restartsWithVolume(running, orders.Back) {
+				u.stopApp(ctx, running)
+				orders, replace = place.Orders{Stop: true}, true
+			}
 		}
 	}
+}
+
+// graceLevel is the hostapi.Level from which the process of a back gives every app its stop timeout. An older process with a volume
+// would outlive all updates, so the service replaces it when its app has to stop anyway.
+const graceLevel = 3
+
+func restartsWithVolume(running, next *place.Back) bool {
+	if running == nil || next == nil || running.Volume == nil {
+		return false
+	}
+	return running.Idle != next.Idle || running.Version != next.Version
+}
+
+// stopApp gives an app its stop timeout, without the help of the unit's process.
+func (u *unit) stopApp(ctx context.Context, b *place.Back) {
+	const defaultSeconds = 30
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(b.StopTimeout, defaultSeconds))*time.Second)
+	defer cancel()
+	container.Signal(ctx, b.ID, place.ContainerDir(u.dir), b.Config.Stop)
 }
 
 // volumeLevel is the hostapi.Level from which the process of a back grows its volume and mounts several folders.

@@ -88,7 +88,7 @@ func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volu
 	if b.Volume.Load != "" {
 		run = s.loadVolume
 	}
-	job.stopsApp.Store(b.Volume.Copy == "") // a copy first checks that it has room
+	job.stopsApp.Store(b.Volume.Load != "") // the other jobs decide that themselves
 	go func() {
 		state := hostapi.VolumeState{Job: id}
 		if err := run(ctx, b, job); err != nil {
@@ -147,7 +147,7 @@ func (s *Service) loadVolume(ctx context.Context, b hostapi.Back, job *volumeJob
 	})
 }
 
-// saveVolume sends a volume to the fleet. If possible, the app stops only for a local copy.
+// saveVolume sends a volume to the fleet. If possible, it sends a local copy while the app runs.
 func (s *Service) saveVolume(ctx context.Context, b hostapi.Back, job *volumeJob) error {
 	volume := container.Volume(s.dir.place(b.ID))
 	s.removeSnapshot(b.ID)
@@ -158,19 +158,35 @@ func (s *Service) saveVolume(ctx context.Context, b hostapi.Back, job *volumeJob
 		return s.withAppStopped(ctx, b.ID, job, func() error { return s.sendVolume(ctx, job.id, volume) })
 	}
 	defer s.removeSnapshot(b.ID)
-	var snapshot container.Volume
-	if err := s.withAppStopped(ctx, b.ID, job, func() (err error) {
-		snapshot, err = volume.Snapshot(ctx)
-		return err
-	}); err != nil {
+	snapshot, err := s.snapshot(ctx, b, job)
+	if err != nil {
 		return err
 	}
 	const attempts = 3
-	err := s.sendVolume(ctx, job.id, snapshot)
+	err = s.sendVolume(ctx, job.id, snapshot)
 	for n := 1; n < attempts && connectionLost(err) && loop.Sleep(ctx, longestRetry); n++ {
 		err = s.sendVolume(ctx, job.id, snapshot)
 	}
 	return err
+}
+
+// freezeLimit is how long an app's writes wait for a local copy at most. It is half of the default timeout of a request.
+const freezeLimit = 30 * time.Second
+
+// snapshot makes the local copy of a volume. If freezing fails, it stops the app: a restart does less harm than having no copy.
+func (s *Service) snapshot(ctx context.Context, b hostapi.Back, job *volumeJob) (snapshot container.Volume, err error) {
+	volume := container.Volume(s.dir.place(b.ID))
+	if b.Volume.Freeze {
+		if snapshot, err = volume.LiveSnapshot(ctx, freezeLimit); err == nil || ctx.Err() != nil {
+			return snapshot, err
+		}
+		s.Log.Warn("an app is stopped for the copy of its volume", "place", b.ID, "err", err)
+	}
+	err = s.withAppStopped(ctx, b.ID, job, func() (err error) {
+		snapshot, err = volume.Snapshot(ctx)
+		return err
+	})
+	return snapshot, err
 }
 
 func (s *Service) sendVolume(ctx context.Context, job string, volume container.Volume) error {

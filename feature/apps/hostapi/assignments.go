@@ -180,9 +180,10 @@ type Front struct {
 
 // Suspension is the page that visitors of a blocked app get. Without a title, they get no answer.
 type Suspension struct {
-	Title string `json:"title,omitempty"`
-	Text  string `json:"text,omitempty"`
-	Link  string `json:"link,omitempty"`
+	Title    string `json:"title,omitempty"`
+	Text     string `json:"text,omitempty"`
+	Link     string `json:"link,omitempty"`
+	Language string `json:"language,omitempty"`
 }
 
 // Egress limits what the containers of an app can reach through the front.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/loop"
 )
 
 // Access is what a host needs to call its fleet.
@@ -135,18 +136,25 @@ func (c *Client) Leave(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/v1/host/leave", nil, nil)
 }
 
-// Image writes the file of an image to w and checks its size and digest. It continues where a connection broke. After an error, what w has
-// received must not be used.
+// Image writes the file of an image to w and checks its size and digest. It continues where a connection broke or stalled, and gives up
+// after five minutes without a byte. After an error, what w has received must not be used.
 func (c *Client) Image(ctx context.Context, i Image, w io.Writer) error {
+	const patience = 5 * time.Minute
 	sum := sha256.New()
+	to, pause := &errorWriter{to: io.MultiWriter(w, sum)}, loop.Backoff{First: 50 * time.Millisecond, Longest: 10 * time.Second}
 	var done int64
-	for broken := 0; done < i.Size; {
-		n, err := c.part(ctx, i, done, io.MultiWriter(w, sum))
+	for progress := time.Now(); done < i.Size; {
+		n, err := c.part(ctx, i, done, to)
 		done += n
-		if n > 0 {
-			broken = 0
+		if err == nil {
+			break
 		}
-		if broken++; err != nil && (broken > 3 || ctx.Err() != nil || isAnswer(err)) {
+		if n > 0 {
+			progress = time.Now()
+			pause.Reset()
+		}
+		final := to.err != nil || isAnswer(err) || time.Since(progress) > patience
+		if final || !loop.Sleep(ctx, pause.Next()) {
 			return fmt.Errorf("fetch the image: %w", err)
 		}
 	}
@@ -177,6 +185,17 @@ func (c *Client) part(ctx context.Context, i Image, from int64, w io.Writer) (in
 		silent.Reset(time.Minute)
 		return res.Body.Read(b)
 	}), i.Size-from+1))
+}
+
+// errorWriter remembers the error of its last write.
+type errorWriter struct {
+	to  io.Writer
+	err error
+}
+
+func (w *errorWriter) Write(b []byte) (n int, _ error) {
+	n, w.err = w.to.Write(b)
+	return n, w.err
 }
 
 type readFunc func([]byte) (int, error)
@@ -246,6 +265,14 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, hea
 			} else if isAnswer(err) {
 				return nil, err
 			}
+		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			// A connection to a node without power stays open for many minutes, and would use up the time of each further call too.
+			c.lock.Lock()
+			if i := slices.Index(c.access.Nodes, node); i >= 0 {
+				c.access.Nodes = append(slices.Delete(c.access.Nodes, i, i+1), node)
+			}
+			c.lock.Unlock()
 		}
 		if ctx.Err() != nil {
 			return nil, err

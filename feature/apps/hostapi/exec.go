@@ -11,6 +11,8 @@ type Exec struct {
 	ID      string   `json:"id"`
 	Place   string   `json:"place"`
 	Command []string `json:"command"`
+	User    string   `json:"user,omitempty"` // as an image names it; empty for the app's user
+	Input   Image    `json:"input,omitzero"` // the standard input, which the host gets like an image
 }
 
 // SendExec sends the output and the result of a command to the node that has answered last. It does not try again.

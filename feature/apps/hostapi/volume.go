@@ -17,6 +17,8 @@ type Volume struct {
 	Save string `json:"save,omitempty"`
 	// Copy is like Save, but the job fails if the host has no room for the local copy. Save would keep the app stopped instead.
 	Copy string `json:"copy,omitempty"`
+	// Freeze is true if Save and Copy freeze the file system for the local copy, instead of stopping the app.
+	Freeze bool `json:"freeze,omitempty"`
 	// Load is the id of a job: the host stops the app, and replaces the volume by the files in Archive, which it gets like an image.
 	Load    string `json:"load,omitempty"`
 	Archive Image  `json:"archive,omitzero"`

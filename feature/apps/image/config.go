@@ -51,10 +51,16 @@ func (c *Config) Port() uint16 {
 			}
 		}
 	}
-	if len(c.Ports) > 0 && !slices.Contains(c.Ports, port) {
-		return c.Ports[0]
+	if len(c.Ports) == 0 || slices.Contains(c.Ports, port) {
+		return port
 	}
-	return port
+	return c.Ports[max(0, slices.IndexFunc(c.Ports, maySpeakHTTP))]
+}
+
+// maySpeakHTTP is false for the usual ports of SSH, DNS, mail, TLS, LDAP, message brokers and databases.
+func maySpeakHTTP(port uint16) bool {
+	others := []uint16{110, 143, 389, 443, 465, 587, 636, 993, 995, 1025, 1110, 1883, 2022, 2222, 3306, 5432, 5672, 6379, 8443}
+	return port >= 80 && !slices.Contains(others, port)
 }
 
 func configOf(img v1.Image, arch string) (Config, error) {

@@ -30,6 +30,8 @@ type Options struct {
 	Arch    string // the processor type that the image must be for; "" for any
 	Largest int64  // bytes of all layers, uncompressed
 	Scratch string // folder for temporary files; they can need as much space as the image
+	// Base is the file of an image in the fleet's form, or "". Layers that it has may be empty files in the archive.
+	Base string
 	// Guard, if it is not nil, wraps each temporary file, so that the caller can end the work when the disk gets full.
 	Guard FileGuard
 }
@@ -62,12 +64,17 @@ func Store(ctx context.Context, archive string, out io.Writer, o Options) (hosta
 	if err != nil {
 		return hostapi.Image{}, Config{}, err
 	}
+	o.Scratch = scratch
+	layers, err := layersOf(ctx, img, c.Layers, o)
+	if err != nil {
+		return hostapi.Image{}, Config{}, err
+	}
 	w := &summed{to: out, sum: sha256.New()}
 	z, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
 		return hostapi.Image{}, Config{}, err
 	}
-	if err := errors.Join(write(ctx, tar.NewWriter(z), img, &c, o.Largest), z.Close()); err != nil {
+	if err := errors.Join(write(ctx, tar.NewWriter(z), layers, &c, o.Largest), z.Close()); err != nil {
 		return hostapi.Image{}, Config{}, err
 	}
 	return hostapi.Image{Digest: "sha256:" + hex.EncodeToString(w.sum.Sum(nil)), Size: w.size, Unpacked: c.Unpacked}, c, nil
@@ -87,14 +94,7 @@ func (s *summed) Write(b []byte) (int, error) {
 }
 
 // write writes the config and the layers. It sets c.Unpacked.
-func write(ctx context.Context, t *tar.Writer, img v1.Image, c *Config, largest int64) error {
-	layers, err := img.Layers()
-	if err != nil {
-		return fmt.Errorf("the archive is damaged: %w", err)
-	}
-	if len(layers) != len(c.Layers) {
-		return fmt.Errorf("the archive is damaged: it has %d layers, and its config names %d", len(layers), len(c.Layers))
-	}
+func write(ctx context.Context, t *tar.Writer, layers []v1.Layer, c *Config, largest int64) error {
 	// Each layer is read twice. The first time gives the sizes, which come before the content, and checks the digest, because the library does
 	// not check it for docker archives.
 	sizes := make([]int64, len(layers))

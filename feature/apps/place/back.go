@@ -28,7 +28,6 @@ const (
 	device = "wg0" // the only one of a container, besides lo
 
 	defaultGrace = 30 * time.Second // for an app that is asked to end
-	sickGrace    = 2 * time.Second  // for an app that has failed its health check
 	firstPause   = time.Second      // before an app that has ended is started again; doubled each time
 	longestPause = time.Minute
 	// crashTime is how long a crash counts.
@@ -339,8 +338,11 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 			return exitError{c.Err(), c.ExitCode()}
 		case err := <-incurable:
 			if err != nil {
+				b.lock.Lock()
+				b.place.Crash = hostapi.CleanLine(err.Error()) // tells the leader that the app has failed, and not the host
+				b.lock.Unlock()
 				b.report(hostapi.Failed, err.Error())
-				c.Stop(sickGrace)
+				b.stop(ctx, c)
 				return err
 			}
 		case <-b.wake:

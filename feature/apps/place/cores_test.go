@@ -14,7 +14,7 @@ func TestAUnitTakesAllCoresOnlyUnderLoad(t *testing.T) {
 	runtime.SetDefaultGOMAXPROCS()
 	all := runtime.GOMAXPROCS(0)
 	if all == 1 {
-		t.Skip("this machine has one core")
+		t.Skip("needs two cores")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var used atomic.Int64

@@ -183,7 +183,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 		if s := w.Suspended; w.Worker || s != nil && s.Title == "" {
 			continue
 		} else if s != nil {
-			handler = page.Hold{Title: s.Title, Text: s.Text, Link: s.Link}
+			handler = page.Hold{Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}
 		}
 		own[len(sites)] = true
 		sites = append(sites, front.Site{Listen: w.Listen, Names: w.Names, Handler: handler})

@@ -27,6 +27,9 @@ type ImageRequirements struct {
 	MaxImageBytes int64  `json:"max_image_bytes"`
 	Port          bool   `json:"port" doc:"The image must say at which port the app listens, because the settings do not"`
 	RecordsSource bool   `json:"records_source" doc:"PUT /v1/apps/{name} takes image_source; false until the upgrade is final"`
+
+	Base       string   `json:"base,omitempty" doc:"The app's present image, for POST /v1/app-images"`
+	BaseLayers []string `json:"base_layers,omitempty" doc:"Digests of its uncompressed layers, which need not be sent again"`
 }
 
 // AppRequest is the body of PUT /v1/apps/{name}. A field that is left out keeps its value; in a new app it gets its default.
@@ -64,7 +67,8 @@ type AppRequest struct {
 
 	Volume        *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one replica. It can grow; an empty path keeps its folders"`
 	VolumeFolders []string          `json:"volume_folders,omitempty" maxItems:"15" doc:"More folders in the volume. With its path, they must include all that it has"`
-	DailyCopy     *bool             `json:"daily_copy,omitempty" doc:"Copy the volume to the nodes every day. The app restarts for each copy"`
+	DailyCopy     *bool             `json:"daily_copy,omitempty" doc:"Copy the volume to the nodes every day"`
+	StopForCopy   *bool             `json:"stop_for_copy,omitempty" doc:"Stop the app for a copy, instead of freezing its volume. By default, a new app with the daily copy is not stopped"`
 }
 
 // LinkRequest adds a port of a VM or a worker to the links of an app.
@@ -104,6 +108,7 @@ type TaskRequest struct {
 type ExecRequest struct {
 	Command []string `json:"command" nullable:"false" minItems:"1" maxItems:"256" doc:"The program and its arguments"`
 	Replica string   `json:"replica,omitempty" maxLength:"64" doc:"Id of one of the app's places; by default any replica that runs"`
+	User    string   `json:"user,omitempty" maxLength:"128" doc:"USER or USER:GROUP, as names or ids; by default the user of the replica"`
 }
 
 // ErrNoApp is also the answer about the app of another account.

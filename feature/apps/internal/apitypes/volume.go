@@ -8,12 +8,13 @@ import (
 
 // AppVolume is the volume in the status of an app.
 type AppVolume struct {
-	Path     string              `json:"path"`
-	Size     int64               `json:"size" doc:"Bytes"`
-	Job      string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now"`
-	Last     *state.VolumeResult `json:"last,omitempty" doc:"The last job that has ended"`
-	Reused   bool                `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
-	Replaced string              `json:"replaced,omitempty" doc:"Id of the kept volume that an archive has replaced. It may have data that this one lacks"`
+	Path      string              `json:"path"`
+	Size      int64               `json:"size" doc:"Bytes"`
+	Job       string              `json:"job,omitempty" doc:"Id of the job that saves, loads or moves it now"`
+	Restoring bool                `json:"restoring,omitempty" doc:"The job is a restore or a load, and can be cancelled"`
+	Last      *state.VolumeResult `json:"last,omitempty" doc:"The last job that has ended"`
+	Reused    bool                `json:"reused,omitempty" doc:"The app has begun with the data of a stopped app of the same name"`
+	Replaced  string              `json:"replaced,omitempty" doc:"Id of the kept volume that an archive has replaced. It may have data that this one lacks"`
 
 	Used       *int64 `json:"used,omitempty" doc:"Bytes, as its host reports; missing if that is unknown"`
 	Percent    int    `json:"percent,omitempty" doc:"How full it is: its space or its inodes, whichever is higher"`
@@ -21,6 +22,7 @@ type AppVolume struct {
 	ActualSize int64  `json:"actual_size,omitempty" doc:"Bytes, while it has not grown to its size"`
 
 	DailyCopy    bool                `json:"daily_copy,omitempty"`
+	LiveCopy     bool                `json:"live_copy,omitempty" doc:"The volume is frozen for a copy. Otherwise the app is stopped, by its setting or because its host is too old"`
 	Copied       time.Time           `json:"copied,omitzero" doc:"Time of the newest copy on the nodes; missing if it has no copy"`
 	PreviousCopy time.Time           `json:"previous_copy,omitzero" doc:"Time of the copy before that one"`
 	CopyOverdue  bool                `json:"copy_overdue,omitempty"`

@@ -75,7 +75,7 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 func execsOf(c *state.Catalog, p *state.Place) (running []hostapi.Exec) {
 	for _, e := range c.Execs[p.ID] {
 		if e.Runs() {
-			running = append(running, hostapi.Exec{ID: e.ID, Place: p.ID, Command: e.Command})
+			running = append(running, hostapi.Exec{ID: e.ID, Place: p.ID, Command: e.Command, User: e.User, Input: e.Input})
 		}
 	}
 	return running
@@ -113,7 +113,7 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
 	if b := c.Stopped[a.Account]; b != nil {
 		f.Suspended = &hostapi.Suspension{}
 		if b.Kind == fsm.Redirect {
-			f.Suspended = &c.Page
+			*f.Suspended = c.Pages[a.Account]
 		}
 		return f
 	}

@@ -15,6 +15,7 @@ func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Bac
 	}
 	v := c.VolumeOf(a)
 	b.Version, b.Volume = p.Version, &hostapi.Volume{Path: a.Volume.Path, Size: p.Volume, Create: !v.Made}
+	b.Volume.Freeze = a.FreezesForCopy()
 	b.Volume.Hold = p.ID != v.Place || v.Old != "" || v.Job != nil && v.Job.Move
 	switch {
 	case p.ID != v.Place:

@@ -2,10 +2,13 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"time"
 	"unicode"
@@ -26,6 +29,8 @@ type execCmd struct {
 	Name    string   `arg:"" help:"App."`
 	Command []string `arg:"" optional:"" help:"After --: the program and its arguments."`
 	Replica string   `placeholder:"ID" help:"One of the replicas that app show lists; by default any that runs."`
+	User    string   `short:"u" placeholder:"USER[:GROUP]" help:"Name or id of the user to run it as; by default that of the replica."`
+	Stdin   bool     `short:"i" help:"Pass standard input to the command, up to 4GiB. The command starts once all of it is uploaded."`
 }
 
 func (c *execCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
@@ -33,8 +38,8 @@ func (c *execCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 	if len(command) == 0 || len(command) != len(c.Command) {
 		return fmt.Errorf("give a command after --, as in: palisade app exec %s -- ls /data", c.Name)
 	}
-	var e state.AppExec
-	if err := t.Send(ctx, http.MethodPost, path, apitypes.ExecRequest{Command: command, Replica: c.Replica}, &e); err != nil {
+	e, err := c.start(ctx, t, command, os.Stdin)
+	if err != nil {
 		return err
 	}
 	path += "/" + e.ID
@@ -62,6 +67,34 @@ func (c *execCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 		return taskError{fmt.Errorf("the command ended with exit code %d", *e.Exit), *e.Exit}
 	}
 	return nil
+}
+
+func (c *execCmd) start(ctx context.Context, t feature.Terminal, command []string, stdin *os.File) (e state.AppExec, err error) {
+	var size int64 // 0 for a pipe
+	if info, err := stdin.Stat(); err == nil && info.Mode().IsRegular() {
+		size = info.Size()
+	}
+	switch {
+	case !c.Stdin:
+		if size > 0 {
+			t.Note("Warning: the command does not get the file on standard input. To pass it on, add -i.\n")
+		}
+		request := apitypes.ExecRequest{Command: command, Replica: c.Replica, User: c.User}
+		err = t.Send(ctx, http.MethodPost, appPath(c.Name)+"/execs", request, &e)
+		return e, err
+	case term.IsTerminal(int(stdin.Fd())):
+		return e, fmt.Errorf("-i takes a file or a pipe, not a terminal: palisade app exec %s -i -- psql < dump.sql", c.Name)
+	case size > state.MaxExecInput:
+		return e, fmt.Errorf("the input exceeds %d GiB; compress it, and run sh -c 'gunzip | COMMAND'", state.MaxExecInput>>30)
+	}
+	words, _ := json.Marshal(command) // strings can always be encoded
+	query := url.Values{"command": {string(words)}, "replica": {c.Replica}, "user": {c.User}}
+	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
+	body := piped(func(w io.Writer) error { _, err := io.Copy(w, stdin); return err })
+	defer body.Close()
+	defer context.AfterFunc(ctx, func() { _ = body.Close() })() // a read of standard input itself can't be interrupted
+	err = t.Upload(ctx, appPath(c.Name)+"/execs-with-input?"+query.Encode(), body, &e)
+	return e, err
 }
 
 // awaitExec updates e until it has ended. If the user interrupts the wait, the command is killed.

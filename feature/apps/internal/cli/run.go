@@ -35,6 +35,7 @@ type runCmd struct {
 	Port        uint16        `help:"Where the app listens in its container; by default the port that the image exposes."`
 	Listen      uint16        `help:"Port for visitors; chosen by the fleet by default."`
 	Env         []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
+	EnvFile     []string      `sep:"none" placeholder:"FILE" help:"File with environment variables, as for Docker Compose. --env overrides them."`
 	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
 	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM or a worker that the app may reach, as with app connect."`
 	Worker      bool          `help:"The new app has no port and no visitors."`
@@ -51,7 +52,8 @@ type runCmd struct {
 	Disk        host.Size     `placeholder:"SIZE" help:"What each replica can write; 1GiB by default."`
 	Volume      []string      `sep:"none" placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica. Repeat it for more folders in the same volume."`
 	VolumeSize  host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default. It can grow later."`
-	DailyCopy   *bool         `negatable:"" help:"Copy the volume to the nodes every day. The app restarts for each copy."`
+	DailyCopy   *bool         `negatable:"" help:"Copy the volume to the nodes every day."`
+	StopForCopy *bool         `negatable:"" help:"Restart the app for each copy, so that it saves what it has only in memory. By default, a new app with the daily copy keeps running."`
 	Wait        time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 
 	KeepEntrypoint bool `help:"The words after -- replace only the image's CMD, as with docker run."`
@@ -98,7 +100,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		body.Account = &c.Account
 	}
 	var err error
-	if body.SetVariables, err = variables(c.Env); err != nil {
+	if body.SetVariables, err = c.environment(); err != nil {
 		return err
 	}
 	if body.Command, err = c.command(typed); err != nil {
@@ -196,10 +198,9 @@ func isArchive(name string) bool {
 		return false
 	}
 	defer f.Close()
-	const gzip, zstd = "\x1f\x8b", "\x28\xb5\x2f\xfd"
 	start := make([]byte, tarMagicAt+len(tarMagic))
 	_, _ = io.ReadFull(f, start) // a shorter file leaves zeros
-	return bytes.HasPrefix(start, []byte(gzip)) || bytes.HasPrefix(start, []byte(zstd)) || string(start[tarMagicAt:]) == tarMagic
+	return bytes.HasPrefix(start, []byte(gzipMagic)) || bytes.HasPrefix(start, []byte(zstdMagic)) || string(start[tarMagicAt:]) == tarMagic
 }
 
 // nameOf makes the name of an app from that of a file: "Shop_1.tar.gz" is "shop-1".

@@ -28,37 +28,54 @@ const progressEvery = 3 * time.Second
 
 // upload has the fleet check the request for an app, then sends the image, and adds it to the request.
 func (c *runCmd) upload(ctx context.Context, t feature.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
-	var stored apitypes.StoredImage
 	needs, err := checkRequest(ctx, t, app.name, body)
 	if err != nil {
-		return stored, err
+		return apitypes.StoredImage{}, err
 	}
-	ctx, cancel := context.WithCancel(ctx) // ends the pull if the upload fails
-	defer cancel()
-	var archive *archiveStream
-	if app.image.file != "" {
-		archive, err = openArchive(app.image.file)
-	} else {
-		archive, err = pullArchive(ctx, t, app.image.reference, needs)
+	stored, source, err := c.sendImage(ctx, t, app.image, needs)
+	if problem, refused := errors.AsType[*wire.Problem](err); refused && problem.Code == wire.CodeNotFound && needs.Base != "" {
+		t.Note("The node can't read the app's present image, so all layers are sent.\n")
+		needs.Base, needs.BaseLayers = "", nil
+		stored, source, err = c.sendImage(ctx, t, app.image, needs)
 	}
 	if err != nil {
-		return stored, err
-	}
-	defer archive.content.Close()
-	if archive.size > needs.MaxImageBytes {
-		return stored, fmt.Errorf("the image has %s, and the fleet takes at most %s", text.Size(archive.size, text.Binary),
-			text.Size(needs.MaxImageBytes, text.Binary))
-	}
-	if stored, err = archive.send(ctx, t, c.Tag); err != nil {
 		return stored, err
 	}
 	body.Image = stored.Digest
 	if needs.RecordsSource {
-		body.ImageSource = archive.source
-	} else if archive.source != "" {
+		body.ImageSource = source
+	} else if source != "" {
 		t.Note("The fleet records where an image came from only once its upgrade is final.\n")
 	}
 	return stored, nil
+}
+
+// sendImage uploads an image without the layers of needs.Base. It also returns the value for AppRequest.ImageSource.
+func (c *runCmd) sendImage(
+	ctx context.Context, t feature.Terminal, image *imageSource, needs apitypes.ImageRequirements,
+) (stored apitypes.StoredImage, source string, err error) {
+	ctx, cancel := context.WithCancel(ctx) // ends the pull if the upload fails
+	defer cancel()
+	var archive *archiveStream
+	if image.file != "" {
+		archive, err = openArchive(ctx, image.file, needs.BaseLayers)
+	} else {
+		archive, err = pullArchive(ctx, t, image.reference, needs)
+	}
+	if err != nil {
+		return stored, "", err
+	}
+	defer archive.content.Close()
+	if archive.size > needs.MaxImageBytes {
+		return stored, "", fmt.Errorf("the image has %s, and the fleet takes at most %s", text.Size(archive.size, text.Binary),
+			text.Size(needs.MaxImageBytes, text.Binary))
+	}
+	query := url.Values{"name": {c.Tag}}
+	if archive.partial {
+		query.Set("base", needs.Base)
+	}
+	stored, err = archive.send(ctx, t, query)
+	return stored, archive.source, err
 }
 
 func checkRequest(ctx context.Context, t feature.Terminal, app string, body *apitypes.AppRequest) (apitypes.ImageRequirements, error) {
@@ -76,12 +93,16 @@ type archiveStream struct {
 	content io.ReadCloser
 	size    int64  // 0 if it is unknown
 	source  string // see AppRequest.ImageSource; "" for a file
+	partial bool   // it lacks layers that the app's present image has
 
 	read atomic.Int64          // bytes
 	end  atomic.Pointer[error] // io.EOF, or why content could not be read
 }
 
-func openArchive(name string) (*archiveStream, error) {
+func openArchive(ctx context.Context, name string, knownLayers []string) (*archiveStream, error) {
+	if known := findLayers(ctx, name, knownLayers); len(known) > 0 {
+		return &archiveStream{content: piped(func(w io.Writer) error { return writeWithout(w, name, known) }), partial: true}, nil
+	}
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -94,7 +115,7 @@ func openArchive(name string) (*archiveStream, error) {
 }
 
 func pullArchive(ctx context.Context, t feature.Terminal, r registry.Reference, needs apitypes.ImageRequirements) (*archiveStream, error) {
-	image, err := r.Resolve(ctx, needs.Arch)
+	image, err := r.Resolve(ctx, needs.Arch, needs.BaseLayers)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +123,7 @@ func pullArchive(ctx context.Context, t feature.Terminal, r registry.Reference, 
 		return nil, errors.New("the image does not say at which port the app listens; give --port, or --worker if it has no visitors")
 	}
 	t.Note("Pulling %s for linux/%s (%s).\n", image.Source, needs.Arch, text.Size(image.Size, text.Binary))
-	return &archiveStream{content: piped(image.WriteArchive), size: image.Size, source: image.Source}, nil
+	return &archiveStream{content: piped(image.WriteArchive), size: image.Size, source: image.Source, partial: image.Partial}, nil
 }
 
 func (a *archiveStream) Read(p []byte) (int, error) {
@@ -115,11 +136,11 @@ func (a *archiveStream) Read(p []byte) (int, error) {
 }
 
 // send uploads the archive, and shows the progress.
-func (a *archiveStream) send(ctx context.Context, t feature.Terminal, tag string) (stored apitypes.StoredImage, _ error) {
+func (a *archiveStream) send(ctx context.Context, t feature.Terminal, query url.Values) (stored apitypes.StoredImage, _ error) {
 	body := piped(a.writeCompressed)
 	defer body.Close()
 	done := make(chan error)
-	go func() { done <- t.Upload(ctx, "/v1/app-images?name="+url.QueryEscape(tag), body, &stored) }()
+	go func() { done <- t.Upload(ctx, "/v1/app-images?"+query.Encode(), body, &stored) }()
 	for shown := ""; ; {
 		select {
 		case err := <-done:

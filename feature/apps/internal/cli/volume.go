@@ -18,10 +18,11 @@ import (
 )
 
 type volumeCmd struct {
-	Copy    volumeCopyCmd    `cmd:"" several:"" help:"Make the daily copy now. The app is stopped while its host makes a local copy."`
+	Copy    volumeCopyCmd    `cmd:"" several:"" help:"Make the daily copy now. See app show for whether the app restarts."`
 	Restore volumeRestoreCmd `cmd:"" help:"Go back to the daily copy, also if the host is lost. The present data is kept for 7 days."`
-	Save    volumeSaveCmd    `cmd:"" help:"Copy the volume into a file. The app is stopped while its host makes a local copy."`
+	Save    volumeSaveCmd    `cmd:"" help:"Copy the volume into a file. See app show for whether the app restarts."`
 	Load    volumeLoadCmd    `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
+	Cancel  volumeCancelCmd  `cmd:"" several:"" help:"Cancel a restore or a load."`
 	Ls      volumeLsCmd      `cmd:"" aliases:"list" list:"since" help:"List the volumes of stopped apps and those that were replaced."`
 	Rm      volumeRmCmd      `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume permanently."`
 }
@@ -82,9 +83,9 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 	defer f.Close()
 	var v apitypes.AppVolume
 	if err := t.Upload(ctx, appPath(c.Name)+"/volume/load", f, &v); err != nil {
-		return err
+		return startError(t, c.Name, err)
 	}
-	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
+	if err := awaitRestore(ctx, t, c.Name, v.Job); err != nil {
 		return fmt.Errorf("load the volume: %w", err)
 	}
 	return nil
@@ -114,9 +115,9 @@ type volumeRestoreCmd struct {
 func (c *volumeRestoreCmd) Run(ctx context.Context, t feature.Terminal) error {
 	var v apitypes.AppVolume
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/restore", apitypes.VolumeRestore{Previous: c.Previous}, &v); err != nil {
-		return err
+		return startError(t, c.Name, err)
 	}
-	if err := awaitJob(ctx, t, c.Name, v.Job); err != nil {
+	if err := awaitRestore(ctx, t, c.Name, v.Job); err != nil {
 		return fmt.Errorf("restore the volume: %w", err)
 	}
 	copied := v.Copied
@@ -131,9 +132,12 @@ func (c *volumeRestoreCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return await(ctx, t, &status, c.Wait)
 }
 
+// jobFailedError is the fault of a job that has ended.
+type jobFailedError struct{ error }
+
 func jobError(result *state.VolumeResult) error {
 	if result.Fault != "" {
-		return errors.New(result.Fault)
+		return jobFailedError{errors.New(result.Fault)}
 	}
 	return nil
 }

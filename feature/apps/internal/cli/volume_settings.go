@@ -30,7 +30,7 @@ func (c *runCmd) setVolume(body *apitypes.AppRequest) error {
 	} else if c.VolumeSize != 0 {
 		body.Volume = &state.VolumeSpec{Size: int64(c.VolumeSize)}
 	}
-	body.DailyCopy = c.DailyCopy
+	body.DailyCopy, body.StopForCopy = c.DailyCopy, c.StopForCopy
 	return nil
 }
 
@@ -95,6 +95,11 @@ func copyText(a *apitypes.AppStatus) string {
 		out += "; the daily copy is overdue"
 	default:
 		out += "; the daily copy is on"
+	}
+	if v.LiveCopy {
+		out += "; the app keeps running during a copy"
+	} else {
+		out += "; a copy now restarts the app"
 	}
 	if v.CopyJob != "" {
 		out += "; one is being made"

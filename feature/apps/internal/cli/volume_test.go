@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,5 +36,29 @@ func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
 	warnOfVolumes(&n, []string{"/data/files", "/database"}, []string{"/logs", "/data"})
 	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
 		t.Errorf("the warning is %q", n.String())
+	}
+}
+
+// canceller records a request, and answers it with its error.
+type canceller struct {
+	notes
+	request string
+	err     error
+}
+
+func (c *canceller) Send(ctx context.Context, method, path string, _, _ any) error {
+	c.request = method + " " + path
+	return cmp.Or(ctx.Err(), c.err)
+}
+
+func TestAnInterruptedRestoreIsCancelledOrSaysHow(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	for _, c := range []*canceller{{}, {err: io.ErrUnexpectedEOF}} {
+		err := awaitRestore(ctx, c, "db", "j1")
+		saysHow := strings.Contains(c.String(), "app volume cancel db")
+		if err == nil || c.request != "DELETE /v1/apps/db/volume/jobs/j1" || saysHow != (c.err != nil) {
+			t.Errorf("the command sends %q, notes %q, and ends with %v", c.request, c.String(), err)
+		}
 	}
 }

@@ -90,6 +90,9 @@ func servesOnly(a *apitypes.AppStatus, version int) bool {
 func reasons(a *apitypes.AppStatus) []string {
 	all := []string{a.Reason}
 	for _, p := range a.Places {
+		if p.State == string(hostapi.Fetching) {
+			p.Reason = "its host is downloading the image"
+		}
 		if p.Version == a.Version && p.Reason != "" && p.State != string(hostapi.Failed) {
 			all = append(all, fmt.Sprintf("version %d: %s", p.Version, p.Reason))
 		}

@@ -19,6 +19,7 @@ const maxConversions = 3
 // conversion asks for an archive to be written in the fleet's form.
 type conversion struct {
 	In, Out, Scratch string // names in the store's folder
+	Base             string // digest; see Upload
 	Name, Arch       string
 	Largest          int64
 }
@@ -27,6 +28,7 @@ type converted struct {
 	Image    hostapi.Image
 	Config   image.Config
 	DiskFull bool
+	BadBase  bool
 }
 
 // conversionJob runs in a child process, because the library reads manifests and configs of any size into memory.
@@ -66,9 +68,15 @@ func (i *Store) convertHere(ctx context.Context, c conversion) (converted, error
 	}
 	defer out.Close()
 	o := image.Options{Name: c.Name, Arch: c.Arch, Largest: c.Largest, Scratch: filepath.Join(i.dir, c.Scratch), Guard: i}
+	if c.Base != "" {
+		o.Base = i.file(c.Base)
+	}
 	stored, config, err := image.Store(ctx, filepath.Join(i.dir, c.In), i.Guarded(out), o)
 	if errors.Is(err, ErrFull) {
 		return converted{DiskFull: true}, nil
+	}
+	if errors.Is(err, image.ErrBase) {
+		return converted{BadBase: true}, nil
 	}
 	return converted{Image: stored, Config: config}, err
 }

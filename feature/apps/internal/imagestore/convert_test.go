@@ -26,7 +26,7 @@ func TestALargeManifestTakesNoMemoryInTheAgent(t *testing.T) {
 	dir := t.TempDir()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_, _, err := New(dir, feature.Node{}, 1<<30).Add(t.Context(), &archive, -1, "", "")
+	_, _, err := New(dir, feature.Node{}, 1<<30).Add(t.Context(), &archive, Upload{})
 	runtime.ReadMemStats(&after)
 	if allocated := (after.TotalAlloc - before.TotalAlloc) >> 20; !errors.Is(err, ErrArchive) || allocated > 10 {
 		t.Errorf("%d MiB were allocated: %v", allocated, err)

@@ -90,9 +90,21 @@ func (i *Store) create(size int64) (f *os.File, remove func(), err error) {
 	}, nil
 }
 
-// Add reads an image from an archive, such as "docker save" makes, and stores it. size is that of the archive, or -1 if it is unknown.
-func (i *Store) Add(ctx context.Context, archive io.Reader, size int64, name, arch string) (hostapi.Image, image.Config, error) {
-	in, remove, err := i.create(3 * max(size, 0)) // for the archive, its uncompressed copy, and the image in the fleet's form
+// Upload describes the archive of an image.
+type Upload struct {
+	Size       int64  // bytes; -1 if it is unknown
+	Name, Arch string // see image.Options
+	Base       string // digest of a stored image whose layers the archive may lack, or ""
+}
+
+// Add reads an image from an archive, such as "docker save" makes, and stores it. It returns ErrNoImage if the base can't be read.
+func (i *Store) Add(ctx context.Context, archive io.Reader, u Upload) (hostapi.Image, image.Config, error) {
+	if u.Base != "" {
+		if _, _, err := i.Describe(ctx, u.Base); err != nil {
+			return hostapi.Image{}, image.Config{}, errors.Join(ErrNoImage, err)
+		}
+	}
+	in, remove, err := i.create(3 * max(u.Size, 0)) // for the archive, its uncompressed copy, and the image in the fleet's form
 	if err != nil {
 		return hostapi.Image{}, image.Config{}, err
 	}
@@ -106,11 +118,13 @@ func (i *Store) Add(ctx context.Context, archive io.Reader, size int64, name, ar
 	}
 	defer removeOut()
 	c, err := i.convert(ctx, conversion{
-		In: filepath.Base(in.Name()), Out: filepath.Base(out.Name()), Name: name, Arch: arch, Largest: i.largest,
+		In: filepath.Base(in.Name()), Out: filepath.Base(out.Name()), Name: u.Name, Arch: u.Arch, Base: u.Base, Largest: i.largest,
 	})
 	switch {
 	case c.DiskFull:
 		err = ErrFull
+	case c.BadBase:
+		err = ErrNoImage
 	case err == nil:
 		err = i.keep(out, c.Image.Digest)
 	case !errors.Is(err, sandbox.ErrUnavailable):

@@ -26,7 +26,7 @@ func TestANodeFetchesAnImageFromAnother(t *testing.T) {
 	other := New(t.TempDir(), featuretest.Node(fleet, feature.Node{ID: "n2"}), 1<<30)
 	topic, answer := AskPart.By(first.Answer)
 	fleet.Set(func() { fleet.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
-	stored, _, err := first.Add(t.Context(), imagetest.Archive(t, strings.Repeat("a large page ", 1<<20)), -1, "", "amd64")
+	stored, _, err := first.Add(t.Context(), imagetest.Archive(t, strings.Repeat("a large page ", 1<<20)), Upload{Arch: "amd64"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestAnUploadLeavesTheDiskToTheLog(t *testing.T) {
 			most = max(most, used)
 			return spare + room - used, err
 		}
-		if _, _, err := i.Add(t.Context(), bytes.NewReader(body), -1, "", ""); !errors.Is(err, ErrFull) || most > room {
+		if _, _, err := i.Add(t.Context(), bytes.NewReader(body), Upload{}); !errors.Is(err, ErrFull) || most > room {
 			t.Errorf("%s: %v, after writing %d MiB", name, err, most>>20)
 		}
 	}

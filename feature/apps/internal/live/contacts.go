@@ -30,6 +30,8 @@ type Contact struct {
 	Reported time.Time `json:"reported,omitzero"`
 	// Since has, for each running place, the time since when it has been healthy without a break.
 	Since map[string]time.Time `json:"since,omitempty"`
+	// Started has, for each place, the time since when it has reported its present version and not fetched an image.
+	Started map[string]time.Time `json:"started,omitempty"`
 }
 
 // SupportsTasks reports whether the host's build can run tasks.
@@ -38,6 +40,9 @@ func (c Contact) SupportsTasks() bool { return c.Level >= 1 }
 // LacksVolumeCare reports whether the host is known to have a build without several folders, growing volumes, their copies, and execs.
 func (c Contact) LacksVolumeCare() bool { return !c.Reported.IsZero() && c.Level < 2 }
 
+// LacksLiveData reports whether the host is known to have a build that can't freeze a volume, or give an exec its input and user.
+func (c Contact) LacksLiveData() bool { return !c.Reported.IsZero() && c.Level < 3 }
+
 // Next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {
 	if places == nil {
@@ -45,7 +50,14 @@ func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.
 		return c
 	}
 	next := Contact{Heard: now, From: from, Places: places, Level: c.Level, Reported: now, Since: map[string]time.Time{}}
+	next.Started = map[string]time.Time{}
 	for id, p := range places {
+		if p.State != hostapi.Fetching {
+			next.Started[id] = now
+			if started, known := c.Started[id]; known && p.Version == c.Places[id].Version {
+				next.Started[id] = started
+			}
+		}
 		if p.State != hostapi.Running || p.Sick {
 			continue
 		}
@@ -169,6 +181,7 @@ func newer(all, more map[string]Contact) {
 		}
 		if c.Reported.After(last.Reported) {
 			last.Reported, last.Places, last.Since, last.Level = c.Reported, c.Places, c.Since, c.Level
+			last.Started = c.Started
 		}
 		all[host] = last
 	}

@@ -32,7 +32,7 @@ func queryFor(c *state.Catalog) Query {
 
 // only returns the contact without the reports about other places.
 func (c Contact) only(places []string) Contact {
-	c.Places, c.Since = pick(c.Places, places), pick(c.Since, places)
+	c.Places, c.Since, c.Started = pick(c.Places, places), pick(c.Since, places), pick(c.Started, places)
 	return c
 }
 

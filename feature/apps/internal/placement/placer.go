@@ -37,23 +37,25 @@ type Query struct {
 
 // Placer puts apps on hosts while this node leads.
 type Placer struct {
-	// MaxCopyBytes bounds the copies of all volumes together. It must be set before Run.
-	MaxCopyBytes int64
-
 	node     feature.Node
-	network  netip.Prefix
+	limits   Limits
 	changes  <-chan struct{}
 	contacts *live.Tracker
 
 	lock    sync.Mutex
 	reasons map[string]string
 
+	downSince map[string]time.Time // by app; used only by Plan
+
 	last atomic.Pointer[summary] // nil while this node does not lead
 }
 
-// NewPlacer returns a placer that gives each app a /24 of network.
-func NewPlacer(n feature.Node, network netip.Prefix, catalogs *state.Cache, hosts *live.Tracker) *Placer {
-	return &Placer{node: n, network: network, changes: catalogs.Subscribe(), contacts: hosts}
+// Limits returns the network of which each app gets a /24, and what the copies of all volumes may take on one node.
+type Limits func() (network netip.Prefix, maxCopyBytes int64)
+
+// NewPlacer returns a placer that is not running yet.
+func NewPlacer(n feature.Node, limits Limits, catalogs *state.Cache, hosts *live.Tracker) *Placer {
+	return &Placer{node: n, limits: limits, changes: catalogs.Subscribe(), contacts: hosts}
 }
 
 // Answer answers AskReasons.
@@ -98,6 +100,7 @@ func (p *Placer) set(reasons map[string]string) {
 // Run makes plans until ctx ends: whenever apps or hosts change, and at intervals because hosts fall silent.
 func (p *Placer) Run(ctx context.Context) error {
 	began := p.node.Now()
+	p.downSince = nil
 	defer p.set(nil)
 	defer p.last.Store(nil)
 	return reconcile.Loop{
@@ -118,9 +121,10 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 		p.last.Store(nil)
 		return reconcile.Idle, nil
 	}
+	network, maxCopyBytes := p.limits()
 	next := plan{
-		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: p.network,
-		maxCopyBytes: state.CopyBudget(p.node.View(), p.MaxCopyBytes),
+		Snapshot: &live.Snapshot{Catalog: c, Contacts: heard, Now: p.node.Now(), Began: began}, network: network,
+		maxCopyBytes: state.CopyBudget(p.node.View(), maxCopyBytes),
 		seal: func(a *state.App, h *state.Host, place string) ([]byte, error) {
 			e, err := a.OpenEnvironment(p.node.Secrets)
 			if err != nil || len(e) == 0 {
@@ -131,6 +135,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 	}
 	next.run()
 	next.warnOwners(p.node.View())
+	p.downSince = next.recordOutages(p.node.View(), p.downSince)
 	p.set(next.reasons)
 	p.last.Store(next.summary())
 	var failed []error

@@ -35,6 +35,7 @@ type world struct {
 	last     *plan
 
 	earlierLevel int
+	version      int // that all reports are about, as those of a place with a volume are
 }
 
 func newWorld(t *testing.T) *world {
@@ -92,7 +93,7 @@ func (w *world) pass(d time.Duration) {
 					state = w.states[id]
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
-				report.Sick = w.sick[id]
+				report.Sick, report.Version = w.sick[id], w.version
 				if !w.busy && slices.ContainsFunc(assign.ForHost(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
 					report.State, report.Suspended = hostapi.Paused, true
 				}

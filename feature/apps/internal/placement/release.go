@@ -74,7 +74,7 @@ func (p *plan) forgetVersions(app string, forget func(i int, r *state.Release) b
 
 // fails reports whether a copy still does not work after the time that it has to start.
 func (p *plan) fails(a *state.App, place *state.Place) bool {
-	age, report := p.Now.Sub(place.Made), p.LastReport(place)
+	age, report := p.timeWithImage(place), p.LastReport(place)
 	switch {
 	case report.State == hostapi.Failed, report.Crashes > 1 && !p.Runs(place), report.Crashes > 2:
 		return age > state.FailedAfter
@@ -86,4 +86,19 @@ func (p *plan) fails(a *state.App, place *state.Place) bool {
 	default:
 		return false
 	}
+}
+
+// timeWithImage returns how long a replica has had to start. The download of its image does not count, unless its host fails or is lost.
+func (p *plan) timeWithImage(place *state.Place) time.Duration {
+	contact, age := p.Contacts[place.Host], p.Now.Sub(place.Made)
+	report := contact.Places[place.ID]
+	hostFails := report.State == hostapi.Failed && report.Reason != report.Crash // it fetches the image again for each attempt
+	oldVersionRuns := place.Volume > 0 && report.Version != 0 && report.Version != place.Version
+	switch {
+	case hostFails || p.Lost(place.Host):
+		return age
+	case oldVersionRuns: // until the image is there
+		return 0
+	}
+	return min(age, p.Now.Sub(contact.Started[place.ID]))
 }

@@ -10,11 +10,12 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
-// jobTime is how long a volume may take to be loaded.
+// jobTime is how long a volume may take to be loaded, besides a second for each MiB of its archive.
 const jobTime = 2 * time.Hour
 
 const (
-	tookTooLong = "it has taken too long"
+	noHostForData = "no host has room for the restored volume beside the present one, so nothing was changed"
+	tookTooLong   = "it has taken too long"
 	// retrySlowMoveAfter is how long an app runs after its move has timed out. The next attempt may stop it for as long again.
 	retrySlowMoveAfter = 7 * 24 * time.Hour
 	moveFailed         = "a volume on a host that it must leave, and its last move has failed: "
@@ -24,7 +25,7 @@ func (p *plan) timedOut(job *state.VolumeJob) bool {
 	if job.Move || job.Archive.Digest == "" {
 		return p.Now.Sub(job.Asked) > state.SaveTime
 	}
-	return p.Now.Sub(job.Asked) > jobTime
+	return p.Now.Sub(job.Asked) > jobTime+time.Duration(job.Archive.Size>>20)*time.Second
 }
 
 // reconcileVolume is used instead of plan.reconcile for the back of an app with a volume. That back stays on its host, whatever
@@ -40,11 +41,18 @@ func (p *plan) reconcileVolume(a *state.App) {
 	case kept != nil && v.Loads() && v.Job.Archive == kept.Saved:
 		p.loadKept(a, &v, kept)
 	case v.Job != nil && v.Job.Restore && v.Old == "":
-		if !p.placeVolume(a, &v) && !lost && p.Contacts[place.Host].Heard.After(v.Job.Asked) {
-			v.End(p.Now, "no host has room for the restored volume beside the present one")
+		// A job must not wait for a host: hours later, it would replace data that has come back. It only waits some seconds, until it is
+		// known whether the present host is alive.
+		hostKnown := lost || !p.Heard(place.Host) || p.Contacts[place.Host].Heard.After(v.Job.Asked)
+		if !p.placeVolume(a, &v) && hostKnown {
+			v.End(p.Now, noHostForData)
 		}
-	case v.Place == "", lost && v.Loads() && v.Old == "":
+	case v.Place == "":
 		p.placeVolume(a, &v)
+	case lost && v.Loads() && v.Old == "":
+		if !p.placeVolume(a, &v) {
+			v.End(p.Now, noHostForData)
+		}
 	case lost && v.Job != nil:
 		v.End(p.Now, "its host is lost")
 	case lost:
@@ -92,7 +100,7 @@ func (p *plan) knowsFolders(a *state.App, host string) bool {
 	return len(a.Folders) == 0 || !p.Contacts[host].LacksVolumeCare()
 }
 
-// chooseForVolume is choose for the next place of a volume. It prefers a host that can make the daily copy.
+// chooseForVolume is choose for the next place of a volume. It prefers a host that can freeze it, or at least make the daily copy.
 func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, string) {
 	unfit := func(h *state.Host) string {
 		if old := p.Places[v.Place]; old != nil && old.Host == h.ID && v.Job != nil && !p.Contacts[h.ID].Heard.After(v.Job.Asked) {
@@ -100,16 +108,24 @@ func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, stri
 		}
 		return p.unfit(a, h, nil)
 	}
-	h, why := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
-		if a.DailyCopy && p.Contacts[h.ID].LacksVolumeCare() {
-			return tooOld
-		}
-		return unfit(h)
-	})
-	if h == nil && a.DailyCopy {
-		return p.chooseAmong(a, false, p.Left, unfit)
+	var preferences []func(live.Contact) bool
+	if a.FreezesForCopy() {
+		preferences = append(preferences, live.Contact.LacksLiveData)
 	}
-	return h, why
+	if a.DailyCopy {
+		preferences = append(preferences, live.Contact.LacksVolumeCare)
+	}
+	for _, outdated := range preferences {
+		if h, why := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
+			if outdated(p.Contacts[h.ID]) {
+				return tooOld
+			}
+			return unfit(h)
+		}); h != nil {
+			return h, why
+		}
+	}
+	return p.chooseAmong(a, false, p.Left, unfit)
 }
 
 // placeVolume gives a volume a new place, if a host has room.

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// copyAfterStart is how long a new version runs before a daily copy stops it. It may be creating or migrating its database.
+	// copyAfterStart is how long a new version runs before its daily copy. It may be creating or migrating its database.
 	copyAfterStart = 10 * time.Minute
-	// retryCopyAfter is long, because each attempt restarts the app.
+	// retryCopyAfter is long, because each attempt freezes or restarts the app.
 	retryCopyAfter = 3 * time.Hour
 )
 

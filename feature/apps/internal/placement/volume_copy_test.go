@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -103,6 +104,21 @@ func TestARestoreKeepsThePresentData(t *testing.T) {
 	}
 }
 
+func TestARestoreOrLoadWithoutAHostDoesNotWaitForOne(t *testing.T) {
+	for restore, silence := range map[bool]time.Duration{true: time.Minute, false: time.Hour} {
+		w := withCopy(t)
+		w.off["a"], w.off["b"] = true, true
+		w.skip(silence)
+		v := w.last.Volumes["shop"]
+		v.Job = &state.VolumeJob{ID: "j1", Asked: w.now, Archive: v.Copies.Newest.Archive, Restore: restore}
+		w.Apply(v.Put("shop"))
+		w.skip(0)
+		if now := w.last.Volumes["shop"]; now.Job != nil || now.Place != v.Place || now.Last.Fault != noHostForData {
+			t.Errorf("restore is %v, and the volume %+v", restore, now)
+		}
+	}
+}
+
 func TestTheCopyOutlivesItsHostAndAStop(t *testing.T) {
 	w := withCopy(t)
 	place := w.last.Volumes["shop"].Place
@@ -116,6 +132,40 @@ func TestTheCopyOutlivesItsHostAndAStop(t *testing.T) {
 	w.skip(0)
 	if kept := w.last.Kept[place]; kept == nil || kept.Saved.Digest != "sha256:1" {
 		t.Errorf("the kept volume is %+v", kept)
+	}
+}
+
+func TestUnwantedCopiesGoOnlyWhenTheyAreOldAndTheAppWorks(t *testing.T) {
+	w := withCopy(t)
+	w.app(func(a *state.App) { a.DailyCopy = false })
+	for _, step := range []struct {
+		app  hostapi.State
+		wait time.Duration
+		kept bool
+	}{{hostapi.Running, state.KeepVolumeFor - time.Hour, true}, {hostapi.Failed, 2 * time.Hour, true}, {hostapi.Running, 0, false}} {
+		w.states["a"] = step.app
+		w.skip(step.wait)
+		if kept := !w.last.Volumes["shop"].Copies.Newest.At.IsZero(); kept != step.kept {
+			t.Fatalf("%+v: kept is %t", step, kept)
+		}
+	}
+}
+
+func TestASilentOrPausedHostIsAskedForNoCopy(t *testing.T) {
+	for name, interrupt := range map[string]func(*world){
+		"silent": func(w *world) { w.off["a"] = true },
+		"paused": func(w *world) { w.states["a"] = hostapi.Paused },
+	} {
+		w := withVolume(t)
+		w.skip(copyAfterStart)
+		interrupt(w)
+		w.skip(live.SilentAfter)
+		w.app(func(a *state.App) { a.DailyCopy = true })
+		w.skip(0)
+		w.wantCopyJob(name, false)
+		w.off["a"], w.states["a"] = false, hostapi.Running
+		w.skip(0)
+		w.wantCopyJob("no longer "+name, true)
 	}
 }
 

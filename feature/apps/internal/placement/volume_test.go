@@ -97,3 +97,19 @@ func TestALongMoveIsExplainedAndNotRepeatedAtOnce(t *testing.T) {
 		t.Error("the app is stopped again")
 	}
 }
+
+func TestTheTimeToStartBeginsAfterTheDownload(t *testing.T) {
+	for during, version := range map[hostapi.State]int{hostapi.Fetching: 0, hostapi.Running: 1} {
+		w := withVolume(t)
+		w.states["a"], w.version = during, version
+		w.app(func(a *state.App) { a.Version = 2 })
+		w.skip(0)
+		w.skip(time.Hour)
+		w.states["a"], w.version = hostapi.Starting, 2*version
+		w.skip(0)
+		w.skip(startsFor - time.Minute)
+		w.want("after a long download", "a:2", "")
+		w.skip(time.Minute)
+		w.want("it has not started in time", "a:1", "")
+	}
+}

@@ -41,18 +41,22 @@ type Image struct {
 	Source  string // the full reference, with the digest that "docker pull" prints
 	Size    int64  // bytes that WriteArchive writes
 	HasPort bool   // it exposes a port, or has the variable PORT
+	Partial bool   // WriteArchive leaves known layers empty
 
 	reference Reference
 	remote    v1.Image
 }
 
-// Resolve finds the image for Linux on a processor type. ctx also applies to WriteArchive.
-func (r Reference) Resolve(ctx context.Context, arch string) (_ *Image, err error) {
+// Resolve finds the image for Linux on a processor type. ctx also applies to WriteArchive, which does not pull the known layers.
+// Those are given by the digests of their uncompressed content.
+func (r Reference) Resolve(ctx context.Context, arch string, known []string) (_ *Image, err error) {
 	defer func() { err = r.explain(err) }()
 	const patience = time.Minute
 	base := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: patience, ResponseHeaderTimeout: patience}
+	base.Protocols = new(http.Protocols)
+	base.Protocols.SetHTTP1(true) // with HTTP/2, a retry would use the stalled connection again
 	found, err := remote.Get(r.name, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain),
-		remote.WithTransport(requireTLS{base, r.name.Context().RegistryStr()}), remote.WithUserAgent("palisade"))
+		remote.WithTransport(requireTLS{resumingTransport{base}, r.name.Context().RegistryStr()}), remote.WithUserAgent("palisade"))
 	if err != nil {
 		return nil, err
 	}
@@ -71,11 +75,15 @@ func (r Reference) Resolve(ctx context.Context, arch string) (_ *Image, err erro
 	if err != nil {
 		return nil, err
 	}
+	pulled, skipped, err := withoutLayers(image, known)
+	if err != nil {
+		return nil, err
+	}
 	tagged, _, _ := strings.Cut(r.name.Name(), "@")
 	setsPort := slices.ContainsFunc(config.Config.Env, func(v string) bool { return strings.HasPrefix(v, "PORT=") })
 	return &Image{
-		Source: tagged + "@" + found.Digest.String(), Size: size, HasPort: setsPort || len(config.Config.ExposedPorts) > 0,
-		reference: r, remote: image,
+		Source: tagged + "@" + found.Digest.String(), Size: size - skipped, HasPort: setsPort || len(config.Config.ExposedPorts) > 0,
+		Partial: skipped > 0, reference: r, remote: pulled,
 	}, nil
 }
 

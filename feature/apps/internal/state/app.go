@@ -64,6 +64,7 @@ type App struct {
 	// Folders are the paths that the volume has besides Volume.Path, sorted. None is ever removed, not even by a rollback.
 	Folders   []string `json:"folders,omitempty"`
 	DailyCopy bool     `json:"daily_copy,omitempty"` // see VolumeCopies
+	CopyMode  CopyMode `json:"copy_mode,omitempty"`  // only with LiveDataFormat
 	// StopFirst is true if all copies of other versions must have ended before this version starts.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure is a random id that changes when the app is created or transferred. It distinguishes the app from earlier ones with the same

@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/supervise"
@@ -112,6 +113,9 @@ func (k *Cache) Run(ctx context.Context) error {
 // concerns reports whether an event changes the catalog.
 func (c *Catalog) concerns(e *fsm.Event) bool {
 	if e.Object != nil {
+		if len(c.Pages) > 0 && language.ChangedBy(e) {
+			return true
+		}
 		return e.Object.Kind == fsm.ObjectPassive || slices.ContainsFunc(catalogKinds(), func(k *objects.Info) bool { return k.ChangedBy(e) })
 	}
 	if e.VM != nil && c.LinkedVMs[e.VM.ID] {

@@ -19,8 +19,8 @@ type Catalog struct {
 	// Stopped has the accounts whose apps must not run, with the block. Silenced has those whose containers may answer requests but reach
 	// nothing themselves.
 	Stopped, Silenced map[string]*fsm.Block
-	Page              hostapi.Suspension // for visitors of apps whose block is a redirect
-	OfAccount         map[string][]*App  // sorted by name
+	Pages             map[string]hostapi.Suspension // by account, if its block is a redirect
+	OfAccount         map[string][]*App             // sorted by name
 
 	Releases     map[string]*Release   // by app
 	Versions     map[string][]*Release // earlier releases by app, the newest first

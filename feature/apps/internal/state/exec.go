@@ -10,12 +10,16 @@ import (
 // ExecTime is how long an exec may run, and how long it is kept afterwards.
 const ExecTime = time.Hour
 
+// MaxExecInput is the largest standard input of an exec, in bytes.
+const MaxExecInput = 4 << 30
+
 // AppExec is a command that runs in a live replica.
 type AppExec struct {
 	ID      string    `json:"id"`
 	App     string    `json:"app"`
 	Place   string    `json:"place" doc:"Id of the replica"`
 	Command []string  `json:"command" nullable:"false"`
+	User    string    `json:"user,omitempty" doc:"Missing for the user of the replica"`
 	Asked   time.Time `json:"asked"`
 	Ended   time.Time `json:"ended,omitzero"`
 	Exit    *int      `json:"exit_code,omitempty" doc:"Missing if the command has not come to its own end; it may have run in part"`
@@ -28,6 +32,7 @@ type Exec struct {
 	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 
 	Account string        `json:"account,omitempty"`
+	Input   hostapi.Image `json:"input,omitzero"`  // a file beside the images
 	Output  hostapi.Image `json:"output,omitzero"` // a file beside the images, see package execstream
 }
 

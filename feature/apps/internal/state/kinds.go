@@ -79,3 +79,6 @@ const LifecycleFormat = 8
 
 // VolumeCareFormat is the command format of the first release that knows App.Args, App.Folders, growing volumes, their copies, and execs.
 const VolumeCareFormat = 15
+
+// LiveDataFormat is the command format of the first release that knows App.CopyMode, and the input and user of an Exec.
+const LiveDataFormat = 16

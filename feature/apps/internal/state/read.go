@@ -1,13 +1,13 @@
 package state
 
 import (
-	"cmp"
 	"iter"
 	"maps"
 	"slices"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/objects"
 )
 
@@ -86,10 +86,8 @@ func newCatalog(v *fsm.View) *Catalog {
 		Domains: map[string]*Domain{}, DomainsOf: map[string][]*Domain{}, Certificates: map[string]*Certificate{},
 		Tasks: map[string][]*AppTask{}, TaskPlaces: map[string][]*Place{},
 		Volumes: map[string]*Volume{}, Kept: map[string]*Volume{}, LegalHold: map[string]bool{}, KeepsVolumes: v.Writes() >= LifecycleFormat,
-		Next: make(chan struct{}),
+		Pages: map[string]hostapi.Suspension{}, Next: make(chan struct{}),
 	}
-	settings := v.Settings()
-	c.Page = hostapi.Suspension{Title: cmp.Or(settings.RedirectTitle, "Suspended"), Text: settings.RedirectText, Link: settings.RedirectLink}
 	c.Web, _ = WebSettings.Get(v, WebID)
 	return c
 }
@@ -183,5 +181,8 @@ func (c *Catalog) readBlocks(v *fsm.View, account string) {
 		case c.Stopped[account] == nil || b.Kind != fsm.Redirect: // as for VMs, a page is shown only if no other block drops
 			c.Stopped[account] = b
 		}
+	}
+	if b := c.Stopped[account]; b != nil && b.Kind == fsm.Redirect {
+		c.Pages[account] = hostapi.Suspension(language.SuspensionFor(v, account, b.Reason))
 	}
 }

@@ -22,6 +22,12 @@ type VolumeSpec struct {
 
 const maxFolders = 16
 
+// MaxVolumeBytes is the size of the largest volume. In practice, the account's quota and the hosts' offers set the limit.
+const MaxVolumeBytes = 1 << 40
+
+// ArchiveLimit returns how large the archive of a volume of this size may be. It also has headers, and the holes of sparse files.
+func ArchiveLimit(size int64) int64 { return size + 4<<30 }
+
 func validFolder(folder string) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(folder, "/"), "/")
 	return path.IsAbs(folder) && path.Clean(folder) == folder && folder != "/etc" && !strings.ContainsRune(folder, 0) &&
@@ -69,7 +75,7 @@ func (a *App) VolumeFault(largest int64) string {
 	case FoldersFault(a.AllFolders()) != "":
 		return FoldersFault(a.AllFolders())
 	case v.Size < 16<<20 || v.Size > largest:
-		return fmt.Sprintf("must have from 16 to %d MiB, so that nodes can pass it from host to host", largest>>20)
+		return fmt.Sprintf("must have from 16 to %d MiB", largest>>20)
 	case a.Backs != 1:
 		return "is only for an app with one replica"
 	case a.Before != nil:
@@ -126,6 +132,9 @@ func (v *Volume) End(now time.Time, fault string) {
 	v.MoveFailed = v.Job.Move && fault != ""
 	v.Last, v.Job, v.Old, v.Saved = VolumeResult{v.Job.ID, now, fault}, nil, "", hostapi.Image{}
 }
+
+// Restoring reports whether the job is a restore or a load, which replace the data.
+func (v *Volume) Restoring() bool { return v.Job != nil && !v.Job.Move && v.Job.Archive.Digest != "" }
 
 // Loads reports whether the host of Place is to load the archive of the job now.
 func (v *Volume) Loads() bool {

@@ -19,6 +19,21 @@ const (
 // NoRoomForCopy is the fault of a copy that would exceed the bound on all copies.
 const NoRoomForCopy = "the nodes have no room for it; the hoster can raise apps.max_copy_bytes, which includes scheduled backups"
 
+// CopyMode says what happens to an app while its host makes a local copy of its volume.
+type CopyMode string
+
+// The modes.
+const (
+	CopyStopped CopyMode = ""       // as for all apps from before LiveDataFormat
+	CopyFrozen  CopyMode = "freeze" // its writes wait
+	CopyAuto    CopyMode = "auto"   // frozen while the daily copy is on; the default of a new app
+)
+
+// FreezesForCopy reports whether the app is to keep running during a local copy.
+func (a *App) FreezesForCopy() bool {
+	return a.CopyMode == CopyFrozen || a.CopyMode == CopyAuto && a.DailyCopy
+}
+
 // VolumeCopy is an archive of a volume that the nodes keep.
 type VolumeCopy struct {
 	At      time.Time     `json:"at"` // when it was asked for; its data is at least that new

@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Web has the settings about host names that all nodes must agree on. The leader writes it from its config. If each node used its own
-// config, nodes with an old one would give other settings to fronts.
+// Web has the settings about host names that all nodes must agree on. The leader writes it from the shared config keys. If each node used
+// its own config, nodes with an old one would give other settings to fronts.
 type Web struct {
 	Domain string `json:"domain,omitempty"`
 	// Wildcard: the certificate named Domain is for all names below it.

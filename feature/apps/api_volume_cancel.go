@@ -1,0 +1,29 @@
+package apps
+
+import (
+	"context"
+
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type cancelRestoreInput struct {
+	Name string `path:"name" maxLength:"255"`
+	Job  string `path:"job" maxLength:"64"`
+}
+
+// cancelRestore ends a restore or a load. It also succeeds if that job has failed already.
+func (s *service) cancelRestore(ctx context.Context, f httpapi.Fleet, in *cancelRestoreInput) (*noOutput, error) {
+	c, a, err := s.existingApp(ctx, f, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	switch v := c.VolumeOf(a); {
+	case v.Restoring() && v.Job.ID == in.Job:
+		v.End(s.node.Now(), "it was cancelled")
+		_, err = s.commitVolume(ctx, f, a, &v)
+	case v.Last.Job != in.Job || v.Last.Fault == "":
+		err = httpapi.Refuse(wire.CodeConflict, `it has ended already, or is neither a restore nor a load; see "palisade app show %s"`, a.ID)
+	}
+	return &noOutput{}, err
+}

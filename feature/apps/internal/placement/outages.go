@@ -1,0 +1,35 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// outageAfter is how long an app has no healthy replica before its customer is mailed. Restarts and failovers take less.
+const outageAfter = 5 * time.Minute
+
+// recordOutages records the apps that have worked before and are down. It takes and returns since when each app has been down.
+func (p *plan) recordOutages(view *fsm.View, before map[string]time.Time) map[string]time.Time {
+	since := map[string]time.Time{}
+	for _, a := range p.Apps {
+		expected := p.Releases[a.ID] != nil && p.Stopped[a.Account] == nil && p.VolumeOf(a).Job == nil
+		if shared.CustomerMails.Count(view) == 0 || !expected || slices.ContainsFunc(p.serving(a), p.Works) {
+			continue
+		}
+		since[a.ID] = cmp.Or(before[a.ID], p.Now)
+		if _, recorded := shared.AppOutages.Object(view, a.ID); !recorded && p.Now.Sub(since[a.ID]) >= outageAfter {
+			outage := shared.AppOutage{Account: a.Account, Since: since[a.ID].UTC()}
+			p.ops[a.ID] = append(p.ops[a.ID], shared.AppOutages.Put(a.ID, outage, nil))
+		}
+	}
+	for o := range shared.AppOutages.Objects(view) {
+		if since[o.ID].IsZero() {
+			p.ops[o.ID] = append(p.ops[o.ID], shared.AppOutages.Delete(o.ID, 0))
+		}
+	}
+	return since
+}
