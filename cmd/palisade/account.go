@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"iter"
 	"strconv"
 	"time"
 
@@ -15,22 +16,34 @@ import (
 
 // AccountCmd has the commands for accounts.
 type AccountCmd struct {
-	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have VMs, services, a note, or protection from blocks for the reason unpaid."`
+	Ls   AccountLsCmd   `cmd:"" aliases:"list" list:"do_not_block_until" help:"List the accounts that have VMs, services, contact data, a note, or protection from blocks for the reason unpaid."`
 	Show AccountShowCmd `cmd:"" several:"" help:"Show an account."`
-	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's note."`
+	Set  AccountSetCmd  `cmd:"" several:"" help:"Set an account's name, e-mail address, language or note."`
 
 	kong.Plugins // commands that features add
 }
 
 // AccountLsCmd lists accounts.
-type AccountLsCmd struct{}
+type AccountLsCmd struct {
+	Search string `placeholder:"TEXT" help:"Only accounts with this text in their id or name."`
+}
 
 func (c *AccountLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
-	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE"}
-	items := recent(list.since, api.AllAccounts(ctx))
+	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE", "NAME"}
+	items := recent(list.since, c.accounts(ctx, api))
 	return printList(t, items, head, func(a client.Account) []string {
-		return []string{list.labelled(a.ID, a.Label), strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note}
+		return []string{
+			list.labelled(a.ID, a.Label), strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note, a.Name,
+		}
 	})
+}
+
+// accounts iterates over all pages of the list.
+func (c *AccountLsCmd) accounts(ctx context.Context, api *client.Client) iter.Seq2[client.Account, error] {
+	if c.Search == "" {
+		return api.AllAccounts(ctx)
+	}
+	return api.SearchAccounts(ctx, c.Search)
 }
 
 // AccountShowCmd shows one account.
@@ -46,6 +59,9 @@ func (c *AccountShowCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	if err := printAccount(t, &a); err != nil {
 		return err
 	}
+	if err := printContact(ctx, t, a.ID); err != nil {
+		return err
+	}
 	return printExemptionsOf(ctx, t, api, client.ExemptionFilter{Subject: client.Target{Account: a.ID}}, "exempt  ")
 }
 
@@ -54,6 +70,9 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 		return t.PrintJSON(a)
 	}
 	printf(t, "%s  %s\n", cell(text.Labelled(a.ID, a.Label)), count(a.VMs, "VM"))
+	if a.Name != "" {
+		printf(t, "  name     %s\n", cell(a.Name))
+	}
 	if len(a.Services) > 0 {
 		printf(t, "  also     %s\n", cell(servicesText(a.Services)))
 	}
@@ -78,6 +97,7 @@ func printAccount(t feature.Terminal, a *client.Account) error {
 type AccountSetCmd struct {
 	ID   string  `arg:"" help:"Account."`
 	Note *string `clear:"" help:"Free-text note about the account."`
+	Contact
 	Protection
 	Writing
 }
@@ -99,11 +119,37 @@ func (p *Protection) apply(t *time.Time) {
 	}
 }
 
-// Run implements the command. It reads the account and writes it back on the condition that nobody changed it in between.
+// Run implements the command. Contact data and the other settings need a request each; a wrong value changes neither.
 func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
-	if c.Note == nil && c.Protection == (Protection{}) {
+	setsContact, setsOthers := c.Contact != (Contact{}), c.Note != nil || c.Protection != (Protection{})
+	switch {
+	case !setsContact && !setsOthers:
 		return usagef("nothing to change: see palisade account set --help")
+	case !setsContact:
+		return c.retryOnConflict(func(write client.Write) error { return c.setOthers(ctx, t, api, write) })
+	case setsOthers:
+		if err := c.sendContact(ctx, api, true); err != nil {
+			return err
+		}
+		if err := c.retryOnConflict(func(write client.Write) error { return c.setOthers(ctx, silentTerminal{t}, api, write) }); err != nil {
+			return err
+		}
 	}
+	if err := c.sendContact(ctx, api, c.DryRun); err != nil {
+		return err
+	}
+	if c.DryRun {
+		return printDone(t, "account %s would be set; nothing was changed\n", cell(c.ID))
+	}
+	err := (&AccountShowCmd{ID: c.ID}).Run(ctx, t, api)
+	if isNotFound(err) {
+		return printAccount(t, &client.Account{ID: c.ID, Blocks: []string{}}) // its last value was cleared
+	}
+	return err
+}
+
+// setOthers reads the account and writes it back on the condition that nobody changed it in between.
+func (c *AccountSetCmd) setOthers(ctx context.Context, t feature.Terminal, api *client.Client, write client.Write) error {
 	a, err := api.Account(ctx, c.ID)
 	if isNotFound(err) {
 		a, err = client.Account{ID: c.ID, Blocks: []string{}}, nil
@@ -114,7 +160,6 @@ func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client
 	body := client.AccountRequest{DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note}
 	replace(&body.Note, c.Note)
 	c.apply(&body.DoNotBlockUntil)
-	write := c.write()
 	write.IfMatch = a.Revision
 	a, err = change(write, a, func(w client.Write) (client.Account, error) { return api.PutAccount(ctx, c.ID, body, w) })
 	return printOutcome(t, write, err, func() error { return printAccount(t, &a) })

@@ -174,6 +174,14 @@ func (g *Globals) isInteractive() bool {
 // errNotConfirmed is the result of a command whose question the user has declined.
 var errNotConfirmed = errors.New("not confirmed, so nothing was changed")
 
+// Confirm implements lockout.Terminal.
+func (g *Globals) Confirm(ctx context.Context, question string) error {
+	if !g.isInteractive() {
+		return nil
+	}
+	return g.askYesNo(ctx, question)
+}
+
 // askYesNo returns an error unless the user answers yes.
 func (g *Globals) askYesNo(ctx context.Context, question string) error {
 	answer, err := g.prompt(ctx, question+" [y/N]")

@@ -58,6 +58,10 @@ var editCases = []editCase{
 		"notify channels edit sms", "--max-connections 5", "--max-connections 2", "max_connections: 2 -> 5",
 	},
 	{
+		"notify channels set rest https://sms.example/ --body {text} --expect OK --bearer-file secret",
+		"notify channels edit rest", "--expect queued", "--expect OK", "expect: OK -> queued",
+	},
+	{
 		"notify channels set mail smtp://noc%40example.com@smtp.office365.com --from noc@example.com --oauth-file oauth",
 		"notify channels edit mail", "--from a@example.com", "--from noc@example.com", "from: noc@example.com -> a@example.com",
 	},
@@ -246,4 +250,15 @@ func TestSetAsksOnATerminalBeforeItWidens(t *testing.T) {
 	if code, screen := f.onTerminal("quota set web 2TB", "y"); code != exitRefused {
 		t.Errorf("a change during the question was overwritten: %s", screen)
 	}
+}
+
+func TestAVMWithoutAQuotaPointsToItsAccount(t *testing.T) {
+	f := newEmptyEditFleet(t)
+	f.expect(exitOK, "upgrade finish", "")
+	f.expect(exitOK, "vm set web --owner acme", "")
+	if _, note := f.expect(exitRefused, "quota extend web 1GB", "has no quota"); strings.Contains(note, "account has one") {
+		t.Errorf("without any quota, the error is %q", note)
+	}
+	f.expect(exitOK, "quota set acme 1TB --account", "")
+	f.expect(exitRefused, "quota extend web 1GB", "its account has one")
 }

@@ -35,6 +35,9 @@ type Globals struct {
 	names typedNames // of the command that runs
 	since sinceFilter
 
+	accountNames accountNames
+	sharedAPI    *client.Client // see sharedClient
+
 	editCommand *edit.Command // nil unless the command is a set or an edit
 }
 
@@ -44,6 +47,7 @@ func (g *Globals) JSON() bool { return g.Output == "json" || g.AsJSON }
 // Client returns a client of the node that the flags name.
 func (g *Globals) Client() (*client.Client, error) {
 	o := client.Options{RetryFor: g.RetryFor, Old: g.sayOld()}
+	o.Overridden = func(reason string) { g.Note("palisade: warning: overridden: %s\n", clean(reason)) }
 	if o.RetryFor == 0 {
 		o.RetryFor = -1
 	}

@@ -7,6 +7,21 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
+// retryOnConflict retries a read-modify-write that fails with a revision mismatch. Mismatches happen even with a single user, because
+// agents update VMs in the background, and a follower can serve a stale read.
+func (w *Writing) retryOnConflict(readAndWrite func(client.Write) error) error {
+	const maxAttempts = 5
+	write := w.write()
+	for attempt := 1; ; attempt++ {
+		err := readAndWrite(write)
+		p, refused := errors.AsType[*client.Problem](err)
+		if !refused || p.Code != wire.CodeRevision || w.DryRun || attempt == maxAttempts { // a dry run would print twice
+			return err
+		}
+		write.Key = "" // the server has stored the refusal under this idempotency key
+	}
+}
+
 // change sends a write whose content was made from an object that the command has read. w.IfMatch is the revision of that object. change
 // returns the result of send.
 //

@@ -78,7 +78,6 @@ type SettingsSetCmd struct {
 	Writing
 }
 
-// Run implements the command. It reads the settings and writes them back on the condition that nobody changed them in between.
 func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
 	if *c == (SettingsSetCmd{Writing: c.Writing}) {
 		return usagef("nothing to change: see palisade settings set --help")
@@ -86,6 +85,11 @@ func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	if c.MinListShare != nil && *c.MinListShare == 0 { // the API would take 0 for a missing value
 		return usagef("--min-list-share is a percentage, 1 to 100")
 	}
+	return c.retryOnConflict(func(write client.Write) error { return c.set(ctx, t, api, write) })
+}
+
+// set applies the flags to the current settings and saves them. It fails if they are changed concurrently.
+func (c *SettingsSetCmd) set(ctx context.Context, t feature.Terminal, api *client.Client, write client.Write) error {
 	s, err := api.Settings(ctx)
 	if err != nil {
 		return err
@@ -106,7 +110,6 @@ func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	replace(&body.SessionLifetime, (*string)(c.SessionLifetime))
 	replace(&body.OperatorGrace, (*string)(c.OperatorGrace))
 	replace(&body.BillingGrace, (*string)(c.BillingGrace))
-	write := c.write()
 	write.IfMatch = s.Revision
 	s, err = change(write, s, func(w client.Write) (client.Settings, error) { return api.PutSettings(ctx, body, w) })
 	return printOutcome(t, write, err, func() error { return printSettings(t, &s) })

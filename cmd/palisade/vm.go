@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -121,7 +122,7 @@ func printVM(t feature.Terminal, v *client.VM) error {
 		location = "on " + cell(p)
 	}
 	printf(t, "%s  %s  %s %s\n", cell(v.ID), cell(text.Labelled(v.Name, v.Label)), v.State, location)
-	printf(t, "  owner      %s\n", cell(text.Labelled(v.Owner, v.OwnerLabel)))
+	printf(t, "  owner      %s\n", cell(text.Labelled(text.Labelled(v.Owner, v.OwnerLabel), accountName(t, v.Owner))))
 	if v.OwnerUnconfirmed {
 		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor --help\n")
 	}
@@ -264,7 +265,6 @@ type VMSetCmd struct {
 	Writing
 }
 
-// Run implements the command. It reads the VM and writes it back on the condition that nobody changed it in between.
 func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api *client.Client) error {
 	if c.SameCustomer && (c.Owner == nil || *c.Owner == "") {
 		return usagef("--same-customer needs the customer's account: give --owner")
@@ -276,13 +276,32 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api 
 		c.Protection == (Protection{}) {
 		return usagef("nothing to change: see palisade vm set --help")
 	}
-	v, err := api.VM(ctx, c.VM)
-	if isNotFound(err) && c.Create {
-		v, err = client.VM{ID: c.VM}, nil
-	}
-	if err != nil {
-		return err
-	}
+	var previous *client.VM
+	return c.retryOnConflict(func(write client.Write) error {
+		v, err := api.VM(ctx, c.VM)
+		if isNotFound(err) && c.Create {
+			v, err = client.VM{ID: c.VM}, nil
+		}
+		if err != nil {
+			return err
+		}
+		if previous != nil && !c.isSameTarget(previous, &v) {
+			return &client.Problem{Status: http.StatusConflict, Code: wire.CodeConflict,
+				Detail: c.VM + " now names another VM or has another owner, so nothing was changed; check it with palisade vm show"}
+		}
+		previous = &v
+		return c.set(ctx, g, t, api, v, write)
+	})
+}
+
+// isSameTarget reports whether a retry would still change the VM that the user meant, and not one of another customer.
+func (c *VMSetCmd) isSameTarget(before, now *client.VM) bool {
+	gotFirstOwner := before.Owner == "" && (c.Owner == nil || *c.Owner == now.Owner)
+	return now.ID == before.ID && now.Life == before.Life && (now.Owner == before.Owner || gotFirstOwner)
+}
+
+// set applies the flags to v and saves it. It fails if the VM has changed since v was read.
+func (c *VMSetCmd) set(ctx context.Context, g *Globals, t feature.Terminal, api *client.Client, v client.VM, write client.Write) error {
 	body := client.VMRequest{Name: v.Name, Owner: v.Owner, Addresses: v.Declared, DoNotBlockUntil: v.DoNotBlockUntil}
 	c.apply(&body.DoNotBlockUntil)
 	replace(&body.SourceGuard, c.SourceGuard)
@@ -291,7 +310,6 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api 
 	if c.NoAddresses || len(c.Address) > 0 {
 		body.Addresses = c.Address
 	}
-	write := c.write()
 	write.IfMatch, write.Force = v.Revision, c.Force
 	body.SameCustomer = c.SameCustomer
 	if body.Owner != v.Owner && !c.Yes && !c.SameCustomer && write.Preview == nil && g.isInteractive() {
@@ -300,7 +318,7 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api 
 		}
 	}
 	before := v.Declared
-	v, err = change(write, v, func(w client.Write) (client.VM, error) { return api.PutVM(ctx, v.ID, body, w) })
+	v, err := change(write, v, func(w client.Write) (client.VM, error) { return api.PutVM(ctx, v.ID, body, w) })
 	after := &v
 	if write.Preview != nil {
 		after = write.Preview.Would.VM

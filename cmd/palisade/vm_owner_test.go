@@ -45,6 +45,11 @@ func TestAnExemptionNamesItsLastDay(t *testing.T) {
 			t.Errorf("until %s: %s", c[0], out)
 		}
 	}
+	for _, line := range []string{"exemption ls", "exemption ls -o csv"} {
+		if out, _ := f.expect(exitOK, line, ""); !strings.Contains(out, "2035-01-05") || strings.Contains(out, "last day") {
+			t.Errorf("%s: %s", line, out)
+		}
+	}
 }
 
 // mustCall sends a request that must succeed, and returns the answer.

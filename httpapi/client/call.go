@@ -227,6 +227,11 @@ func (c *Client) send(ctx context.Context, q call, body []byte) (*http.Response,
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	res, err := c.http.Do(req.WithContext(httptrace.WithClientTrace(ctx, &trace)))
+	if err == nil && res.StatusCode/100 == 2 && c.overridden != nil {
+		for _, reason := range res.Header.Values(wire.HeaderOverridden) {
+			c.overridden(reason)
+		}
+	}
 	if err != nil && !connected.Load() {
 		if failed, ok := errors.AsType[*url.Error](err); ok {
 			err = failed.Err // without the method and URL

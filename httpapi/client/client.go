@@ -41,17 +41,20 @@ type Options struct {
 	// Old is called for each answer whose state can be more than a few seconds old, for example that of a node without a leader. The age is
 	// negative if the node does not know it. May be nil.
 	Old func(age time.Duration)
+	// Overridden is called with each reason for which a write would have been refused without force or a confirmation period. May be nil.
+	Overridden func(reason string)
 }
 
 // Client is safe for concurrent use.
 type Client struct {
-	bases    []string      // URLs of the nodes
-	current  atomic.Uint32 // counts the changes from one node to the next
-	token    string
-	from     string
-	retryFor time.Duration
-	old      func(time.Duration)
-	http     *http.Client
+	overridden func(reason string)
+	bases      []string      // URLs of the nodes
+	current    atomic.Uint32 // counts the changes from one node to the next
+	token      string
+	from       string
+	retryFor   time.Duration
+	old        func(time.Duration)
+	http       *http.Client
 }
 
 // New returns a client; it does not connect yet.
@@ -72,6 +75,7 @@ func New(o Options) (*Client, error) {
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: o.RootCAs},
 	}
 	c := &Client{token: o.Token, retryFor: o.RetryFor, old: o.Old, http: &http.Client{Transport: tr, CheckRedirect: noRedirect}}
+	c.overridden = o.Overridden
 	if o.Socket != "" {
 		tr.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", o.Socket)

@@ -163,6 +163,11 @@ func (c *Client) AllAccounts(ctx context.Context) iter.Seq2[Account, error] {
 	return all[Account](ctx, c, "/v1/accounts", url.Values{"all": {"true"}})
 }
 
+// SearchAccounts is AllAccounts for those with a text in their id, name or label.
+func (c *Client) SearchAccounts(ctx context.Context, text string) iter.Seq2[Account, error] {
+	return all[Account](ctx, c, "/v1/accounts", url.Values{"all": {"true"}, "search": {text}})
+}
+
 // Account returns an account that owns a VM, is blocked, or has something set.
 func (c *Client) Account(ctx context.Context, id string) (Account, error) {
 	return get[Account](ctx, c, path("accounts", id), nil)

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSetKeepsAConcurrentChange(t *testing.T) {
+	for _, key := range []string{"", " --key k1"} {
+		for _, c := range []struct{ set, show, before, mine, theirs string }{
+			{"vm set web ", "vm show web", "--source-guard off", "--address 198.51.100.99", "--owner acme"},
+			{"account set acme ", "account show acme", "--note old", "--note newer", "--do-not-block-until 2099-01-01T00:00:00Z"},
+			{"settings set ", "settings show", "--max-vms 7", "--max-vms 4711", "--redirect-title Closed"},
+		} {
+			f := newEmptyEditFleet(t)
+			f.expect(exitOK, "upgrade finish", "")
+			f.expect(exitOK, c.set+c.before, "")
+			f.beforePut <- func() { f.expect(exitOK, c.set+c.theirs, "") }
+			f.expect(exitOK, c.set+c.mine+key, "")
+			shown, _ := f.expect(exitOK, c.show+" -o json", "")
+			for _, option := range []string{c.mine, c.theirs} {
+				if value := strings.TrimSuffix(strings.Fields(option)[1], "Z"); !strings.Contains(shown, value) {
+					t.Errorf("%s%s is lost: %s", c.set, option, shown)
+				}
+			}
+			f.expect(exitOK, c.set+c.mine+key, "") // as after a lost response
+		}
+	}
+}
+
+func TestSetGivesUpIfTheObjectKeepsChanging(t *testing.T) {
+	f := newEmptyEditFleet(t)
+	var interfere func()
+	changes := 0
+	interfere = func() {
+		changes++
+		f.expect(exitOK, fmt.Sprint("vm set vm-1 --name web", changes), "")
+		f.beforePut <- interfere
+	}
+	f.beforePut <- interfere
+	f.expect(exitRefused, "vm set vm-1 --address 198.51.100.99", "revision_mismatch")
+}
+
+func TestSetDoesNotRetryOnAnotherCustomersVM(t *testing.T) {
+	for _, c := range []struct{ owner, options, meanwhile string }{
+		{"acme", "", "vm set vm-1 --owner other"},
+		{"", "--owner acme", "vm set vm-1 --owner other"},
+		{"", "", "vm set vm-1 --name old; vm set vm-2 --name web"},
+	} {
+		f := newEmptyEditFleet(t)
+		f.expect(exitOK, "vm set web --owner="+c.owner, "")
+		f.beforePut <- func() {
+			for command := range strings.SplitSeq(c.meanwhile, ";") {
+				f.expect(exitOK, command, "")
+			}
+		}
+		f.expect(exitRefused, "vm set web --address 198.51.100.99 "+c.options, "nothing was changed")
+		if vms, _ := f.expect(exitOK, "vm ls -o json", ""); strings.Contains(vms, "198.51.100.99") {
+			t.Errorf("after %s, a VM has the address: %s", c.meanwhile, vms)
+		}
+	}
+}
