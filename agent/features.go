@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/palisade/palisade/agent/internal/configwatch"
 	"github.com/palisade/palisade/agent/internal/lifecycle"
 	"github.com/palisade/palisade/agent/internal/supervisor"
 	"github.com/palisade/palisade/cluster"
@@ -195,7 +196,7 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 	loops := reconcile.NewMonitor(w.metrics)
 	out.checks = append(out.checks, loops.Problem())
 	var all []*supervisor.Feature
-	for _, f := range append([]feature.Feature{lifecycle.New()}, w.cfg.Features...) {
+	for _, f := range append([]feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys())}, w.cfg.Features...) {
 		node := feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,

@@ -48,6 +48,9 @@ func (w *wiring) newMember(id *cluster.Identity, hooks *callbacks, fatal func(er
 		Answer:     func(ctx context.Context, q fsm.Query) (fsm.Report, error) { return hooks.answer(ctx, q) },
 		OnSighting: func(s fsm.Sighting) { m.sightings.put(m.store.View(), s) },
 		Screen: func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
+			if refused := m.store.View().CheckClock(op, m.clock.Latest()); refused != nil {
+				return nil, refused, nil
+			}
 			instead, refused, err := httpapi.ScreenCodes(m.store.View(), m.secrets, time.Now(), op)
 			if instead != nil || refused != nil || err != nil {
 				return instead, refused, err

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -178,6 +179,9 @@ func sortedUnique[T comparable](s []T, cmp func(a, b T) int) []T {
 // apiNames returns the names and addresses by which clients may call this node's API.
 func (a *Agent) apiNames(r *registrar) ([]string, []netip.Addr) {
 	names := []string{a.cfg.Node.ID, a.cfg.Node.Name, "localhost"}
+	if hostname, err := os.Hostname(); err == nil {
+		names = append(names, machineNames(os.DirFS("/"), hostname)...)
+	}
 	addrs := []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
 	for _, s := range []string{a.cfg.API.Listen, a.cfg.advertisedAPI()} {
 		if ap, err := netip.ParseAddrPort(s); err == nil && !ap.Addr().IsUnspecified() {

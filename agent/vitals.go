@@ -32,6 +32,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	if names, _ := w.cfg.Inventory.drivers(); len(names) == 0 { // they were validated
 		v.UnwatchedRoot = os.DirFS("/")
 	}
+	registerDrained(reg, m.store.View, m.cluster.Members)
 	to := promauto.With(reg)
 	gauge := func(name, help string, value func() float64) {
 		to.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_" + name, Help: help}, value)

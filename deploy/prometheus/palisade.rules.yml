@@ -2,8 +2,11 @@
 groups:
   - name: palisade
     rules:
+      # Somebody works on a drained node, so it raises no alerts. If it is down, its last answer counts for a day.
+      - record: palisade:drained
+        expr: 'last_over_time(palisade_drained[1d]) == 1'
       - alert: PalisadeNodeDown
-        expr: 'up{job="palisade"} == 0'
+        expr: 'up{job="palisade"} == 0 unless on (job, instance) palisade:drained'
         for: 1m
         labels:
           severity: warning
@@ -23,7 +26,7 @@ groups:
           runbook: 'A majority of the voters must run, and must reach each other on the peer port. `palisade status` on each voter shows which nodes it reaches. If the majority is permanently lost: `palisade recover`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoQuorum
-        expr: 'palisade_cluster_has_quorum == 0'
+        expr: 'palisade_cluster_has_quorum == 0 unless on (job, instance) palisade:drained'
         for: 1m
         labels:
           severity: critical
@@ -42,7 +45,7 @@ groups:
           runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeKernelBehind
-        expr: 'palisade_lag_seconds{part="kernel"} > 5'
+        expr: 'palisade_lag_seconds{part="kernel"} > 5 unless on (job, instance) palisade:drained'
         for: 15s
         labels:
           severity: critical
@@ -52,7 +55,7 @@ groups:
           runbook: '`palisade node show` and the agent''s log show the error of nftables. The agent retries all the time.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeStateBehind
-        expr: 'palisade_lag_seconds{part="state"} > 10 and on (instance, job) palisade_cluster_has_quorum == 1'
+        expr: 'palisade_lag_seconds{part="state"} > 10 and on (instance, job) palisade_cluster_has_quorum == 1 unless on (job, instance) palisade:drained'
         for: 15s
         labels:
           severity: critical
@@ -62,17 +65,17 @@ groups:
           runbook: 'Check the node''s CPU and disk, and its network for packet loss. The node catches up by itself.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeListsBehind
-        expr: 'palisade_lag_seconds{part="lists"} > 60'
+        expr: 'palisade_lag_seconds{part="lists"} > 60 unless on (job, instance) palisade:drained'
         for: 30s
         labels:
-          severity: warning
+          severity: critical
         annotations:
           summary: '{{ $labels.instance }} enforces old versions of lists'
           description: 'Changes of lists from the last {{ $value | humanizeDuration }} are not in force there.'
           runbook: 'A list of a million prefixes takes seconds. If it takes longer, the agent''s log shows the error of nftables.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeRulesChanged
-        expr: 'increase(palisade_kernel_drift_found_total[10m]) > 0'
+        expr: 'increase(palisade_kernel_drift_found_total[10m]) > 0 unless on (job, instance) palisade:drained'
         labels:
           severity: critical
         annotations:
@@ -81,7 +84,7 @@ groups:
           runbook: 'Find the program that flushes nftables, for example a firewall service that restarts, or a script with `nft flush ruleset`. It must not change the tables named `palisade`. `palisade status` shows what was changed.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeRulesNotRestored
-        expr: 'palisade_kernel_drift_found_total > palisade_kernel_drift_healed_total'
+        expr: 'palisade_kernel_drift_found_total > palisade_kernel_drift_healed_total unless on (job, instance) palisade:drained'
         for: 10s
         labels:
           severity: critical
@@ -91,16 +94,16 @@ groups:
           runbook: 'The agent''s log shows the error. Usual reasons are a missing capability (`CAP_NET_ADMIN`), tables that belong to another program, or a kernel without nf_tables.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCanaryPasses
-        expr: 'palisade_problem{code="canary_passes"} == 1'
+        expr: 'palisade_problem{code="canary_passes"} == 1 unless on (job, instance) palisade:drained'
         labels:
           severity: critical
         annotations:
           summary: 'Blocked packets pass on {{ $labels.instance }}'
-          description: 'The node sexits test packets that its kernel must drop. They arrived twice in a row.'
+          description: 'The node sends test packets that its kernel must drop. They arrived twice in a row.'
           runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCanarySilent
-        expr: 'palisade_problem{code="canary_failing"} == 1 or time() - (palisade_canary_proven_timestamp_seconds > 0) > 300'
+        expr: '(palisade_problem{code="canary_failing"} == 1 or time() - (palisade_canary_proven_timestamp_seconds > 0) > 300) unless on (job, instance) palisade:drained'
         for: 5m
         labels:
           severity: warning
@@ -110,7 +113,7 @@ groups:
           runbook: 'See the agent''s log. Usual reasons are a firewall that drops all frames of bridges, or another program''s interface named `palcanary`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeKernelFailures
-        expr: 'increase(palisade_kernel_failures_total[5m]) > 3'
+        expr: 'increase(palisade_kernel_failures_total[5m]) > 3 unless on (job, instance) palisade:drained'
         labels:
           severity: warning
         annotations:
@@ -119,7 +122,7 @@ groups:
           runbook: 'See the agent''s log.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeSlowToKernel
-        expr: 'histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_commit_to_kernel_seconds_bucket[5m]))) > 0.5'
+        expr: 'histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_commit_to_kernel_seconds_bucket[5m]))) > 0.5 unless on (job, instance) palisade:drained'
         for: 5m
         labels:
           severity: warning
@@ -129,7 +132,7 @@ groups:
           runbook: 'Compare this with the times of writes and of the disk on the dashboard. The cause is the disk, the network, or this node''s CPU.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeWritesUnknown
-        expr: 'increase(palisade_cluster_propose_seconds_count{outcome="unknown"}[10m]) > 0'
+        expr: 'increase(palisade_cluster_propose_seconds_count{outcome="unknown"}[10m]) > 0 unless on (job, instance) palisade:drained'
         labels:
           severity: warning
         annotations:
@@ -138,8 +141,8 @@ groups:
           runbook: 'This happens if a leader fails during a write. Frequent causes are the network or the disks of the voters.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeSlowDisk
-        expr: 'histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_cluster_log_append_seconds_bucket[5m]))) > 0.1 or palisade_cluster_store_slowest_seconds > 1'
-        for: 1m
+        expr: '(histogram_quantile(0.99, sum by (le, instance, job) (rate(palisade_cluster_log_append_seconds_bucket[5m]))) > 0.1 and on (job, instance) increase(palisade_cluster_log_append_seconds_count[5m]) - ignoring (le) increase(palisade_cluster_log_append_seconds_bucket{le="0.1"}[5m]) >= 5 or palisade_cluster_store_slowest_seconds > 1) unless on (job, instance) palisade:drained'
+        for: 3m # the gauge remembers one slow write for a minute
         labels:
           severity: warning
         annotations:
@@ -148,7 +151,7 @@ groups:
           runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeInventoryFailing
-        expr: 'palisade_inventory_readable == 0'
+        expr: 'palisade_inventory_readable == 0 unless on (job, instance) palisade:drained'
         for: 1m
         labels:
           severity: critical
@@ -158,7 +161,7 @@ groups:
           runbook: 'Check that the hypervisor runs, and that the agent has the right to read from it. `palisade status` and the agent''s log show the error.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeClockOffset
-        expr: 'abs(palisade_clock_offset_seconds) > 0.5'
+        expr: 'abs(palisade_clock_offset_seconds) > 0.5 unless on (job, instance) palisade:drained'
         for: 2m
         labels:
           severity: warning
@@ -177,7 +180,7 @@ groups:
           runbook: '`palisade status` names them. Check their disks, links, firewalls and MTU.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadePeersSilent
-        expr: 'palisade_cluster_peers - palisade_cluster_peers_alive > 0 and on (instance, job) palisade_cluster_is_leader == 1'
+        expr: 'palisade_cluster_peers - palisade_cluster_peers_alive - (palisade_drained_peers_silent or 0 * palisade_cluster_peers) > 0 and on (instance, job) palisade_cluster_is_leader == 1'
         for: 2m
         labels:
           severity: warning
@@ -187,7 +190,7 @@ groups:
           runbook: '`palisade status` names them. Start their agents, repair the network, or retire nodes that are permanently gone.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeElections
-        expr: 'changes(palisade_cluster_term[15m]) > 5'
+        expr: 'changes(palisade_cluster_term[15m]) > 5 unless on (job, instance) palisade:drained'
         labels:
           severity: warning
         annotations:
@@ -196,7 +199,7 @@ groups:
           runbook: 'Usual causes are packet loss or delay between voters, too little CPU time, or a slow disk of the leader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeCertificateExpiring
-        expr: 'palisade_certificate_expiry_timestamp_seconds - time() < 0.2 * palisade_certificate_lifetime_seconds'
+        expr: 'palisade_certificate_expiry_timestamp_seconds - time() < 0.2 * palisade_certificate_lifetime_seconds unless on (job, instance) palisade:drained'
         for: 5m
         labels:
           severity: critical
@@ -206,7 +209,7 @@ groups:
           runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeAuditFailing
-        expr: 'palisade_audit_failing == 1'
+        expr: 'palisade_audit_failing == 1 unless on (job, instance) palisade:drained'
         for: 5m
         labels:
           severity: warning
@@ -234,7 +237,7 @@ groups:
           runbook: 'At that time, the fleet had no leader, or the leader did not know the time of a majority of the voters. See PalisadeNoLeader and PalisadeClockOffset.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeServerErrors
-        expr: 'sum by (job, instance) (rate(palisade_http_requests_total{code=~"5.."}[5m])) / sum by (job, instance) (rate(palisade_http_requests_total[5m])) > 0.05'
+        expr: 'sum by (job, instance) (rate(palisade_http_requests_total{code=~"5.."}[5m])) / sum by (job, instance) (rate(palisade_http_requests_total[5m])) > 0.05 unless on (job, instance) palisade:drained'
         for: 5m
         labels:
           severity: warning
@@ -254,10 +257,9 @@ groups:
           runbook: 'The audit shows the user names and the addresses of the attempts.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeProblem
-        expr: 'palisade_problem == 1'
+        expr: 'palisade_problem{code!="peers_silent"} == 1 unless on (job, instance) palisade:drained'
         for: 2m
-        labels:
-          severity: warning
+        # The alert has the severity of the problem.
         annotations:
           summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
           description: '`palisade status` explains the problem and what to do.'

@@ -159,7 +159,7 @@ tests:
       - eval_time: 330s
         alertname: PalisadeListsBehind
         exp_alerts:
-          - exp_labels: {instance: 'n1:8440', job: 'palisade', part: 'lists', severity: 'warning'}
+          - exp_labels: {instance: 'n1:8440', job: 'palisade', part: 'lists', severity: 'critical'}
             exp_annotations:
               description: 'Changes of lists from the last 5m 0s are not in force there.'
               runbook: 'A list of a million prefixes takes seconds. If it takes longer, the agent''s log shows the error of nftables.'
@@ -237,7 +237,7 @@ tests:
         exp_alerts:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', code: 'canary_passes', severity: 'critical'}
             exp_annotations:
-              description: 'The node sexits test packets that its kernel must drop. They arrived twice in a row.'
+              description: 'The node sends test packets that its kernel must drop. They arrived twice in a row.'
               runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'Blocked packets pass on n1:8440'
@@ -871,3 +871,104 @@ tests:
       - eval_time: 360s
         alertname: PalisadeBackupOverdue
         exp_alerts: []
+  - name: a critical problem is a critical alert
+    interval: 15s
+    input_series:
+      - series: 'palisade_problem{instance="n1:8440",job="palisade",code="safe_mode",severity="critical"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertname="PalisadeProblem",alertstate="firing"}[3m]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
+  - name: one slow write on a quiet node is no slow disk
+    interval: 15s
+    input_series:
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="0.1"}'
+        values: '0x40'
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="2"}'
+        values: '0x4 1x35'
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="+Inf"}'
+        values: '0x4 1x35'
+      - series: 'palisade_cluster_log_append_seconds_count{instance="n1:8440",job="palisade"}'
+        values: '0x4 1x35'
+      - series: 'palisade_cluster_store_slowest_seconds{instance="n1:8440",job="palisade"}'
+        values: '0x4 2x5 0x29'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertstate="firing"}[8m]))'
+        eval_time: 8m
+        exp_samples: []
+  - name: many slow writes are a slow disk
+    interval: 15s
+    input_series:
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="0.1"}'
+        values: '0x40'
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="2"}'
+        values: '0+1x40'
+      - series: 'palisade_cluster_log_append_seconds_bucket{instance="n1:8440",job="palisade",le="+Inf"}'
+        values: '0+1x40'
+      - series: 'palisade_cluster_log_append_seconds_count{instance="n1:8440",job="palisade"}'
+        values: '0+1x40'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertname="PalisadeSlowDisk",alertstate="firing"}[6m]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+  - name: a drained node that fails and goes down raises no alert
+    interval: 15s
+    input_series:
+      - series: 'palisade_drained{instance="n1:8440",job="palisade"}'
+        values: '1x12 stale'
+      - series: 'up{instance="n1:8440",job="palisade"}'
+        values: '1x12 0x40'
+      - series: 'palisade_inventory_readable{instance="n1:8440",job="palisade"}'
+        values: '0x12 stale'
+      - series: 'palisade_problem{instance="n1:8440",job="palisade",code="inventory_failing",severity="critical"}'
+        values: '1x12 stale'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertstate="firing"}[10m]))'
+        eval_time: 10m
+        exp_samples: []
+  - name: a node that is no longer drained raises alerts
+    interval: 15s
+    input_series:
+      - series: 'palisade_drained{instance="n1:8440",job="palisade"}'
+        values: '1 1 0 stale'
+      - series: 'up{instance="n1:8440",job="palisade"}'
+        values: '1 1 1 0x20'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertname="PalisadeNodeDown",alertstate="firing"}[3m]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+  - name: the leader does not miss a drained node
+    interval: 15s
+    input_series:
+      - series: 'palisade_cluster_peers{instance="n1:8440",job="palisade"}'
+        values: '5x20'
+      - series: 'palisade_cluster_peers_alive{instance="n1:8440",job="palisade"}'
+        values: '4x20'
+      - series: 'palisade_drained_peers_silent{instance="n1:8440",job="palisade"}'
+        values: '1x20'
+      - series: 'palisade_cluster_is_leader{instance="n1:8440",job="palisade"}'
+        values: '1x20'
+      - series: 'palisade_problem{instance="n1:8440",job="palisade",code="peers_silent",severity="warning"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertstate="firing"}[3m]))'
+        eval_time: 3m
+        exp_samples: []
+  - name: the leader misses a node beside the drained one
+    interval: 15s
+    input_series:
+      - series: 'palisade_cluster_peers{instance="n1:8440",job="palisade"}'
+        values: '5x20'
+      - series: 'palisade_cluster_peers_alive{instance="n1:8440",job="palisade"}'
+        values: '3x20'
+      - series: 'palisade_drained_peers_silent{instance="n1:8440",job="palisade"}'
+        values: '1x20'
+      - series: 'palisade_cluster_is_leader{instance="n1:8440",job="palisade"}'
+        values: '1x20'
+      - series: 'palisade_problem{instance="n1:8440",job="palisade",code="peers_silent",severity="warning"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: 'count by (severity) (count_over_time(ALERTS{alertstate="firing"}[3m]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]

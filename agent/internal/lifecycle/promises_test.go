@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -100,6 +101,7 @@ func newHoster(t *testing.T, seed uint64) *hoster {
 	for _, kind := range []string{"mail", "scan"} {
 		h.call("root", "PUT /v1/policies/"+kind, `{"on":[%q],"mode":"act","max_vms":100,"steps":[{"kind":"drop"}]}`, kind)
 	}
+	h.Apply(fsm.PutObject{Kind: "successor_follow", ID: "fleet", Data: `{"follow":["name"]}`})
 	h.Apply(fsm.DescribeList{Name: "feed"})
 	h.repeatSetup()
 	h.elect()
@@ -130,11 +132,16 @@ func (h *hoster) elect() {
 	h.resign()
 	ctx, cancel := context.WithCancel(h.t.Context())
 	var loops sync.WaitGroup
-	for _, f := range []feature.Feature{New(), answer.New()} {
-		for _, l := range f.New(featuretest.Node(h, feature.Node{})).Leading {
+	for _, f := range []feature.Feature{New(), answer.New(), successor.New()} {
+		parts := f.New(featuretest.Node(h, feature.Node{SettingKinds: func() []string { return nil }}))
+		if f.Name == "successor" { // it also watches VMs on every node
+			parts.Leading = append(parts.Leading, parts.Loops...)
+		}
+		for _, l := range parts.Leading {
 			loops.Go(func() { _ = l.Run(ctx) })
 		}
 	}
+	synctest.Wait()
 	h.resign = func() {
 		cancel()
 		loops.Wait()
@@ -157,8 +164,8 @@ func (h *hoster) wait() {
 func (h *hoster) install(s *server) {
 	h.serial++
 	s.id, s.address = fmt.Sprint("vm-", h.serial), fmt.Sprint("198.51.100.", h.serial)
-	h.RunVM(s.id, s.name, "n1", s.address)
 	h.Apply(fsm.DeclareVM{ID: s.id, Owner: s.owner})
+	h.RunVM(s.id, s.name, "n1", s.address)
 }
 
 // reinstall gives a server a new id and a new address. The old VM goes before or after the new one comes.
@@ -173,11 +180,18 @@ func (h *hoster) reinstall() {
 		delete(h.guilty, fact{s.name, kind})
 	}
 	delete(h.guilty, fact{s.name, "feed"})
+	synctest.Wait()
+	for b := range h.View().OpenOn(fsm.Target{VM: s.id}) {
+		if b.Incident != "" { // it would outlast its incident for a while, and follow the machine
+			h.Apply(fsm.LiftBlock{ID: b.ID})
+		}
+	}
 	if oneOf(h, true, false) {
 		h.Apply(removal)
 	}
 	h.install(s)
 	h.Apply(removal)
+	synctest.Wait()
 	h.sync()
 }
 
