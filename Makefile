@@ -13,7 +13,7 @@ export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 
-.PHONY: help go build build-race stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race build-emulate stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,6 +28,9 @@ build: go ## build bin/palisade (a static binary; needs only Go)
 build-race:
 	@CGO_ENABLED=1 deploy/compile.sh $(BIN)/palisade-race $(GO) build -v -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
 
+build-emulate:
+	@deploy/compile.sh "the launcher of the emulated VM" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' -o .cache/emulate ./deploy/demo/internal/emulate
+
 package: go ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
 	@$(GO) run ./billing/zip dist $(VERSION)
@@ -38,10 +41,8 @@ release: go ## build what a release consists of in dist/release: the packages, a
 	@$(GO) run ./billing/zip dist/release $(VERSION) >> dist/release/SHA256SUMS
 	@cat dist/release/SHA256SUMS
 
-demo: go ## start three nodes and six VMs with sample data on this machine, with or without root
-	@deploy/install-deps.sh netns
-	@$(MAKE) --no-print-directory build
-	$(BIN)/palisade demo up --sample --state $(DEMO_DIR)
+demo: go ## start three nodes and six VMs with sample data on this machine, with or without root, or in a container
+	@deploy/demo/up.sh $(BIN) $(DEMO_DIR)
 
 demo-down: ## remove the demo
 	$(BIN)/palisade demo down --state $(DEMO_DIR)
@@ -50,7 +51,7 @@ deps: go ## install the Debian packages that all tests need
 	@deploy/install-deps.sh test
 
 deps-quick:
-	@deploy/install-deps.sh quick
+	@deploy/install-deps.sh quick || { [ -z "$$PALISADE_TEST_STRICT" ] && echo "the tests that need these will be left out"; }
 
 check: go ## format, vet, and the tests that need no root
 	@test/run.sh check
@@ -58,13 +59,12 @@ check: go ## format, vet, and the tests that need no root
 test-changed: go ## the tests of make check, only for packages that changed since BASE (default: the upstream branch) and their importers
 	@test/run.sh changed
 
-test: go ## as root: the packages' quick tests, and real agents and packets for each part of the product
-	@[ "$$(id -u)" = 0 ] || { echo "make test needs root; without it, run make check" >&2; exit 2; }
+test: go ## the packages' quick tests, and real agents and packets for each part of the product, as far as this machine allows
 	@$(MAKE) --no-print-directory -j2 deps-quick build
 	@test/run.sh test
 
 test-all: ## make test, and the rest: all fleets, QEMU, the browser, upgrades, linter, race detector, the Debian package
-	@$(MAKE) --no-print-directory --keep-going -j1 test test-rest
+	@PALISADE_TEST_STRICT=1 $(MAKE) --no-print-directory --keep-going -j1 test test-rest
 
 test-rest: build # the tier installs its packages while it compiles
 	@test/run.sh rest

@@ -2,11 +2,12 @@
 # Installs the Debian packages that a fleet on this machine needs. If all of them are installed, it does nothing. Without apt,
 # it only lists what is missing.
 #
-#   install-deps.sh netns   light guests (the demo)
-#   install-deps.sh qemu    also QEMU guests under libvirt
-#   install-deps.sh quick   what make test needs
-#   install-deps.sh test    what the whole test suite needs
-#   install-deps.sh bench   all guests, programs to compare with, and a browser
+#   install-deps.sh netns     light guests (the demo)
+#   install-deps.sh qemu      also QEMU guests under libvirt
+#   install-deps.sh emulator  light guests in an emulated VM, but not its kernel
+#   install-deps.sh quick     what make test needs
+#   install-deps.sh test      what the whole test suite needs
+#   install-deps.sh bench     all guests, programs to compare with, and a browser
 set -eu
 
 # Each entry is PACKAGE, or PACKAGE:PROGRAM if its program has another name. PROGRAM may be a pattern of paths, or empty for a library.
@@ -29,10 +30,11 @@ command -v dockerd > /dev/null || bench="$bench docker.io:dockerd"
 case ${1:-} in
   netns) want=$netns ;;
   qemu) want="$netns $qemu" ;;
+  emulator) want="$netns qemu-system-x86:qemu-system-x86_64 busybox-static:busybox kmod:modprobe cpio netbase:" ;;
   quick) want=$quick ;;
   test) want=$tests ;;
   bench) want=$bench ;;
-  *) sed -n '2,9p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
+  *) sed -n '2,10p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2 ;;
 esac
 
 has_program() {

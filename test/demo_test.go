@@ -100,6 +100,14 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 	u.run("unblock guest1 --reason abuse --wait")
 	wait.Succeeds(t, "the VM answers again", func() error { _, err := u.try(ping + "2"); return err })
 
+	u.run("demo attack guest2 --for 1s")
+	if out := u.run("incident overrides"); !strings.Contains(out, "300") {
+		t.Errorf("the attack has not lowered the VM's threshold:\n%s", out)
+	}
+	if out, err := u.try("demo attack guest2 --for 1h"); err == nil || !strings.Contains(out, "give 1s to 10m") {
+		t.Errorf("a long attack: %v\n%s", err, out)
+	}
+
 	if out, err := u.try("demo up"); err == nil || !strings.Contains(out, "is up already") {
 		t.Errorf("a second start: %v\n%s", err, out)
 	}

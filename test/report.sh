@@ -56,13 +56,13 @@ repeat_command() { # PACKAGE TEST ARGUMENT...: prints a command that runs one te
 shorten_messages() { # prints the first 4 and the last 12 messages of each failed test, with up to 20 lines of each message
 	awk 'function flush(i) {
 			for (i = 1; i <= count; i++)
-				if (i <= 4 || i > count - 12) print text[i]
-				else if (i == 5) print "    (" count - 16 " more messages)"
+				if (i <= 5 || i > count - 12) print text[i]
+				else if (i == 6) print "    (" count - 17 " more messages)"
 			count = left = 0
 		}
 		/^ *time=.* level=(INFO|DEBUG) / { next }
 		{ line = substr($0, 1, 300) }
-		/^=== FAIL/ { flush(); print line; next }
+		/^=== FAIL/ { flush(); text[++count] = line; left = 19; next } # a program that cannot start has only plain lines
 		/^ *[^ \t]+\.go:[0-9]+: |^panic:|^WARNING: DATA RACE/ { text[++count] = line; left = 19; next }
 		/^(DONE|=== )/ { left = 0 }
 		left > 0 && NF { text[count] = text[count] "\n" line; left-- }
@@ -88,6 +88,23 @@ slowest() { # prints the 20 slowest tests, without their wait for slots. The tim
 		$8 == "attr" && $20 == "queued" { queued[test] += $24 }
 		$18 == "Elapsed" && $16 !~ "/" { printf "  %7.1f s  %s\n", substr($19, 2) - queued[test], test }' "${events[@]}" |
 		sort -rn | sed -n 1,20p
+}
+
+left_out() { # prints how many tests were skipped because this machine lacks something, and why
+	cat "$results"/*.json 2> /dev/null | awk -F'"' '$14 != "Test" { next }
+		{ test = $12 " " $16 }
+		$8 == "output" && sub(/^ *[^ ]+\.go:[0-9]+: needs /, "needs ", $20) { sub(/\\n$/, "", $20); need[test] = $20 }
+		$8 == "skip" && test in need { split($16, path, "/"); parent[test] = $12 " " path[1] }
+		$8 == "pass" { passed[test] } # perhaps in the emulated VM
+		END {
+			for (test in parent) if (!(test in passed) && !seen[parent[test]]++) { count[need[test]]++; total++ }
+			if (!total) { print "No test was left out. make test-all adds the slow ones."; exit }
+			print total " tests were left out, wholly or in part:"
+			fflush()
+			for (reason in count) printf "  %5d  %s\n", count[reason], reason | "sort -rn"
+			close("sort -rn")
+			print "To run them, run make test as root on Debian 12 or 13; a container needs --privileged. make test-all adds the slow ones."
+		}'
 }
 
 end_report() { # if anything has failed: prints the reasons, and keeps the output beside the tests' evidence

@@ -3,7 +3,7 @@
 #
 #   test/run.sh check            no root: format, vet, the tests that need no root
 #   test/run.sh changed          no root: of these tests, those of changed packages and their importers
-#   test/run.sh test             as root: the packages' quick tests, and a real fleet for each part of the product
+#   test/run.sh test             the packages' quick tests, and a real fleet for each part of the product, as far as this machine allows
 #   test/run.sh rest             as root: what `make test-all` adds to it
 #   test/run.sh release          as root: what only a release needs
 #   test/run.sh platforms        as root: the conformance suite on every platform
@@ -22,18 +22,29 @@ cd "$(dirname "$0")/.."
 tier=${1:-}
 [ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,16p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
+privileged=yes
+internal/testutil/testenv/namespaces.sh --real-root || { privileged= && tiers[test]="emulated ${tiers[test]}"; }
 read -ra queue <<< "${*:-${tiers[$tier]}}"
 for name in "${queue[@]}"; do
 	[[ " ${tiers[$tier]} " = *" $name "* ]] || { echo "test: the tier $tier has no stage $name; it has: ${tiers[$tier]}" >&2; exit 2; }
 done
 jobs=${JOBS:-$(nproc)}
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || { echo "test: JOBS is '$jobs'; give the number of stages that run at the same time, such as 2" >&2; exit 2; }
-needs_root() { [ "$tier" != check ] && [ "$tier" != changed ]; }
-[ $# = 0 ] && needs_root || jobs=1
+uses_root() { [ "$tier" != check ] && [ "$tier" != changed ]; }
+[ $# = 0 ] && uses_root || jobs=1
 
-if needs_root; then
-	[ "$(id -u)" = 0 ] || { echo "test: run as root: the suite makes network namespaces and nftables rules (make check needs no root)" >&2; exit 2; }
-	export PALISADE_TEST_STRICT=1 # a test that lacks root or a program fails instead of being skipped
+if uses_root; then
+	# Only make test may leave tests out, and only on a machine that lacks something.
+	if [ "$tier" != test ] || { [ -n "$privileged" ] && deploy/install-deps.sh quick &> /dev/null; }; then
+		export PALISADE_TEST_STRICT=1 # a test that lacks root or a program fails instead of being skipped
+	fi
+	if [ -z "${PALISADE_TEST_STRICT:-}" ]; then
+		echo "this machine lacks privileges or programs for some tests; they are counted at the end"
+		hide=skipped
+	elif [ -z "$privileged" ]; then
+		echo "test: these tests need network namespaces: run them as root, and in a container with --privileged" >&2
+		exit 2
+	fi
 	# A test on a full disk fails with an error that does not name the disk.
 	for dir in . "${TMPDIR:-/tmp}" /var/tmp "$(go env GOCACHE)"; do
 		free=$(df --output=avail -BG "$dir" | tail -n 1 | tr -dc 0-9)
@@ -66,7 +77,7 @@ stage() { # NAME: runs the stage, prints its result and time, and writes the res
 	[ "$code" = 0 ] || [ "$jobs" = 1 ] || reasons "$results/$1.log" | sed 's/^/    /'
 }
 
-[ $# != 0 ] || ! needs_root || jobs=1 stage compile # with its output as it comes
+[ $# != 0 ] || ! uses_root || jobs=1 stage compile # with its output as it comes
 if [ "$jobs" != 1 ]; then
 	show_progress &
 	progress=$!
@@ -97,6 +108,7 @@ end_report
 count() { cat "$results"/*.result | grep -c "^$1"; }
 echo "the tier $tier took $SECONDS s"
 echo "$(count passed) passed, $(count FAILED) failed, $(count SKIPPED) skipped"
+[ "$tier" != test ] || left_out
 for name in "${queue[@]}"; do
 	[ -e "$results/$name.result" ] || { echo "test: the stage $name was killed" >&2; exit 1; }
 done

@@ -18,7 +18,7 @@ pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks
 pooled+=" slow_platforms smoke rigs release_qemu"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
-alone="race storm release_fleet release_soak platforms soak"
+alone="emulated race storm release_fleet release_soak platforms soak"
 skipped=75
 
 # Of the tests in ./test, make test runs these: real agents and packets for each part of the product, and those that need no fleet.
@@ -29,7 +29,13 @@ smoke_tests+='|RoomsImportOnlyWhatTheyMay|ThirdPartyTypesStayWithTheirAdapter|Th
 
 # Otherwise, the beginning of a test's name says its tier.
 # The timeout is only for tests that hang. It is long, because it includes the wait for slots.
-isolated() { gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=2h "$@"; }
+isolated() {
+	if [ -n "${PALISADE_TEST_STRICT:-}" ]; then
+		gotest -exec "$PWD/internal/testutil/testenv/isolate.sh" -count=1 -timeout=2h "$@"
+	else # the programs with fleets isolate themselves if they can. Their tests need a -run; a later one replaces this one
+		gotest -run=. -count=1 -timeout=2h "$@"
+	fi
+}
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
 slower() { isolated -run=^TestSlow "$@"; }
 for_release() { isolated -run=^TestRelease "$@"; }
@@ -139,6 +145,14 @@ smoke() {
 		grep -q "^func Test$name(" test/*_test.go || { echo "test/stages.sh names Test$name, which does not exist"; return 1; }
 	done
 	isolated $by_pool -run "^Test($smoke_tests)\$" ./test
+}
+emulated() { # make test adds this stage where it can't have namespaces: real packets against a block, on Debian's kernel
+	local tree
+	command -v qemu-system-x86_64 > /dev/null ||
+		{ echo "no real packets were tested; after sudo deploy/install-deps.sh emulator, one test sends them in a VM"; return $skipped; }
+	tree=$(deploy/demo/kernel.sh) || return $skipped
+	make -s --no-print-directory build-emulate &&
+		gotest -exec "'$PWD/.cache/emulate' test '$tree'" -count=1 -timeout=20m -run '^TestEveryPath$' ./enforce/nft
 }
 fleet() { previous 1p && isolated $by_pool -skip "^Test(Slow|Release)|^Test($smoke_tests)\$" $fleet; }
 rigs() { quick -p 1 $rigs; }

@@ -19,6 +19,7 @@ type DemoCmd struct {
 	Status    demoStatusCmd    `cmd:"" help:"Show nodes and VMs."`
 	Migrate   demoMigrateCmd   `cmd:"" help:"Migrate a running VM to another node."`
 	Misbehave demoMisbehaveCmd `cmd:"" help:"Make a VM send mail or scan ports, as a hacked VM does, to see the incident."`
+	Attack    demoAttackCmd    `cmd:"" help:"Send a small flood to a VM from outside, and lower its threshold flood_in, to see the response."`
 	Panel     demoPanelCmd     `cmd:"" help:"Suspend, unsuspend or reinstall a VM, as the panel of a hoster does."`
 	Exec      demoExecCmd      `cmd:"" help:"Run a command on a node, in a VM, or outside of the fleet."`
 	Down      demoDownCmd      `cmd:"" help:"Remove everything that the demo made."`
@@ -83,6 +84,20 @@ func (c *demoMigrateCmd) Run(ctx context.Context, t feature.Terminal) error {
 type demoDownCmd struct{ demoState }
 
 func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if err := c.remove(ctx, t); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(map[string]bool{"down": true})
+	}
+	printf(t, "the demo is down\n")
+	return nil
+}
+
+func (c *demoDownCmd) remove(ctx context.Context, t feature.Terminal) error {
+	if demo.Emulated(c.State) {
+		return demo.RemoveVM(ctx, c.State)
+	}
 	if err := demo.Enter(c.State); err != nil {
 		return err
 	}
@@ -93,14 +108,7 @@ func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
 	case err != nil:
 		return err
 	}
-	if err := demo.Release(c.State); err != nil {
-		return err
-	}
-	if t.JSON() {
-		return t.PrintJSON(map[string]bool{"down": true})
-	}
-	printf(t, "the demo is down\n")
-	return nil
+	return demo.Release(c.State)
 }
 
 type demoGuestCmd struct {

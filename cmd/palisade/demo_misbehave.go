@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -85,7 +86,7 @@ func (c *demoConnectCmd) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.For)
 	defer cancel()
 	const mailPort, firstPort, ports = 25, 1000, 30_000
-	pause, port := 20*time.Millisecond, mailPort
+	pause, port := demo.TrafficPause(20*time.Millisecond), mailPort
 	for i := 0; ctx.Err() == nil; i++ {
 		if c.Kind == "scan" {
 			pause, port = time.Millisecond, firstPort+i%ports

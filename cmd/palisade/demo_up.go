@@ -62,7 +62,7 @@ func (c *demoUpCmd) build(ctx context.Context, self string, progress func(string
 	return fleet.Up(ctx, fleet.Options{
 		Dir: c.State, Binary: self, Prefix: c.Prefix, Nodes: c.Nodes, Segments: c.Segments, Subnet: c.Subnet, GuestsPerNode: guests,
 		Guests: c.Guests, Database: c.Database, Apps: c.Apps, Hoster: c.Hoster, Progress: progress, Config: config,
-		Distance: fleet.Distance{RoundTrip: c.RTT, LossPercent: c.Loss},
+		Distance: fleet.Distance{RoundTrip: c.RTT, LossPercent: c.Loss}, Moves: c.Guests == fleet.GuestsQEMU,
 	})
 }
 

@@ -58,7 +58,7 @@ func (f *Fleet) enroll(ctx context.Context, node string) error {
 	if n.Name != nodeName(1) {
 		return f.join(ctx, n)
 	}
-	out, err := tool(ctx, "", n.enter(s.Binary, "init", "--config", n.configFile(), "-o", "json")...)
+	out, err := tool(ctx, "", n.enrollCommand(s.Binary, "init", "--config", n.configFile(), "-o", "json")...)
 	if err == nil {
 		err = f.keepToken(out)
 	}
@@ -88,7 +88,7 @@ func (f *Fleet) join(ctx context.Context, n Node) error {
 	if err != nil {
 		return err
 	}
-	argv := n.enter(f.snapshot().Binary, "join", at, "--config", n.configFile(), "--token-file", "-", "--wait", "0", "-o", "json")
+	argv := n.enrollCommand(f.snapshot().Binary, "join", at, "--config", n.configFile(), "--token-file", "-", "--wait", "0", "-o", "json")
 	if _, far := f.snapshot().Relays[n.Name]; far {
 		argv = append(argv, "--zone", farZone)
 	}

@@ -191,6 +191,9 @@ func (f *Fleet) config(s state, n Node) []byte {
 	} else {
 		p("[inventory]\ndriver = \"static\"\n[inventory.static]\ndir = %q", filepath.Join(n.Dir, vmsName))
 	}
+	if s.Moves {
+		p("[move]\nmigrate = true\npool = [%q]", s.Subnet.segment(n.Segment).pool())
+	}
 	p("[log]\nlevel = %q\nformat = \"text\"\n%s", s.LogLevel, s.Config)
 	return b.Bytes()
 }

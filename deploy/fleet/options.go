@@ -58,6 +58,8 @@ type Options struct {
 	// Hoster replaces the usual guests by those of several customers, with private networks, NAT and a failover address. It needs three
 	// nodes in one segment, and light guests.
 	Hoster bool
+	// Moves lets the agents migrate QEMU guests, and gives each segment a pool of second addresses. Config must then have no [move].
+	Moves bool
 	// Apart is how many nodes, counted from the last one, do not join the fleet yet. Their guests run, but their agents do not. StartAgent
 	// makes such a node join, and LaunchAgent only starts its agent.
 	Apart    int

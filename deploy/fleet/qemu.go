@@ -28,7 +28,7 @@ import (
 var guestInit []byte
 
 // CloudKernel returns the path of the newest kernel of the package linux-image-cloud-amd64, "" if there is none.
-func CloudKernel() string { return cloudkernel.Image() }
+func CloudKernel() string { return cloudkernel.Installed.Image() }
 
 // libvirtFiles writes the files of a node's own libvirt. It returns the commands to run in the node's mount namespace.
 func libvirtFiles(n Node, o Options) ([]string, error) {
@@ -178,7 +178,7 @@ func (f *Fleet) image(ctx context.Context) error {
 	for _, l := range libraries {
 		from[l] = l
 	}
-	modules, err := cloudkernel.ModuleFiles(ctx, "virtio_pci", "virtio_net")
+	modules, err := cloudkernel.Installed.ModuleFiles(ctx, "virtio_pci", "virtio_net")
 	if err != nil {
 		return err
 	}
@@ -294,6 +294,19 @@ func (f *Fleet) migrateQEMU(ctx context.Context, g Guest, from, to Node, m *Migr
 		return err
 	}
 	return f.update(func(s *state) { s.guest(g.VM).Node = to.Name })
+}
+
+// locateGuests records where the QEMU guests run, because agents may have moved them. During a migration, a guest keeps its old node.
+func (s *state) locateGuests() {
+	for i, g := range s.VMs {
+		runsOn := func(n Node) bool {
+			_, err := os.Stat(fmt.Sprintf("/proc/%d/root/run/libvirt/qemu/%s.pid", n.Holder.PID, g.Name))
+			return err == nil
+		}
+		if found := slices.IndexFunc(s.Nodes, runsOn); found >= 0 && !runsOn(*s.node(g.Node)) {
+			s.VMs[i].Node = s.Nodes[found].Name
+		}
+	}
 }
 
 // Type types a line at the serial console of a QEMU guest, where a shell runs. It returns when the shell has run the line.

@@ -25,7 +25,8 @@ const (
 	siteName = "hello"
 	siteFile = siteName + ".tar"
 	// siteStart writes a page with the host name of the container, so that visitors see how requests are balanced.
-	siteStart = `echo "$GREETING"; echo "$GREETING from $HOSTNAME" > /www/index.html; exec /bin/busybox httpd -f -vv -p 8080 -h /www`
+	siteStart = `trap exit TERM; echo "$GREETING"; echo "$GREETING from $HOSTNAME" > /www/index.html
+/bin/busybox httpd -f -vv -p 8080 -h /www & wait $!`
 )
 
 // startSite adds four lent machines to the fleet: a front, which receives the visitors, and three backs, which run apps. Each back is

@@ -79,6 +79,7 @@ type state struct {
 	LogLevel   string   `json:"log_level"`
 	Ready      bool     `json:"ready"` // Up has finished
 	Unmanaged  bool     `json:"unmanaged,omitempty"`
+	Moves      bool     `json:"moves,omitempty"`
 	Database   Process  `json:"database,omitzero"`
 	Namespaces []string `json:"namespaces"`
 	Nodes      []Node   `json:"nodes"`
@@ -112,6 +113,9 @@ func Load(dir string) (*Fleet, error) {
 	}
 	if !f.state.Ready {
 		return nil, fmt.Errorf("%w in %s: take it down first", ErrHalf, f.dir)
+	}
+	if f.state.Moves {
+		return f, f.update((*state).locateGuests)
 	}
 	return f, nil
 }
@@ -261,6 +265,7 @@ func nodeName(i int) string { return fmt.Sprintf("node-%d", i) }
 // The error has the last failure of f. After the end of ctx it wraps only the context's error, because an interrupted command must not exit
 // with the exit code of that failure.
 func Until(ctx context.Context, limit, step time.Duration, f func() error) error {
+	limit, step = pace(limit, step)
 	deadline := time.Now().Add(limit)
 	for {
 		err := f()

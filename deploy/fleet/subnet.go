@@ -43,6 +43,9 @@ func (s subnet) guest(k int) []netip.Addr { return s.addrs(1+(k-1)/250, 1+(k-1)%
 
 func (s subnet) unmanaged() []netip.Addr { return s.addrs(9, 1, 9, 1) }
 
+// pool returns the second addresses for guests from other segments.
+func (s subnet) pool() netip.Prefix { return netip.PrefixFrom(s.addrs(7, 16, 0, 0)[0], 28) }
+
 // lent returns the address of the i-th lent machine.
 func (s subnet) lent(i int) netip.Addr { return s.addrs(200, i, 0, 0)[0] }
 

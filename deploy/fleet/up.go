@@ -85,7 +85,7 @@ func (f *Fleet) claim(o Options) error {
 		}
 		*s = state{
 			Boot: bootID(), Prefix: o.Prefix, Subnet: subnet(o.Subnet), Segments: o.Segments, Guests: o.Guests, Binary: o.Binary,
-			AgentEnv: o.AgentEnv, Config: o.Config, LogLevel: o.LogLevel, Unmanaged: o.Unmanaged,
+			AgentEnv: o.AgentEnv, Config: o.Config, LogLevel: o.LogLevel, Unmanaged: o.Unmanaged, Moves: o.Moves,
 		}
 	})
 	return errors.Join(err, taken)

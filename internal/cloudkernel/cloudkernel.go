@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,9 +15,17 @@ import (
 
 const imagePrefix = "/boot/vmlinuz-"
 
-// Image returns the path of the newest installed cloud kernel, or "" if there is none.
-func Image() string {
-	all, _ := filepath.Glob(imagePrefix + "*cloud*")
+var moduleLine = regexp.MustCompile(`^insmod (.*\.ko\S*)`) // the path may have spaces, and options may follow it
+
+// Tree is the directory into which the package was unpacked.
+type Tree string
+
+// Installed has the kernels that are installed on this machine.
+const Installed Tree = ""
+
+// Image returns the path of the newest cloud kernel, or "" if there is none.
+func (t Tree) Image() string {
+	all, _ := filepath.Glob(string(t) + imagePrefix + "*cloud*")
 	if len(all) == 0 {
 		return ""
 	}
@@ -34,23 +43,26 @@ func numbers(name string) []int {
 }
 
 // Release returns the name of that kernel's directory in /lib/modules.
-func Release() string { return strings.TrimPrefix(Image(), imagePrefix) }
+func (t Tree) Release() string { return strings.TrimPrefix(t.Image(), string(t)+imagePrefix) }
 
 // ModuleFiles returns the files of some modules and of their dependencies, in the order of loading. They may be compressed. A module that
 // is built into the kernel has no file.
-func ModuleFiles(ctx context.Context, modules ...string) ([]string, error) {
+func (t Tree) ModuleFiles(ctx context.Context, modules ...string) ([]string, error) {
 	if len(modules) == 0 {
 		return nil, nil
 	}
-	args := append([]string{"--config=/dev/null", "--set-version=" + Release(), "--show-depends", "--all"}, modules...)
+	args := append([]string{"--config=/dev/null", "--set-version=" + t.Release(), "--show-depends", "--all"}, modules...)
+	if t != Installed {
+		args = append(args, "--dirname="+string(t))
+	}
 	out, err := exec.CommandContext(ctx, "modprobe", args...).CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("find the modules %v of the kernel %s: %w: %s", modules, Release(), err, out)
+		return nil, fmt.Errorf("find the modules %v of the kernel %s: %w: %s", modules, t.Release(), err, out)
 	}
 	var files []string
 	for line := range strings.Lines(string(out)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "insmod" && !slices.Contains(files, fields[1]) {
-			files = append(files, fields[1])
+		if match := moduleLine.FindStringSubmatch(line); match != nil && !slices.Contains(files, match[1]) {
+			files = append(files, match[1])
 		}
 	}
 	return files, nil

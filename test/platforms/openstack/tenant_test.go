@@ -137,7 +137,7 @@ func (u user) addImage(t *testing.T, role platforms.Role) string {
 	disk := filepath.Join(t.TempDir(), "disk")
 	check(t, os.WriteFile(disk, make([]byte, 1<<20), 0o600))
 	return upload(disk, map[string]string{
-		"kernel_id": upload(cloudkernel.Image(), nil), "ramdisk_id": upload(packInitrd(t, role), nil),
+		"kernel_id": upload(cloudkernel.Installed.Image(), nil), "ramdisk_id": upload(packInitrd(t, role), nil),
 		"os_command_line": "console=ttyS0 quiet no_timer_check cryptomgr.notests mitigations=off",
 	})
 }
@@ -145,7 +145,7 @@ func (u user) addImage(t *testing.T, role platforms.Role) string {
 func packInitrd(t *testing.T, role platforms.Role) (path string) {
 	t.Helper()
 	root, path := t.TempDir(), filepath.Join(t.TempDir(), "initrd")
-	modules, err := cloudkernel.ModuleFiles(t.Context(), "virtio_pci", "virtio_net")
+	modules, err := cloudkernel.Installed.ModuleFiles(t.Context(), "virtio_pci", "virtio_net")
 	check(t, err)
 	for i, module := range modules {
 		command.Must(t, "install", "-D", module, fmt.Sprintf("%s/modules/%02d-%s", root, i, filepath.Base(module)))

@@ -37,7 +37,7 @@ func checkNamespaces(ctx context.Context) error {
 
 // forbidden explains why the demo can't have its namespaces, and how to proceed.
 func forbidden(cause error) error {
-	const container = "start the container with --privileged, or run the demo in a VM"
+	const container = "start the container with --privileged, or run make demo in a checkout, which emulates a VM"
 	if os.Geteuid() == 0 && !Rootless() || User() == "root" {
 		return fmt.Errorf("the demo needs network namespaces, and root may not set them up here, as in a container without the "+
 			"capabilities SYS_ADMIN and NET_ADMIN: %s (%w)", container, cause)

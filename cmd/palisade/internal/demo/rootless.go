@@ -56,9 +56,13 @@ func Prepare(ctx context.Context, dir string) error {
 	return Enter(dir)
 }
 
-// Enter runs the whole command again in the user namespace of the demo in dir, without returning. It does nothing if there is no such
-// namespace, or if this process is in it.
+// Enter runs the whole command again in the user namespace or the emulated VM of the demo in dir, without returning. It does nothing if
+// the demo has neither, or if this process is in there.
 func Enter(dir string) error {
+	if program := emulator(dir); program != "" {
+		err := syscall.Exec(program, append([]string{program, "run", dir}, os.Args[1:]...), os.Environ())
+		return fmt.Errorf("enter the emulated VM with %s: %w", program, err)
+	}
 	pid, err := holder(dir)
 	if err != nil || pid == 0 || Rootless() {
 		return err

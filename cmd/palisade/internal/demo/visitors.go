@@ -7,11 +7,21 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/internal/loop"
 )
+
+// TrafficPause returns how long the demo's traffic generators wait between requests. Under emulation they wait ten times as long, to
+// leave the agents enough CPU time for their heartbeats.
+func TrafficPause(usual time.Duration) time.Duration {
+	if os.Getenv("PALISADE_DEMO_EMULATED") != "" {
+		return 10 * usual
+	}
+	return usual
+}
 
 // Visit downloads files from the web servers of light VMs until ctx ends. Each gets a few Mbit/s, which rise and fall over some minutes.
 func Visit(ctx context.Context, servers []netip.Addr) {
@@ -19,8 +29,8 @@ func Visit(ctx context.Context, servers []netip.Addr) {
 	var visitors sync.WaitGroup
 	for i, server := range servers {
 		visitors.Go(func() {
-			for second := 0; loop.Sleep(ctx, time.Second); second++ {
-				demand := float64(1+i%3) * (1.5 + math.Sin(float64(second)/40+float64(i)))
+			for round := 0; loop.Sleep(ctx, TrafficPause(time.Second)); round++ {
+				demand := float64(1+i%3) * (1.5 + math.Sin(float64(round)/40+float64(i)))
 				for range 1 + int(demand+rand.Float64()) {
 					download(ctx, client, "http://"+netip.AddrPortFrom(server, 80).String()+"/download")
 				}

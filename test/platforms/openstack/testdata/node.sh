@@ -49,6 +49,16 @@ configure() {
 #!/bin/bash
 exec /usr/sbin/ebtables-nft "${@/--among-src/--src}"
 END
+  # Guests get 8 KiB more memory than their flavor has, or a live migration can corrupt it: see unalignedMemory in deploy/fleet/qemu.go.
+  mv /usr/bin/qemu-system-x86_64 /usr/bin/qemu-system-x86_64.real
+  install /dev/stdin /usr/bin/qemu-system-x86_64 << 'END'
+#!/bin/bash
+if [[ $* =~ \"pc.ram\",\"size\":([0-9]+) ]]; then
+  old=${BASH_REMATCH[1]} new=$((BASH_REMATCH[1] + 8192))
+  set -- "${@/\"size\":$old/\"size\":$new}" -m "${new}B"
+fi
+exec -a "$0" "$0.real" "$@"
+END
   install -D /dev/stdin /etc/libvirt/hooks/qemu.d/record << 'END'
 #!/bin/sh
 if [ "$2" = migrate ]; then cat > /run/announced.xml; else cat > /dev/null; fi
