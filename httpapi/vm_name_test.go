@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // reinstall makes a fleet in which guest4 was deleted and made anew: the VM vm104 is gone, vm404 has its name.
@@ -32,6 +33,7 @@ func TestANameMeansTheVMThatIsThere(t *testing.T) {
 		s.do(t, request{method: "PUT", path: "/v1/vms/vm104", body: `{"owner":"acct-41"}`})
 		s.do(t, first)
 	})
+	f.Apply(shared.Successions.Put("vm104", shared.Succession{State: shared.Asked, VM: "vm404"}, nil))
 	for _, c := range []struct {
 		method, path, body string
 		status             int
@@ -71,6 +73,7 @@ func TestANameMeansTheVMThatIsThere(t *testing.T) {
 	if n := f.View().CountVMs(); n != 2 {
 		t.Errorf("there are %d VMs, want vm104 and vm404", n)
 	}
+	f.Apply(shared.Successions.Put("vm104", shared.Succession{State: shared.Declined, VM: "vm404"}, nil))
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm104"}, Reason: "unpaid"})
 	refused(t, s, request{method: "DELETE", path: "/v1/blocks?vm=guest4&reason=unpaid"}, 404, wire.CodeNotFound) // vm104 was somebody else's
 	// A retry gets the answer to the first request, although the name means another VM now.

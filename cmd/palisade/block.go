@@ -103,6 +103,8 @@ type BlockAddCmd struct {
 	Note       string `clear:"" help:"Note for your staff."`
 	PublicNote string `clear:"" help:"Note for the customer's page: why, and what to do."`
 
+	MailCustomer string `enum:",yes,no" default:"" placeholder:"yes|no" help:"Whether the customer is mailed, if mails to customers are on. Default: yes, except for the reasons unpaid and legal."`
+
 	At            moment `sets:"starts_at" xor:"start" placeholder:"TIME" help:"Start at this time: 2h from now, tomorrow 9:00 or 2026-01-31 08:00."`
 	In            span   `xor:"start" placeholder:"DURATION" help:"Start after this time, for example 2h."`
 	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start, for example 72h or 7d."`
@@ -148,6 +150,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
 		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly, WhileHeld: c.WhileHeld,
+		MailCustomer: c.MailCustomer,
 	}
 	req.Target.AllVMs = c.AllVMs
 	if c.In != "" {

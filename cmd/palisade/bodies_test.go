@@ -114,12 +114,16 @@ func TestSlowLimitsComeBeforeTheCost(t *testing.T) {
 		"words": `{"text":"` + strings.Repeat("ab ", 330_000) + `"}`,
 	}
 	for route, array := range routesWithABody(t) {
-		status, _ := send(route, unreadable{t}, 5<<30)
+		tooLong := int64(5 << 30)
+		if route == "POST /v1/apps/{name}/volume/load" { // as long as the largest volume
+			tooLong = 1 << 50
+		}
+		status, _ := send(route, unreadable{t}, tooLong)
 		if status == http.StatusUnauthorized || status == http.StatusForbidden { // feature/apps tests the routes of hosts
 			continue
 		}
 		if status != http.StatusRequestEntityTooLarge {
-			t.Errorf("%s answers 5 GiB with %d", route, status)
+			t.Errorf("%s answers %d GiB with %d", route, tooLong>>30, status)
 		}
 		if route == "POST /v1/app-images" { // its body goes to the disk
 			continue

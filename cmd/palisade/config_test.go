@@ -149,6 +149,7 @@ func TestConfigExportIsIdenticalOnAnEmptyFleet(t *testing.T) {
 	secrets := map[string]string{
 		"CHANNELS_MAIL_URL":       "smtp://ann:SECRET1@mail.example.com",
 		"CHANNELS_OFFICE_OAUTH":   `{"tenant_id":"example.com","client_id":"c","client_secret":"SECRET1"}`,
+		"CHANNELS_SMS_BEARER":     "SECRET1",
 		"CHANNELS_SMS_BODY":       "key=SECRET1&to={to}&text={text}",
 		"FEEDS_DROP_URL":          "https://lists.example/drop?key=SECRET1",
 		"FEEDS_DROP_HEADER":       "X-Api-Key: SECRET1",

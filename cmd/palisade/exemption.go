@@ -63,7 +63,10 @@ func (c *ExemptionLsCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	head := []string{"ID", "SUBJECT", "FROM", "UNTIL", "BLOCKS", "BY", "NOTE"}
 	items := recent(list.since, api.Exemptions(ctx, client.ExemptionFilter{Subject: subject, Block: c.Block}))
 	return printList(t, items, head, func(e wire.Exemption) []string {
-		from, end := e.What, optional(e.EndsAt)+lastDay(e.EndsAt)
+		from, end := e.What, optional(e.EndsAt)
+		if list.interactive { // scripts parse the time
+			end += lastDay(e.EndsAt)
+		}
 		if len(e.StillApplies) > 0 {
 			from += ", but not " + list.some(e.StillApplies, 3)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/backups"
 	"github.com/palisade/palisade/feature/billing"
 	"github.com/palisade/palisade/feature/checklist"
+	"github.com/palisade/palisade/feature/clock"
 	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/gate"
 	"github.com/palisade/palisade/feature/health"
@@ -31,6 +32,7 @@ import (
 	"github.com/palisade/palisade/feature/neutron"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/owners"
+	"github.com/palisade/palisade/feature/profiles"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/recipes"
 	"github.com/palisade/palisade/feature/record"
@@ -51,7 +53,7 @@ func features() []feature.Feature {
 		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
 		move.New(), networks.New(), neutron.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(),
 		sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(), keys.New(),
-		backups.New(), checklist.New(),
+		backups.New(), checklist.New(), clock.New(), profiles.New(),
 	}
 }
 
@@ -83,8 +85,17 @@ func (c *cli) addCommands(of []feature.Feature) error {
 
 var _ feature.Terminal = (*Globals)(nil)
 
+// sharedClient returns one client for all requests of a feature's command. Each client has its own connections, and a node accepts only
+// so many from a customer. The first call must not be concurrent with another.
+func (g *Globals) sharedClient() (_ *client.Client, err error) {
+	if g.sharedAPI == nil {
+		g.sharedAPI, err = g.Client()
+	}
+	return g.sharedAPI, err
+}
+
 func (g *Globals) Get(ctx context.Context, path string, query url.Values, out any) error {
-	api, err := g.Client()
+	api, err := g.sharedClient()
 	if err != nil {
 		return err
 	}
@@ -99,7 +110,7 @@ func (g *Globals) Get(ctx context.Context, path string, query url.Values, out an
 }
 
 func (g *Globals) Download(ctx context.Context, path string, w io.Writer) error {
-	api, err := g.Client()
+	api, err := g.sharedClient()
 	if err != nil {
 		return err
 	}
@@ -111,7 +122,7 @@ func (g *Globals) Put(ctx context.Context, path string, body, out any) error {
 }
 
 func (g *Globals) Send(ctx context.Context, method, path string, body, out any) error {
-	api, err := g.Client()
+	api, err := g.sharedClient()
 	if err != nil {
 		return err
 	}
@@ -119,7 +130,7 @@ func (g *Globals) Send(ctx context.Context, method, path string, body, out any) 
 }
 
 func (g *Globals) Upload(ctx context.Context, path string, file io.Reader, out any) error {
-	api, err := g.Client()
+	api, err := g.sharedClient()
 	if err != nil {
 		return err
 	}
@@ -127,6 +138,7 @@ func (g *Globals) Upload(ctx context.Context, path string, file io.Reader, out a
 }
 
 func (g *Globals) PrintTable(head []string, rows [][]string) error {
+	g.accountNames.addTo(head, rows)
 	t := newTableWriter(g.Stdout, head...)
 	for _, row := range rows {
 		t.row(row...)

@@ -45,8 +45,8 @@ func TestSlowGeneratedGoClient(t *testing.T) {
 	program(t, dir, "go", "build", "./...")
 }
 
-// TestSlowGeneratedTypeScriptClients: the TypeScript that three generators make from the OpenAPI document compiles.
-func TestSlowGeneratedTypeScriptClients(t *testing.T) {
+// TestReleaseGeneratedTypeScriptClients: the TypeScript that three generators make from the OpenAPI document compiles.
+func TestReleaseGeneratedTypeScriptClients(t *testing.T) {
 	dir := t.TempDir()
 	copyFiles(t, dir, "../../test/openapi/package.json", "../../docs/openapi.json")
 	program(t, dir, "npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts")

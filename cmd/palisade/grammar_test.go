@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/csv"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
+	"github.com/palisade/palisade/internal/testutil/promisetest"
 )
 
 func commandName(n *kong.Node) string { return strings.TrimPrefix(help.PathOf(n), "palisade ") }
@@ -46,7 +48,7 @@ func TestGrammarCommandsTakeSeveralTargets(t *testing.T) {
 			"join, check, host join, hook libvirt",
 		"it reads or prints a secret for one holder": "token create, token rotate, user add, user passwd, account url, account token create",
 		"it defines one object": "list source, policy set, notify channels set, notify recipients set, notify rules set, app connect, " +
-			"report assign, policy edit, notify recipients edit, notify rules edit",
+			"language export, report assign, policy edit, notify recipients edit, notify rules edit",
 		"an optional argument follows":                 "vm home, app rollback, incident export, list edit, notify channels edit, quota edit",
 		"a stray word must not delete customers' data": "app stop, app rm, app transfer, app volume restore, host rm",
 		"the quorum must be checked between nodes":     "node retire",
@@ -77,6 +79,7 @@ func TestGrammarOneFileIsPositional(t *testing.T) {
 		"people would give an address, a token or a node there, not the config": "init, join, check, uninstall, node bypass",
 		"libvirt dictates its arguments":                                        "hook libvirt",
 		"a password typed in its place would end up in the shell's history":     "user add, user passwd",
+		"people would give an image there, not a file of variables":             "app run, app update",
 	}, func(n *kong.Node) bool {
 		files := slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.PlaceHolder != "FILE" })
 		return len(files) == 1 && !slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool {
@@ -117,6 +120,7 @@ func TestGrammarOfLists(t *testing.T) {
 		}
 		return stdout.String()
 	}
+	var columns []string
 	timeColumn := regexp.MustCompile(`(^|_)(at|time$|since|until|began|created|received|decided|loaded|expires|starts?|ends|last|heard)(_|$)`)
 	checkRule(t, `name its times in the tag "list"`, map[string]string{
 		"--month selects the time":                "invoice",
@@ -131,12 +135,16 @@ func TestGrammarOfLists(t *testing.T) {
 			t.Errorf("palisade %s -o csv prints %q: %v", commandName(n), records, err)
 			return false
 		}
+		for i, name := range records[0] {
+			columns = append(columns, fmt.Sprintf("palisade %s: column %02d is %s", commandName(n), i+1, name))
+		}
 		if flagNamed(n, "since") != nil {
 			output(n, "--since 2d") // fails if the items lack a time that the tag names
 			return false
 		}
 		return slices.ContainsFunc(records[0], timeColumn.MatchString)
 	})
+	promisetest.Keep(t, "testdata/promised-columns.txt", columns, *update) // so a new column comes last, or only on a terminal
 }
 
 func TestHintsAreRelated(t *testing.T) {

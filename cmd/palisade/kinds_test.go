@@ -70,8 +70,9 @@ func TestWhoMayReadAndWriteKinds(t *testing.T) {
 	for kind := range objects.Kinds() {
 		name := kind.Name()
 		want := objects.Access{
-			Private: name == "incident" || name == "case-pages" || name == "neutron-connection" || name == "config-entry" ||
-				strings.HasPrefix(name, "notify-"),
+			Private: name == "customer-notice" ||
+				name == "incident" || name == "case-pages" || name == "neutron-connection" || name == "config-entry" ||
+				name == "node-config" || name == "fleet-config" || strings.HasPrefix(name, "notify-"),
 			BillingWrites: name == "quota" || name == "exception",
 		}
 		if kind.Access != want {

@@ -61,6 +61,9 @@ func (m *targetsMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 
 // runCommand runs the parsed command, once for each of its targets.
 func (g *Globals) runCommand(ctx context.Context, kctx *kong.Context) error {
+	if g.listing().interactive {
+		g.accountNames = g.accountNamesFromAPI(ctx)
+	}
 	if arg := repeatedArgument(kctx.Selected()); arg != nil {
 		if m, ok := arg.Mapper.(*targetsMapper); ok && len(m.targets) > 1 {
 			b := batch{g: g, kctx: kctx, command: kctx.Selected(), argument: arg}

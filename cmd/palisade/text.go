@@ -208,6 +208,9 @@ func delay(changed, at time.Time) string {
 func printBlock(t feature.Terminal, b *client.Block) {
 	printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
 		b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), local(b.CreatedAt))
+	if name := accountName(t, b.Target.Account); name != "" {
+		printf(t, "  customer: %s\n", cell(name))
+	}
 	if b.Note != "" {
 		printf(t, "  note: %s\n", cell(b.Note))
 	}

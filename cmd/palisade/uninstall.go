@@ -86,7 +86,7 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 	return printDone(g, "Palisade is removed from this node\n")
 }
 
-const quorumWarning = "If this node votes, the others may lose their QUORUM permanently. If it is the only voter, they then need a backup."
+const quorumWarning = "If this node votes, the others may lose their QUORUM permanently. If it is the only voter, they then need palisade recover."
 
 // runningNode returns the id of the member that answers on the socket, "" if none does.
 func runningNode(ctx context.Context, g *Globals) string {

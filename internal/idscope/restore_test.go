@@ -61,6 +61,10 @@ func TestAJoiningMachineTakesThePrefixOfItsLostVMs(t *testing.T) {
 	fleet.Apply(fsm.RetireNode{ID: "n2", Force: true})
 	want("the node is retired", fsm.MAC{2, 2}, "b-")
 	want("another VM 100", fsm.MAC{2, 3}, "")
+	busy := &idscope.Machine{Scope: pve("node-new", "pve-"), MACs: map[string][]fsm.MAC{"100": {{2, 2}}, "101": {{2, 4}}}}
+	if got := idscope.UsageOf(fleet.View()).PrefixOfLost(busy); got != "" {
+		t.Errorf("only half of the machine's VMs were lost, but it takes the prefix %q", got)
+	}
 	fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, IDScopes: []fsm.IDScope{pve("node-a", "b-")}}})
 	want("a member has the prefix", fsm.MAC{2, 2}, "")
 }

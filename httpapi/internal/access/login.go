@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 // Limits for login attempts, besides the one for each address. There is none for a user as such, because anyone who knows the name could
@@ -103,18 +104,23 @@ func (s *Resource) withoutQuorum(err error) error {
 	if s.Opts.Backend.Status().Quorum {
 		return err
 	}
-	facts := &wire.Facts{}
+	facts, missing := &wire.Facts{}, ""
 	for _, m := range s.Opts.Backend.Members() {
 		if !m.Voter {
 			continue
 		}
 		if facts.Voters++; m.Alive || m.Self {
 			facts.VotersAlive++
+		} else {
+			missing = m.ID
 		}
 	}
+	advice := "Try the page of another node, or start the missing nodes; palisade status, as root on this node, names them"
+	if facts.Voters == 1 && missing != "" {
+		advice = manual.LostVoter(missing, "this node")
+	}
 	p := api.Refuse(wire.CodeNoQuorum, "nobody can log in now: this node reaches %d of the %d nodes with a vote, and needs %d. "+
-		"All blocks stay in force. Try the page of another node, or start the missing nodes; palisade status, as root on this node, names them",
-		facts.VotersAlive, facts.Voters, facts.Voters/2+1)
+		"All blocks stay in force. %s", facts.VotersAlive, facts.Voters, facts.Voters/2+1, advice)
 	p.Facts = facts
 	return huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"1"}})
 }

@@ -112,7 +112,7 @@ func (s *Shared) guarded(rt *Route, rm *routeMetrics, next http.HandlerFunc) htt
 				return
 			}
 		}
-		ctx := context.WithValue(WithCaller(r.Context(), &c), fleetKey{}, s.Fleet())
+		ctx := context.WithValue(WithCaller(WithWarnings(r.Context(), h), &c), fleetKey{}, s.Fleet())
 		next(rec, s.audited(ctx, rt, rec, r))
 		rec.begin(http.StatusOK) // if the handler has written nothing
 	}

@@ -21,8 +21,9 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 	}
 	_, adds := op.(fsm.AddBlock)
 	blocksMore := adds || canWiden(op)
+	mistakes := s.NewMistakeCheck(ctx, s.Opts.Backend.View())
 	if blocksMore && !s.Fleet().Answered(ctx, in.Key) {
-		if p := s.NewMistakeCheck(ctx, s.Opts.Backend.View()).Refusal(op, in.force, func() Fields { return fields }); p != nil {
+		if p := mistakes.Refusal(op, in.force, func() Fields { return fields }); p != nil {
 			return fsm.Result{}, p
 		}
 	}
@@ -35,10 +36,11 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 			fields = Fields{}
 		}
 		fields["key"] = At("header.Idempotency-Key", in.Key)
-		p := Refusal(res.Err, fields)
+		p := Refusal(mistakes.WithAllReasons(op, res.Err), fields)
 		p.Facts = FactsOf(s.Opts.Backend.View(), op, res.Err)
 		return fsm.Result{}, answeredBefore(res, p)
 	}
+	s.Fleet().WarnOverridden(ctx, mistakes.Overridden(op, in.force))
 	if res.Replayed {
 		res = s.RefreshResult(ctx, res)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/bans"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // Bounds of one answer.
@@ -118,6 +119,10 @@ func auditTerms(v *fsm.View, search string) []string {
 	}
 	if vm, refused := v.ResolveVM("search", search); refused == nil {
 		terms = append(terms, `"`+strings.ToLower(vm.ID)+`"`)
+	}
+	for _, account := range shared.AccountsNamed(v, text) {
+		id := strings.ToLower(account)
+		terms = append(terms, `"`+id+`"`, `\"`+id+`\"`) // the second form is in the data of objects
 	}
 	return terms
 }

@@ -113,7 +113,7 @@ func (s *Resource) putBan(ctx context.Context, in *putBanInput) (*banOutput, err
 	if len(r.blocks) > 0 {
 		var end time.Time
 		if length > 0 {
-			end = s.Clock().Add(length)
+			end = s.Clock().Add(length - r.view.Ahead(s.Now()))
 		}
 		op = fsm.PatchBlock{ID: r.blocks[0].ID, EndsAt: &end}
 	}

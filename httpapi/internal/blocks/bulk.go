@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -342,6 +343,7 @@ func (b *bulkRun) commit(v *fsm.View, batch fsm.Batch) (fsm.Result, error) {
 // results writes the results of the pending elements.
 func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
 	next, replies := 0, b.s.Tracker.Unasked()
+	check := b.s.NewMistakeCheck(b.ctx, v)
 	for _, e := range b.pending {
 		if e.problem != nil {
 			b.answer(e, wire.Outcome{Status: e.problem.Status, Problem: e.problem}, nil)
@@ -349,7 +351,13 @@ func (b *bulkRun) results(v *fsm.View, res fsm.Result) {
 		}
 		item := res.Items[next]
 		next++
+		item.Err = check.WithAllReasons(e.op, item.Err)
 		out := b.s.outcome(b.ctx, v, e.op, item, e.fields, replies)
+		if out.Block != nil {
+			for _, reason := range check.Overridden(e.op, false) { // a header could not say which line is meant
+				out.Block.Warning = strings.TrimPrefix(out.Block.Warning+"; overridden: "+reason, "; ")
+			}
+		}
 		if b.in.Atomic && item.Err != nil {
 			b.status = http.StatusConflict
 		}

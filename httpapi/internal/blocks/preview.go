@@ -27,7 +27,12 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	c := s.Command(ctx, "", op)
 	c.Time = s.Now()
 	res, _ := v.Try(c)
-	mistake := s.NewMistakeCheck(ctx, v).Refusal(op, force, fields) // a real write gets this check first, too
+	check := s.NewMistakeCheck(ctx, v)
+	mistake := check.Refusal(op, force, fields) // a real write gets this check first, too
+	if mistake == nil && res.Err == nil {
+		s.Fleet().WarnOverridden(ctx, check.Overridden(op, force))
+	}
+	res.Err = check.WithAllReasons(op, res.Err)
 	out := &preview{}
 	if mistake != nil {
 		out.Would = wire.Outcome{Status: mistake.Status, Problem: mistake}

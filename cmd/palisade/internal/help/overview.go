@@ -24,7 +24,7 @@ func groups() []group {
 			{"explain", "say what blocks a VM, or what happens to a packet"},
 		}, []string{"exemption", "schedule", "list", "protected"}},
 		{"Customers", [][2]string{{"vm", "list, show and move VMs"}},
-			[]string{"account", "quota", "invoice", "network", "app", "host"}},
+			[]string{"account", "quota", "invoice", "language", "network", "app", "host"}},
 		{"Attacks and abuse", [][2]string{{"incident", "list attacks and abuse"}},
 			[]string{"traffic", "report", "policy", "response", "notify", "upstream"}},
 		{"Fleet", [][2]string{

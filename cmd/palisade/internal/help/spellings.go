@@ -2,7 +2,6 @@ package help
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -34,9 +33,9 @@ func Respell(root *kong.Node, args []string) ([]string, error) {
 			return slices.Insert(args, wordAfter(args, "block"), "ls"), nil
 		case PathOf(n) == "palisade block" && !afterFlag && hasWordAfter(args, i) && resemblesCommand(root, n, args[i]):
 			// Otherwise "block status web" would block web as soon as a customer names a VM "status".
-			return nil, fmt.Errorf("%q is not a command of block, which has: %s. If it is a target, put add before it", args[i], subcommands(n))
+			return nil, notABlockCommand(n, args[i])
 		case PathOf(n) == "palisade block":
-			return slices.Insert(args, wordAfter(args, "block"), "add"), nil
+			return expandShortBlock(root, n, args)
 		case afterFlag && n != root && childFor(n, "ls") != nil: // "incidents --since 2d"
 			return slices.Insert(args, wordAfter(args, n.Name), "ls"), nil
 		case n.DefaultCmd != nil && n.DefaultCmd.Tag.Default == "withargs", afterFlag: // the word may be a value
@@ -88,7 +87,7 @@ func hasWordAfter(args []string, i int) bool {
 
 // resemblesCommand reports whether a word is a mistyped subcommand of parent, a word of any other command, or a usual verb.
 func resemblesCommand(root, parent *kong.Node, word string) bool {
-	return len(similar(parent, word)) > 0 || slices.Contains([]string{"cancel", "change", "end", "find", "off", "search", "undo"}, word) ||
+	return len(similar(parent, word)) > 0 || isVerb(root, word) ||
 		slices.ContainsFunc(root.Leaves(false), func(n *kong.Node) bool {
 			return slices.Contains(slices.Concat(strings.Fields(PathOf(n)), n.Aliases, n.Parent.Aliases), word)
 		})
@@ -103,9 +102,11 @@ func showsOne(n *kong.Node) bool {
 func wordAfter(args []string, word string) int { return slices.Index(args, word) + 1 }
 
 // nextWord returns the index of the first argument from i on that is neither a flag nor the value of one of the program's own flags.
-func nextWord(root *kong.Node, args []string, i int) int {
+func nextWord(root *kong.Node, args []string, i int) int { return skipFlags(root.Flags, args, i) }
+
+func skipFlags(flags []*kong.Flag, args []string, i int) int {
 	for ; i < len(args) && strings.HasPrefix(args[i], "-"); i++ {
-		if slices.ContainsFunc(root.Flags, func(f *kong.Flag) bool {
+		if slices.ContainsFunc(flags, func(f *kong.Flag) bool {
 			named := args[i] == "--"+f.Name || args[i] == "-"+string(f.Short) || slices.Contains(f.Aliases, strings.TrimLeft(args[i], "-"))
 			return named && !f.IsBool()
 		}) {
