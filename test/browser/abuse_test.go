@@ -242,7 +242,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	var link string
 	d.Eventually(t, "the customer has a mail with his link", func() error {
 		mails := d.mailsTo("alice")
-		if link = regexp.MustCompile(`/c/[\w-]+`).FindString(mails); link == "" || !strings.Contains(mails, "Unless it stops") {
+		if link = regexp.MustCompile(`/c/[\w-]+`).FindString(mails); link == "" || !strings.Contains(mails, "If this continues") {
 			return fmt.Errorf("he has %q", mails)
 		}
 		return nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/test/rig"
@@ -15,8 +16,8 @@ import (
 // ways is a JavaScript expression: the number of lines in the picture that lead to running copies.
 const ways = `document.querySelectorAll('main line.runs').length`
 
-// TestSlowAnAppOnThePage: an admin scales the demo's web site, and runs another app from a file, updates it and stops it. Then the admin
-// invites a machine, which joins with the command on the page, and removes it.
+// TestSlowAnAppOnThePage: an admin scales the demo's web site, and runs another app from a file, updates it and deletes it. Then the
+// admin invites a machine, which joins with the command on the page, and removes it.
 func TestSlowAnAppOnThePage(t *testing.T) {
 	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: -1, Apps: true})
 	admin := map[string]string{"scope": "admin", "password": password}
@@ -85,10 +86,12 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("the page tells what it has used", `document.querySelector('[data-usage]')`)
 	b.linksTasksAndVolume(t, l, source)
 	b.lookAfterVolume()
-	b.click("Stop")
-	b.until("it warns of the volume", says("dialog", "Its volume is kept"))
-	b.click("Stop")
+	b.click("Delete")
+	b.until("it names what goes and what stays", says("dialog", "GREETING")+" && "+says("dialog", "Its volume is kept"))
+	b.shoot("app-delete")
+	b.click("Delete")
 	b.until("it is gone", `location.pathname === '/apps' && document.querySelectorAll('[data-app]').length === 2`)
+	b.runWorker(site)
 
 	b.click("Invite a host")
 	b.shoot("host-invite")
@@ -120,6 +123,32 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.quiet()
 }
 
+// runWorker creates a worker from the list of apps, and changes its memory without another upload.
+func (b *tab) runWorker(archive string) {
+	b.click("Run an app")
+	b.run("choose a registry", chromedp.Click("dialog input[type=radio]:not(:checked)", chromedp.ByQuery))
+	b.write("#a-reference", "busybox:1")
+	b.write("#a-name", "queue")
+	b.run("make it a worker", chromedp.Click("#a-worker", chromedp.ByQuery))
+	b.click("More settings")
+	b.write("#a-command", "/bin/busybox sleep 600")
+	b.until("the command is shown", says("dialog pre", "palisade app run busybox:1 --name=queue --worker -- /bin/busybox sleep 600"))
+	b.shoot("app-registry")
+	b.run("choose a file instead", chromedp.Click("dialog input[type=radio]:not(:checked)", chromedp.ByQuery),
+		chromedp.SetUploadFiles("#a-file", []string{archive}, chromedp.ByQuery))
+	b.click("Run")
+	b.until("it is a worker", says("main .facts", "it is a worker"))
+	b.click("Edit")
+	b.write("#e-memory", kb.End+kb.Backspace+"0")
+	b.shoot("app-edit")
+	b.click("Save")
+	b.until("only its memory has changed",
+		says("main .facts", "250 MiB of memory")+" && "+says("main .facts", "sleep 600")+" && "+dialogClosed)
+	b.shoot("app-worker")
+	b.back()
+	b.until("the dialogs have left no steps in the history", `location.pathname === '/apps'`)
+}
+
 // runsAlone is the condition that an app's only copy has this version. Its lines in the log don't tell: they may come before its status.
 func runsAlone(version string) string {
 	return says("[data-versions] strong", version) + " && !" + says(".ways", "earlier version") +
@@ -130,13 +159,19 @@ func runsAlone(version string) string {
 func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	t.Helper()
 	for _, command := range []string{
-		"vm set db1 --create --owner ann --address 198.51.100.8", "app update shop-1 --account ann --link db1:5432",
+		"vm set db1 --create --owner ann --address 198.51.100.8",
 		"app task shop-1 -- /bin/busybox true", "app update shop-1 --volume /data --volume-size 16MiB --wait 0",
 	} {
 		if _, err := l.Palisade(t.Context(), strings.Fields(command)...); err != nil {
 			t.Fatal(err)
 		}
 	}
+	b.click("Connect")
+	b.write("#c-account", "ann")
+	b.write("#c-target", "db1")
+	b.write("#c-port", "5432")
+	b.shoot("app-connect")
+	b.click("Connect")
 	b.until("all three are shown", says("[data-links]", "pending")+" && "+says("[data-tasks]", "exit code 0")+" && "+
 		says("[data-volume]", "/data, 16 MiB"))
 	b.shoot("app-links")
@@ -145,7 +180,7 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	b.click("Disconnect")
 	b.until("it asks", says("dialog", "Disconnect db1?"))
 	b.click("Disconnect")
-	b.until("the link is gone", `!document.querySelector('[data-links]') && !document.querySelector('dialog[open]')`)
+	b.until("the link is gone", `!document.querySelector('[data-links] table') && !document.querySelector('dialog[open]')`)
 }
 
 // lookAfterVolume uses each button for the volume of the app whose page is open.

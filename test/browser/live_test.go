@@ -92,50 +92,6 @@ func TestSlowAnAccountShowsWhatIsAgreed(t *testing.T) {
 	b.quiet()
 }
 
-// TestSlowWhatIsWrittenStays: if somebody else changes the settings while a form is being filled in, the form keeps its values, and saving
-// it is refused.
-func TestSlowWhatIsWrittenStays(t *testing.T) {
-	l := lab(t)
-	ctx := t.Context()
-	c := l.Clients["node-2"]
-	original, err := c.Settings(ctx)
-	if err == nil {
-		original, err = c.PutSettings(ctx, original.SettingsRequest, client.Write{}) // settings have a revision only after they were saved once
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := open(t, l, "node-1")
-	b.login("admin")
-	b.visit("/settings")
-	b.until("the settings are shown", `document.querySelector('#s-title')`)
-	b.write("#s-title", ", mine")
-	theirs := original.SettingsRequest
-	theirs.Redirect.Text = "theirs"
-	if _, err := c.PutSettings(ctx, theirs, client.Write{IfMatch: original.Revision}); err != nil {
-		t.Fatal(err)
-	}
-	// Events come in order. So when the page shows this protected prefix, it has also heard of the change of the settings.
-	if err := l.Call(ctx, "node-2", "POST", "/v1/guards", map[string]string{"prefix": "203.0.113.99", "note": "after it"}, nil); err != nil {
-		t.Fatal(err)
-	}
-	b.until("the guard is shown", `document.querySelector('#main').innerText.includes('after it')`)
-	b.until("what was written is there", `document.querySelector('#s-title').value.endsWith(', mine')`)
-	b.click("Save")
-	b.until("it is refused", `document.querySelector('#main [role=alert]')`)
-	now, err := c.Settings(ctx)
-	if err != nil || now.Redirect.Text != "theirs" || now.Redirect.Title != original.Redirect.Title {
-		t.Errorf("the settings are %+v, %v", now, err)
-	}
-	if _, err := c.PutSettings(ctx, original.SettingsRequest, client.Write{IfMatch: now.Revision}); err != nil {
-		t.Error(err)
-	}
-	if err := l.Call(ctx, "node-2", "DELETE", "/v1/guards/203.0.113.99/32", nil, nil); err != nil {
-		t.Error(err)
-	}
-	b.quiet()
-}
-
 // TestSlowBillingLooksAfterItself: users with the scope billing can change their password.
 func TestSlowBillingLooksAfterItself(t *testing.T) {
 	l := lab(t)

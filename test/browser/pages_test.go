@@ -31,7 +31,7 @@ func pages(vm, block string) map[string]string {
 		"lists":         "/lists", "list": "/lists/feed", "nodes": "/nodes", "node": "/nodes/node-1", "apps": "/apps", "audit": "/audit",
 		"access": "/access", "settings": "/settings", "explain": "/explain", "not-found": "/nowhere",
 		"accounts": "/accounts", "bills": "/bills", "reports": "/reports", "all-vms": "/all-vms", "exemptions": "/exemptions",
-		"networks": "/networks", "backups": "/backups", "bans": "/bans",
+		"networks": "/networks", "backups": "/backups", "bans": "/bans", "billing": "/billing",
 	}
 }
 
@@ -110,7 +110,7 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 	b.press(kb.ArrowDown)
 	b.press(kb.Enter)
 	b.until("the address is chosen", fmt.Sprintf(`document.querySelector('[data-target]')?.dataset.target.startsWith(%q)`, typed))
-	b.click("Cancel")
+	b.backClosesDialog() // on the first page of this tab
 
 	b.press("b")
 	b.write("#block-target", "guest")
@@ -126,7 +126,7 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 	b.until("the guest of the whole text is offered", says("#target-hits [role=option][aria-selected=true]", "guest2"))
 	b.press(kb.Enter)
 	b.until("it is chosen", fmt.Sprintf(`document.querySelector('[data-target]')?.dataset.target === %q`, id(t, l, "guest2")))
-	b.click("Cancel")
+	b.backClosesDialog()
 
 	b.press("b")
 	h = b.hold("*/v1/search*", fetch.RequestStageRequest)
@@ -137,6 +137,14 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 		`document.querySelector('#block-target').value === '' && !document.querySelector('.pick [role=status]')`)
 	h.release()
 	b.click("Cancel")
+
+	b.visit("/vms/" + id(t, l, "guest1"))
+	b.click("Edit")
+	b.until("the hypervisor's name can't be changed", `document.querySelector('#vm-name')?.disabled`)
+	b.shoot("vm-edit")
+	b.backClosesDialog()
+	b.back()
+	b.until("the next Back leaves the page", `location.pathname === '/'`)
 
 	note := func(text string) {
 		t.Helper()
@@ -285,9 +293,9 @@ func TestSlowTheFirstPageIsSmall(t *testing.T) {
 	b.quiet()
 }
 
-// TestSlowTheFirstPageOfManyVMsIsSmall: the page requests each of up to 3,000 VMs, because it draws each of them as an element of its own.
-// More VMs are cells of one picture, which names the VM under the mouse. The test has its own fleet, so that other tests do not see these
-// VMs.
+// TestSlowTheFirstPageOfManyVMsIsSmall: the page requests each of up to 3,000 VMs, and names only those that need attention.
+// More VMs are also cells of one picture, which names the VM under the mouse. The test has its own fleet, so that other tests do not see
+// these VMs.
 func TestSlowTheFirstPageOfManyVMsIsSmall(t *testing.T) {
 	l := single(t)
 	const vms, many = 2900, 3100
@@ -295,11 +303,18 @@ func TestSlowTheFirstPageOfManyVMsIsSmall(t *testing.T) {
 	b := open(t, l, "node-1")
 	b.login("operator")
 	firstPage(t, b, vms)
+	scheduled := map[string]any{"target": client.Target{Account: "acct-699"}, "starts_at": time.Now().Add(time.Hour)}
+	if err := l.Call(t.Context(), "node-1", "POST", "/v1/blocks", scheduled, nil); err != nil {
+		t.Fatal(err)
+	}
+	const onlyScheduled = `['[data-vm]', '[data-vm].pending'].every(s => document.querySelectorAll(s).length === 4)`
+	b.until("only the VMs of the account with a scheduled block are named", onlyScheduled)
 
 	declareVMs(t, l, vms, many)
 	b.go_("/")
 	const under = `document.querySelector('[data-under]')?.innerText`
 	b.until("there is a cell for each", fmt.Sprintf(`document.querySelector('canvas[data-cells="%d"]')`, many))
+	b.until("the same VMs are named", onlyScheduled)
 	b.until("the page has not fetched VMs that it can't draw",
 		`!performance.getEntriesByType('resource').some(e => e.name.includes('/v1/vms?limit=1000'))`)
 	var x, y float64
@@ -358,7 +373,8 @@ func firstPage(t *testing.T, b *tab, vms int) {
 	t.Helper()
 	b.run("empty the cache", network.ClearBrowserCache())
 	b.go_("/")
-	b.until("the fleet is shown", fmt.Sprintf(`document.querySelectorAll('[data-vm]').length >= %d`, vms))
+	const counted = `[...document.querySelectorAll('.map :is([data-vm], [data-count])')].reduce((n, e) => n + +(e.dataset.count ?? 1), 0)`
+	b.until("the fleet is shown", fmt.Sprintf(`%s >= %d`, counted, vms))
 	var sum int
 	b.js(`[...performance.getEntriesByType('resource'), ...performance.getEntriesByType('navigation')].filter(e => !e.name.includes('/v1/events')).reduce((n, e) => n + e.transferSize, 0)`, &sum)
 	t.Logf("%d bytes transferred", sum)

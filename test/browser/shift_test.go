@@ -287,7 +287,7 @@ func TestSlowOneFieldDoesAll(t *testing.T) {
 	b.quiet()
 }
 
-// TestSlowAReadyPolicyIsSwitchedOn switches a ready policy on and off, with one click each. Before that, the page must say what the policy
+// TestSlowAReadyPolicyIsSwitchedOn switches a ready policy on with one click, and off again. Before that, the page must say what the policy
 // would have done.
 func TestSlowAReadyPolicyIsSwitchedOn(t *testing.T) {
 	l := lab(t)
@@ -300,6 +300,8 @@ func TestSlowAReadyPolicyIsSwitchedOn(t *testing.T) {
 		b.until("it is on", `document.querySelector('[data-ready=spam][data-on=true]')`)
 	})
 	b.click("Disable: Spam")
+	b.until("it says what is lost", says("dialog", "This deletes the policy"))
+	b.click("Disable")
 	b.until("it is off", `document.querySelector('[data-ready=spam][data-on=false]')`)
 	b.quiet()
 }

@@ -19,6 +19,7 @@ func TestSlowAReportedMACIsAllowedOnThePage(t *testing.T) {
 	b.until("the settings are shown", `document.querySelector('#s-source')`)
 	b.choose("#s-source", "report")
 	b.click("Save")
+	b.until("it is saved", says("body", "Settings saved"))
 	b.visit("/vms/vm101")
 	shows := func(selector, text string) {
 		t.Helper()

@@ -1,6 +1,14 @@
 package browser
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/test/rig"
+)
 
 func TestSlowATokenIsRotated(t *testing.T) {
 	l := lab(t)
@@ -21,5 +29,48 @@ func TestSlowATokenIsRotated(t *testing.T) {
 	b.until("the old secret is gone", `!document.querySelector('#main').innerText.includes('old secret:')`)
 	b.click("Delete shop")
 	b.confirm("Delete")
+	b.until("the token is deleted", dialogClosed)
+	b.deleteUserWithToken(t, l)
 	b.quiet()
+}
+
+// deleteUserWithToken lets another admin create a token on the page, and then deletes both.
+func (b *tab) deleteUserWithToken(t *testing.T, l *rig.Rig) {
+	t.Helper()
+	admin := map[string]string{"scope": "admin", "password": password}
+	if err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/leaver", admin, nil); err != nil {
+		t.Fatal(err)
+	}
+	leaver := open(t, l, "node-1")
+	leaver.login("leaver")
+	leaver.visit("/access")
+	leaver.click("Create a token")
+	leaver.write("#t-name", "left-behind")
+	leaver.shoot("token-new")
+	leaver.click("Create")
+	leaver.until("the secret is shown", says("dialog", "plt_"))
+	find := func() (found client.Token) {
+		for token, err := range l.Clients["node-1"].Tokens(t.Context()) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if token.Name == "left-behind" {
+				found = token
+			}
+		}
+		return found
+	}
+	if token := find(); token.ExpiresAt.Sub(token.CreatedAt).Round(24*time.Hour) != 365*24*time.Hour {
+		t.Errorf("by default, a token expires at %v", token.ExpiresAt)
+	}
+
+	b.click("Delete leaver")
+	b.until("it warns of the token", says("dialog", "left-behind")+" && "+says("dialog", "keep working"))
+	b.shoot("user-delete")
+	b.run("delete the token, too", chromedp.Click("dialog input[type=checkbox]", chromedp.ByQuery))
+	b.click("Delete")
+	b.until("the user is deleted", dialogClosed)
+	if find().Name != "" {
+		t.Error("the token has outlived its user")
+	}
 }

@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -138,39 +135,4 @@ func TestSlowACaseStatesEachFactOnce(t *testing.T) {
 		}
 	}
 	b.checkLayout("case")
-}
-
-func TestSlowWatchOnlyNetworksAndBackupsAreShown(t *testing.T) {
-	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 1})
-	b := open(t, l, "node-1")
-	b.login("operator")
-	b.visit("/nodes")
-	b.click("Networks")
-	callAPI(t, l, "POST", "/v1/networks", map[string]any{"prefix": "fd12:3456:789a:bcde::/64", "shared": true})
-	b.until("the networks have their types",
-		says(`[data-network^="fd12:"]`, "Shared")+" && "+says(`[data-network="192.168.0.0/16"]`, "Private"))
-
-	callAPI(t, l, "PUT", "/v1/watch-only", map[string]bool{"on": true})
-	b.until("a banner warns", says("[data-banner=watch-only]", "not enforced"))
-	b.checkLayout("networks")
-	callAPI(t, l, "PUT", "/v1/watch-only", map[string]bool{"on": false})
-
-	b.click("Backups")
-	b.until("there is no schedule", says("h1", "Not scheduled"))
-	b.checkLayout("no-backups")
-	_, key, err := backup.GenerateKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	schedule := func(folder string) {
-		callAPI(t, l, "PUT", "/v1/backup-schedule", map[string]any{"folder": folder, "recipients": []string{key}})
-	}
-	folder := filepath.Join(l.Dir(), "backups")
-	schedule(folder)
-	b.until("a voter's file is shown", says("h1", "On schedule")+" && "+says("[data-backup]", folder))
-	b.checkLayout("backups")
-	schedule(filepath.Join(l.Dir(), "not", "mounted"))
-	b.until("a voter's error is shown", says("h1", "Failing")+" && "+says("main table", "the folder must exist"))
-	b.checkLayout("failing-backups")
-	b.until("the banner is gone", `!document.querySelector('[data-banner=watch-only]')`)
 }

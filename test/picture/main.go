@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/chromedp/chromedp"
@@ -37,9 +38,13 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
+	viewport := chromedp.EmulateViewport(1440, 680)
+	if strings.HasSuffix(args[1], "-phone.png") {
+		viewport = chromedp.EmulateViewport(360, 800, chromedp.EmulateMobile)
+	}
 	var png []byte
 	err = chromedp.Run(browser.Page,
-		chromedp.EmulateViewport(1440, 680),
+		viewport,
 		chromedp.Navigate(args[0]),
 		chromedp.SendKeys("#user", "demo", chromedp.ByQuery),
 		chromedp.SendKeys("#password", password+kb.Enter, chromedp.ByQuery),

@@ -3,6 +3,7 @@
   import Alarm from './components/Alarm.svelte';
   import Banners from './components/Banners.svelte';
   import BlockDialog from './components/BlockDialog.svelte';
+  import ConfirmLeave from './components/ConfirmLeave.svelte';
   import Detachable from './components/Detachable.svelte';
   import Header from './components/Header.svelte';
   import Later from './components/Later.svelte';
@@ -19,6 +20,7 @@
   import { router } from './lib/router.svelte';
   import { fleet } from './lib/state.svelte';
   import { ui } from './lib/ui.svelte';
+  import { unsaved } from './lib/unsaved.svelte';
   import Login from './pages/Login.svelte';
 
   onMount(() => {
@@ -41,7 +43,7 @@
     if (fleet.login === 'in') logins.postMessage(fleet.pageOwner);
   });
 
-  const page = $derived(pageOf(router.parts));
+  const page = $derived(pageOf([...unsaved][0]?.parts ?? router.parts));
   const Page = $derived(page.component);
   $effect(() => {
     if (fleet.login === 'out') return; // the login form has its own title
@@ -77,6 +79,7 @@
         {#if fleet.sees('viewer')}<Alarm />{/if}
         <Keys />
       {/if}
+      <ConfirmLeave />
       <Toasts />
     </Detachable>
   {/key}

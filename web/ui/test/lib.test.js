@@ -118,7 +118,7 @@ test('the end of a block is not told while its policy renews it', async () => {
 test('the option to spare private traffic reaches requests, recipes and steps', async () => {
   const { emptyForm, requestOf } = await vite.ssrLoadModule('/src/lib/blockForm.ts');
   const { ownRecipe, recipeOf } = await vite.ssrLoadModule('/src/lib/recipes.ts');
-  Object.assign(globalThis, { location: { pathname: '/', search: '' }, history: {}, document: { addEventListener() {} } }); // for the router
+  Object.assign(globalThis, { location: { pathname: '/', search: '' }, history: { replaceState() {} }, document: { addEventListener() {} } }); // for the router
   const { formOf, stepOf } = await vite.ssrLoadModule('/src/lib/policies.ts');
   const form = { ...emptyForm({ vm: 'web' }, 'abuse'), kind: 'ports', ports: 'smtp', publicOnly: true };
   assert.ok(requestOf(form, {}).public_only);

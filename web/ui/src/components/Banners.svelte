@@ -15,6 +15,8 @@
   // Links to other nodes, the voters first.
   const rank = (n: Node) => (n.leader ? 0 : n.voter ? 1 : 2);
   const others = $derived(fleet.members.filter((n) => n.id !== s?.node && n.api).sort((a, b) => rank(a) - rank(b)).slice(0, 6));
+  const voters = $derived(fleet.members.filter((n) => n.voter));
+  const lostVoter = $derived(voters.length === 1 ? voters.find((n) => n.id !== s?.node) : undefined);
   // Loading fails only if the node is unreachable, which has its own banner.
   const watchBanner = import('../features/watch/WatchBanner.svelte').catch(() => null);
 </script>
@@ -36,7 +38,13 @@
   {:else if s && !s.quorum}
     <div class="notice bad" data-banner="quorum">
       <Icon name="warn" />
-      <div class="grow"><strong>{t().banner.quorum(s.node)}</strong> {t().banner.quorumMore(s.age_ms < 0 ? '' : span(s.age_ms, t().time.units))}{@render elsewhere()}</div>
+      <div class="grow">
+        <strong>{t().banner.quorum(s.node)}</strong> {t().banner.quorumMore(s.age_ms < 0 ? '' : span(s.age_ms, t().time.units))}
+        {#if lostVoter}
+          <p>{t().banner.lostVoter(lostVoter.id, s.node)} <code>systemctl stop palisade; palisade recover; systemctl start palisade</code></p>
+        {/if}
+        {@render elsewhere()}
+      </div>
     </div>
   {:else if s && (!s.caught_up || s.age_ms > 10_000)}
     <div class="notice warn" data-banner="stale">

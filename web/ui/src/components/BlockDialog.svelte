@@ -10,6 +10,7 @@
   import type { Choice, Pasted } from '../lib/choices';
   import { clock } from '../lib/clock.svelte';
   import { t } from '../lib/i18n.svelte';
+  import { later } from '../lib/later';
   import { onChange } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -27,6 +28,7 @@
   import Do from './Do.svelte';
   import Icon from './Icon.svelte';
   import Impact from './Impact.svelte';
+  import Later from './Later.svelte';
   import Lift from './Lift.svelte';
   import OpenAddresses from './OpenAddresses.svelte';
   import Problem from './Problem.svelte';
@@ -246,6 +248,7 @@
           <Impact impact={preview.impact} target={f.target} />
           {#if refused}<div class="notice bad" data-refused={refused.code}><Icon name="warn" /><div class="grow"><strong><Said text={refusal(refused)} /></strong> {t().errors.codes[refused.code]?.todo ?? ''}</div></div>{/if}
         {:else}<p class="muted">{!req ? missing : t().common.loading}</p>{/if}
+        {#if fleet.sees('operator') && (preview?.impact || trial.length)}<Later load={later.audience} targets={pasted ? trial.flatMap((r) => (r.block ? [r.block.target] : [])) : tried} form={f} onchoose={(choice: BlockForm['mailCustomer']) => (f.mailCustomer = choice)} />{/if}
         {#if wide}
           <div class="field" id="wide">
             <label for="b-confirm">{t().block.confirmWithin}</label>

@@ -1,7 +1,8 @@
 <script lang="ts">
-  // A modal dialog. It keeps the focus inside and gives it back; Escape closes, Ctrl+Enter presses the main button.
+  // A modal dialog. It keeps the focus inside and gives it back; Escape and Back close it, Ctrl+Enter presses the main button.
   import type { Snippet } from 'svelte';
   import { t } from '../lib/i18n.svelte';
+  import { router } from '../lib/router.svelte';
   import Icon from './Icon.svelte';
   import Unbroken from './Unbroken.svelte';
   let { title, onclose, wide = false, children, footer }: { title: string; onclose: () => void; wide?: boolean; children: Snippet; footer?: Snippet } = $props();
@@ -17,8 +18,9 @@
   const before = document.activeElement;
   $effect(() => {
     if (el.isConnected) el.showModal(); // otherwise Detachable opens it
+    router.catchBack();
     // The focus goes to the first field or, if there is none, to the main button.
-    const fields = [...el.querySelectorAll<HTMLElement>('.content :is(input:not([type=checkbox], [type=radio]), select, textarea)')];
+    const fields = [...el.querySelectorAll<HTMLElement>('.content :is(input:not([type=checkbox], [type=radio]), select, textarea):enabled')];
     (fields.find((f) => f.checkVisibility()) ?? el.querySelector<HTMLElement>('footer .btn.main') ?? el.querySelector<HTMLElement>('footer .btn'))?.focus();
     return () => {
       el.close();

@@ -7,9 +7,9 @@
   import { language, look, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { href, router } from '../lib/router.svelte';
-  import { fleet } from '../lib/state.svelte';
   import { num, visible, vmTitle } from '../lib/text';
-  import type { Overview, Traffic, VMOverview } from '../lib/types';
+  import type { Traffic, VMOverview } from '../lib/types';
+  let { vms }: { vms: VMOverview[] } = $props();
   const height = 300;
   /** The names of the groups are to the right of the cells. */
   const labelWidth = 110;
@@ -19,9 +19,8 @@
   let group = $state<'node' | 'owner'>('node');
   let colour = $state<'level' | 'traffic' | 'incident'>('level');
   let under = $state.raw<VMOverview | null>(null);
-  const vms = new Live(async (signal) => (await get<Overview>('/v1/overview', { vms: true }, { signal, timeoutMs: 30_000 })).vms ?? [], { since: () => fleet.rev.vms + fleet.rev.blocks, gapMs: 5_000 }); // the answer has several megabytes
   const busy = new Live(async (signal) => (colour === 'traffic' ? new Map((await get<Traffic>('/v1/traffic', { limit: 500 }, { signal })).vms.map((v) => [v.vm, v.in.bytes + v.out.bytes])) : null), { of: () => colour, since: () => 0, everyMs: 5000 });
-  const sorted = $derived([...(vms.value ?? [])].sort((a, b) => (a[group] ?? '').localeCompare(b[group] ?? '') || (a.name || a.id).localeCompare(b.name || b.id)));
+  const sorted = $derived([...vms].sort((a, b) => (a[group] ?? '').localeCompare(b[group] ?? '') || (a.name || a.id).localeCompare(b.name || b.id)));
   const plan = $derived(layOut(sorted.map((v) => v[group] ?? ''), width - labelWidth, height));
 
   function paint(v: VMOverview): string {

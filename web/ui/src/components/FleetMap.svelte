@@ -1,52 +1,36 @@
 <script lang="ts">
   // The fleet as a picture: nodes, their VMs, and where the last change is in force.
+  import { SvelteMap } from 'svelte/reactivity';
   import { crossfade } from 'svelte/transition';
   import { alarm, severityOf } from '../lib/alarm.svelte';
   import { get } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { kindName } from '../lib/incidents';
   import { Live } from '../lib/live.svelte';
+  import { categories, lookOf, summarize, type MapVM } from '../lib/map';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { stopped } from '../lib/restriction';
   import { num, visible, vmTitle, waitsFor } from '../lib/text';
   import { span } from '../lib/time';
-  import type { Block, Page, VM } from '../lib/types';
+  import type { Block, Page, VMState } from '../lib/types';
+  import { mapTexts } from '../texts/map';
   import Icon from './Icon.svelte';
   import Said from './Said.svelte';
   import Name from './Name.svelte';
   import TargetName from './TargetName.svelte';
   import UpToDate from './UpToDate.svelte';
 
+  let { vms }: { vms: MapVM[] } = $props();
   const calm = matchMedia('(prefers-reduced-motion: reduce)').matches;
   const [leave, arrive] = crossfade({ duration: calm ? 0 : 700 });
 
   const sorted = $derived([...fleet.nodes].filter((n) => n.state !== 'retired' || n.vms > 0).sort((a, b) => (a.zone ?? '').localeCompare(b.zone ?? '') || a.id.localeCompare(b.id)));
-  const byNode = $derived.by(() => {
-    const m = new Map<string, VM[]>();
-    const add = (id: string, v: VM) => {
-      const row = m.get(id);
-      if (row) row.push(v);
-      else m.set(id, [v]);
-    };
-    for (const v of fleet.vms.values()) if (v.state !== 'gone') add(v.node, v);
-    for (const row of m.values()) row.sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
-    return m;
-  });
-  const arriving = $derived.by(() => {
-    const m = new Map<string, VM[]>();
-    for (const v of fleet.vms.values()) {
-      if (!v.destination || v.destination === v.node) continue;
-      const row = m.get(v.destination);
-      if (row) row.push(v);
-      else m.set(v.destination, [v]);
-    }
-    return m;
-  });
-  const named = $derived(fleet.vms.size <= 90);
-  const moves = $derived(fleet.vms.size <= 600);
-  const nowhere = $derived(byNode.get('') ?? []);
-  const pendingVMs = $derived(new Set(fleet.due.filter((d) => d.what === 'start' && d.block.target.vm).map((d) => d.block.target.vm)));
+  /** A small fleet shows every VM. A larger one shows counts, and the VMs that need attention. */
+  const listAll = $derived(vms.length <= 60);
+  const byNode = $derived(summarize(vms, listAll));
+  /** How many VMs a node lists, once the user has asked for more. */
+  const limits = new SvelteMap<string, number>();
 
   // Changes that some kernels may not have. They are only read while a node has a problem, because otherwise all kernels have them at once.
   const well = $derived(fleet.members.every((n) => n.healthy && fleet.late(n) === 0));
@@ -56,29 +40,54 @@
   });
   const waiting = (node: string) => (changes.value ?? []).filter((b) => waitsFor(b).includes(node));
 
-  function look(v: VM): string {
-    if (v.state === 'lost') return 'lost';
-    if (v.state === 'migrating') return v.blocked ? 'held moving' : 'moving';
-    if (v.blocked) return v.restriction.level === 'partial' ? 'held partly' : 'held';
-    if (pendingVMs.has(v.id)) return 'pending';
-    if (v.state === 'stopped' || v.state === 'declared') return 'off';
-    return 'run';
-  }
-  function words(v: VM): string {
-    const w = [...(alarm.byVM.get(v.id) ?? []).map((i) => kindName(i.kind)), t().vmStates[v.state]];
-    if (v.blocked && v.restriction.not_in_force) w.push(t().restriction.notYet);
-    else if (v.blocked) w.push(v.restriction.level === 'partial' ? [t().restriction.partial, ...stopped(v.restriction).slice(0, 3)].join(': ') : t().restriction.full);
-    else if (pendingVMs.has(v.id)) w.push(t().vms.pendingHold);
+  function words(v: MapVM): string {
+    const w = [...(alarm.byVM.get(v.id) ?? []).map((i) => kindName(i.kind)), t().vmStates[v.state as VMState]];
+    const effects = v.level === 'partial' && v.restriction ? stopped(v.restriction).slice(0, 3) : [];
+    if (v.unconfirmed) w.push(t().restriction.notYet);
+    else if (v.level) w.push([t().restriction[v.level], ...effects].join(': '));
+    if (v.planned) w.push(t().vms.pendingHold);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
     return `${visible(vmTitle(v), 60)}: ${w.join(', ')}`;
   }
 </script>
 
-{#snippet vm(v: VM, ghost: boolean)}
+{#snippet vm(v: MapVM, ghost: boolean)}
   {@const incidents = alarm.byVM.get(v.id)}
-  <a class="vm {look(v)}" class:named class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
-    {#if incidents}<Icon name="siren" />{:else}<span class="dot"></span>{/if}{#if named}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}{/if}
+  <a class="vm {lookOf(v)}" class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
+    {#if incidents}<Icon name="siren" />{:else if v.unconfirmed}<Icon name="warn" />{:else}<span class="dot"></span>{/if}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}
   </a>
+{/snippet}
+
+{#snippet contents(node: string)}
+  {@const summary = byNode.get(node)}
+  {@const listed = summary?.listed ?? []}
+  {#if listAll}
+    {@const here = listed.filter((v) => v.node === node)}
+    <div class="vms">
+      {#each here as v (v.id)}<span in:arrive={{ key: v.id }} out:leave={{ key: v.id }}>{@render vm(v, false)}</span>{/each}
+      {#each listed.filter((v) => v.node !== node) as v (v.id)}{@render vm(v, true)}{/each}
+    </div>
+  {:else if summary}
+    {@const limit = limits.get(node) ?? (sorted.length > 24 ? 2 : 4)}
+    <ul class="counts small">
+      {#each categories as category (category)}
+        {@const count = summary.counts[category]}
+        {#if count}
+          <li class={category} data-count={count}>
+            <span class="dot"></span>{mapTexts().counts[category]}<b class="num">{num(count, language.lang)}</b>
+          </li>
+        {/if}
+      {/each}
+    </ul>
+    <div class="vms">
+      {#each listed.slice(0, limit) as v (v.id)}{@render vm(v, v.destination === node && v.node !== node)}{/each}
+      {#if listed.length > limit}
+        <button type="button" class="btn small quiet" onclick={() => limits.set(node, limit + 50)}>
+          {mapTexts().more(num(listed.length - limit, language.lang))}
+        </button>
+      {/if}
+    </div>
+  {/if}
 {/snippet}
 
 <section class="panel" aria-label={t().map.title}>
@@ -97,7 +106,7 @@
           <a href={href('nodes', n.id)} class="name"><Name text={n.name || n.id} max={30} /></a>
         </header>
         <div class="sub small muted">
-          {#if n.zone}<Name text={n.zone} max={20} />{' · '}{/if}{t().map.vms(num(n.vms, language.lang))}{#if n.state && n.state !== 'active'} · <b class="warn">{t().nodeStates[n.state]}</b>{/if}
+          {#if n.zone}<Name text={n.zone} max={20} />{' · '}{/if}<a href="/vms?node={encodeURIComponent(n.id)}">{t().map.vms(num(n.vms, language.lang))}</a>{#if n.state && n.state !== 'active'} · <b class="warn">{t().nodeStates[n.state]}</b>{/if}
           <span class="kernel"><UpToDate node={n} /></span>
         </div>
         {#if !n.healthy && (n.problem || n.last_heard)}<p class="small bad">{#if n.problem}<Said text={n.problem} max={160} />{:else if n.last_heard}{t().map.silent(span(Date.now() - Date.parse(n.last_heard), t().time.units))}{/if}</p>{/if}
@@ -110,39 +119,14 @@
             </ul>
           {/if}
         {/if}
-        {#if fleet.drawn}
-          {@const on = byNode.get(n.id) ?? []}
-          {@const coming = arriving.get(n.id) ?? []}
-          <div class="vms" class:named>
-            {#if moves}
-              {#each on as v (v.id)}<span in:arrive={{ key: v.id }} out:leave={{ key: v.id }}>{@render vm(v, false)}</span>{/each}
-            {:else}
-              {#each on as v (v.id)}{@render vm(v, false)}{/each}
-            {/if}
-            {#each coming as v (v.id)}{@render vm(v, true)}{/each}
-            {#if !on.length && !coming.length}<span class="small muted">{t().map.noVMs}</span>{/if}
-          </div>
-        {:else}
-          {@const c = fleet.counts.get(n.id)}
-          {#if c && c.vms > 0}
-            <svg class="bar" viewBox="0 0 100 6" preserveAspectRatio="none" role="img" aria-label={t().map.bar(c.vms, c.held, c.migrating, c.lost)}>
-              <title>{t().map.bar(c.vms, c.held, c.migrating, c.lost)}</title>
-              <rect class="run" width="100" height="6" />
-              <rect class="held" width={(100 * c.held) / c.vms} height="6" />
-              <rect class="moving" x={(100 * c.held) / c.vms} width={(100 * c.migrating) / c.vms} height="6" />
-              <rect class="lost" x={(100 * (c.held + c.migrating)) / c.vms} width={(100 * c.lost) / c.vms} height="6" />
-            </svg>
-          {/if}
-        {/if}
+        {@render contents(n.id)}
+        {#if !n.vms && !byNode.has(n.id)}<span class="small muted">{t().map.noVMs}</span>{/if}
       </article>
     {/each}
-    {#if !fleet.drawn && fleet.counts.get('')?.vms}
-      <article class="node away" aria-label={t().map.nowhere}><header><span class="name">{t().map.nowhere}</span></header><div class="sub small muted">{t().map.vms(num(fleet.counts.get('')!.vms, language.lang))}</div></article>
-    {/if}
-    {#if nowhere.length}
+    {#if byNode.has('')}
       <article class="node away" aria-label={t().map.nowhere}>
         <header><span class="name">{t().map.nowhere}</span></header>
-        <div class="vms" class:named>{#each nowhere as v (v.id)}{@render vm(v, false)}{/each}</div>
+        {@render contents('')}
       </article>
     {/if}
   </div>
@@ -161,19 +145,20 @@
   .sub b { font-weight: 600; color: var(--text); }
   .sub { display: flex; flex-wrap: wrap; gap: 0 5px; }
   .kernel { margin-left: auto; }
-  .vms { display: flex; flex-wrap: wrap; gap: 4px; }
+  .vms { display: flex; align-items: center; flex-wrap: wrap; gap: 4px; }
   .vms > span { display: inline-flex; }
-  .vm { display: inline-flex; align-items: center; gap: 6px; color: var(--text); border-radius: 5px; padding: 3px; }
-  .vm.named { padding: 2px 8px; background: var(--surface); border: 1px solid var(--line); font-size: .9rem; }
+  .vm {
+    display: inline-flex; align-items: center; gap: 6px; color: var(--text); border-radius: 5px;
+    padding: 2px 8px; background: var(--surface); border: 1px solid var(--line); font-size: .9rem;
+  }
   .vm:hover { background: var(--hover); text-decoration: none; }
-  .vm.named.held { border-color: var(--held); background: var(--held-soft); }
-  .vm.named.held:not(.partly) { background: var(--held); color: var(--surface); font-weight: 700; }
-  .vm.named.held:not(.partly) .dot { background: var(--surface); }
-  .vm.named.pending { border-color: var(--pending); background: var(--pending-soft); }
-  .vm.named.moving { border-color: var(--move); }
+  .vm.held { border-color: var(--held); background: var(--held-soft); }
+  .vm.held:not(.partly) { background: var(--held); color: var(--surface); font-weight: 700; }
+  .vm.held:not(.partly) .dot { background: var(--surface); }
+  .vm.pending { border-color: var(--pending); background: var(--pending-soft); }
+  .vm.moving { border-color: var(--move); }
   .vm[data-severity='bad'] { color: var(--bad); background: var(--bad-soft); border-color: var(--bad); font-weight: 700; }
   .vm[data-severity='warn'] { color: var(--warn); background: var(--warn-soft); border-color: var(--warn); }
-  .vm[data-severity]:not(.named) { padding: 0; }
   .dot { width: 9px; height: 9px; border-radius: 3px; background: var(--calm); flex: none; }
   .held .dot { background: var(--held); }
   .held.partly .dot { background: linear-gradient(135deg, var(--held) 50%, var(--surface) 50%); box-shadow: inset 0 0 0 1px var(--held); }
@@ -184,6 +169,7 @@
   .off .dot { background: var(--lost); }
   .ghost { border-style: dashed !important; opacity: .75; }
   @keyframes pulse { to { opacity: .35; } }
-  .bar { width: 100%; height: 8px; border-radius: 4px; }
-  rect.run { fill: var(--calm); } rect.held { fill: var(--held); } rect.moving { fill: var(--move); } rect.lost { fill: var(--lost); }
+  .counts li { display: flex; align-items: center; gap: 6px; }
+  .counts b { margin-left: auto; }
+  .incident .dot { background: var(--bad); }
 </style>

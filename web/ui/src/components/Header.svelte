@@ -3,6 +3,7 @@
   import { language, languages, look, t, type Lang, type Theme } from '../lib/i18n.svelte';
   import { logout, fleet } from '../lib/state.svelte';
   import { ui } from '../lib/ui.svelte';
+  import { unsaved } from '../lib/unsaved.svelte';
   import Do from './Do.svelte';
   import FleetPill from './FleetPill.svelte';
   import Icon from './Icon.svelte';
@@ -16,6 +17,7 @@
   const next = $derived(themes[(themes.indexOf(look.theme) + 1) % 3]!);
 
   async function leave(everywhere: boolean) {
+    if (unsaved.size && !confirm(t().unsaved.title)) return;
     try {
       await logout(everywhere);
     } catch (e) {

@@ -7,8 +7,16 @@
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   const { load, ...props }: { load: () => Promise<{ default: Component<any> }>; [prop: string]: unknown } = $props();
   const loader = $derived(load); // new props with the same function, as after a login, must not recreate the page and empty its forms
+  // No await block: Svelte runs it again when an effect changes state above it, and that would recreate the page too.
+  let loaded = $state.raw<Awaited<ReturnType<typeof load>> | 'failed' | null>(null);
+  $effect.pre(() => {
+    let current = true;
+    loaded = null;
+    void loader().catch(() => 'failed' as const).then((result) => current && (loaded = result));
+    return () => (current = false);
+  });
 </script>
 
-{#await loader()}<Loading />
-{:then { default: Page }}<Page {...props} />
-{:catch}<Problem error={t().common.notLoaded} again={() => location.reload()} />{/await}
+{#if !loaded}<Loading />
+{:else if loaded === 'failed'}<Problem error={t().common.notLoaded} again={() => location.reload()} />
+{:else}<loaded.default {...props} />{/if}

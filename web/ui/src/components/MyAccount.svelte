@@ -3,6 +3,7 @@
   import { t } from '../lib/i18n.svelte';
   import { fleet, logout } from '../lib/state.svelte';
   import { ui } from '../lib/ui.svelte';
+  import { consequences } from '../texts/consequences';
   import Ask from './Ask.svelte';
   import Codes from './Codes.svelte';
   import Dialog from './Dialog.svelte';
@@ -40,5 +41,6 @@
     <input type="text" autocomplete="username" value={who?.actor.replace(/^user:/, '')} hidden readonly />
     <div class="field"><label for="pw-old">{t().access.old}</label><input id="pw-old" type="password" autocomplete="current-password" maxlength="1024" bind:value={old} /></div>
     <div class="field"><label for="pw-new">{t().access.new}</label><input id="pw-new" type="password" autocomplete="new-password" minlength="12" maxlength="1024" bind:value={next} /><span class="hint">{t().access.passwordHint}</span></div>
+    <p>{consequences().ownSessions}</p>
   </Ask>
 {/if}

@@ -1,5 +1,6 @@
 <script lang="ts">
   // An alert on the overview: one sentence, the button that answers it, and the one that acknowledges it.
+  import { accountTitle } from '../lib/accountNames.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, checkText, kindName, whom } from '../lib/incidents';
@@ -44,7 +45,7 @@
   {#if line.kind === 'reports'}<strong>{(line.urgent ? texts.urgentReports : texts.reports)(line.count)}</strong>
   {:else if line.kind === 'fixed'}
     {@const c = line.claim}
-    <a href={c.incident ? href('incidents', c.incident) : href('accounts', c.account)}><strong><bdi>{texts.fixed(visible(c.account, 40), claimed)}</bdi></strong></a>
+    <a href={c.incident ? href('incidents', c.incident) : href('accounts', c.account)}><strong><bdi>{texts.fixed(visible(accountTitle(c.account), 80), claimed)}</bdi></strong></a>
     <span class="small muted"><Time at={c.at} relative /></span>
   {:else if line.kind === 'incident'}
     {@const i = line.incident}

@@ -1,5 +1,6 @@
 <script lang="ts">
   // A traffic quota: how much of it is used, what follows, and the buttons that change it.
+  import { accountTitle } from '../lib/accountNames.svelte';
   import { path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -29,7 +30,7 @@
 
 <section class="panel" data-quota={quota.id}>
   <header>
-    <h2>{quota.account ? t().quota.ofAccount(visible(quota.account, 40)) : `${t().quota.title}: ${visible(fleet.vms.get(quota.vm ?? '')?.name || quota.vm || '', 40)}`}</h2>
+    <h2>{quota.account ? t().quota.ofAccount(visible(accountTitle(quota.account), 80)) : `${t().quota.title}: ${visible(fleet.vms.get(quota.vm ?? '')?.name || quota.vm || '', 40)}`}</h2>
     <a class="small" href={path('quotas', quota.id, 'periods.csv')} download="traffic.csv">{t().quota.days}</a>
   </header>
   <div class="body stack">

@@ -5,8 +5,10 @@
   import { TypedTime } from '../lib/typedTime.svelte';
   import { tokenTexts } from '../texts/tokens';
   import Ask from './Ask.svelte';
+  import Name from './Name.svelte';
   import TimeField from './TimeField.svelte';
-  let { name, onrotated, onclose }: { name: string; onrotated: (secret: string) => void; onclose: () => void } = $props();
+  let { name, lastFrom, onrotated, onclose }: { name: string; lastFrom: string; onrotated: (secret: string) => void; onclose: () => void } =
+    $props();
   let overlap = $state('7d');
   const expires = new TypedTime();
   async function rotate() {
@@ -24,5 +26,6 @@
       {#each Object.entries(tokenTexts().overlaps) as [value, label] (value)}<option {value}>{label}</option>{/each}
     </select>
   </div>
+  {#if overlap === '0s' && lastFrom}<p class="notice warn"><span>{tokenTexts().locksOut} <Name text={lastFrom} max={40} /></span></p>{/if}
   <TimeField id="t-exp" label={t().access.expires} time={expires} hint={tokenTexts().expiresHint} />
 </Ask>

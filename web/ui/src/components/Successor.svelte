@@ -1,5 +1,6 @@
 <script lang="ts">
   // Asks whether a new VM is the reinstallation of one that is gone.
+  import { accountTitle } from '../lib/accountNames.svelte';
   import { newKey, path, send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { href } from '../lib/router.svelte';
@@ -13,7 +14,7 @@
   const texts = $derived(t().successors);
   const name = $derived(visible(of.name || of.vm, 40));
   const gets = $derived([
-    ...(of.owner ? [texts.owner(visible(of.owner, 40))] : []),
+    ...(of.owner ? [texts.owner(visible(accountTitle(of.owner), 80))] : []),
     ...(of.blocks.length ? [texts.blocks(of.blocks.length)] : []),
     ...(of.settings?.length ? [texts.settings] : []),
   ]);

@@ -1,5 +1,6 @@
 <script lang="ts">
   // The target of a block, as a link if it has a page.
+  import AccountName from './AccountName.svelte';
   import { hitIcons } from '../lib/find';
   import { t } from '../lib/i18n.svelte';
   import { href } from '../lib/router.svelte';
@@ -18,7 +19,7 @@
   <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} />
   {#if target.all_vms}{t().allVMs.name}
   {:else if subject.kind === 'vm'}<a href={href('vms', subject.id)}><Name text={labelled(name || subject.id, label)} /></a>
-  {:else if subject.kind === 'account'}<a href={href('accounts', subject.id)}><Name text={labelled(subject.id, label)} /></a>
+  {:else if subject.kind === 'account'}<a href={href('accounts', subject.id)}><AccountName id={subject.id} {label} /></a>
   {:else if subject.kind === 'list'}<a href={href('lists', subject.id)}><Name text={subject.id} /></a>
   {:else}<Name text={short(subject.id)} mono />{/if}{#if gone}{' '}<span class="badge gone" data-gone><Icon name="x" />{t().blocks.gone}</span>{/if}
 </span>

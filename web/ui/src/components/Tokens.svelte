@@ -27,9 +27,17 @@
   let gone = $state.raw<Token | null>(null);
   let rotating = $state('');
   let finishing = $state('');
+  /** The last uses of the secrets that finishing the rotation would end. */
+  const oldSecretUses = $derived.by(() => {
+    const token = list.items.find((x) => x.name === finishing);
+    const valid = token?.old_secrets?.filter((old) => !old.expired) ?? [];
+    if (token && valid.length && Date.parse(token.last_used ?? '') < Date.parse(token.rotated_at ?? '')) return [token];
+    return valid.filter((old) => old.last_used);
+  });
   let secret = $state('');
   let name = $state('');
   let scope = $state<Scope>('viewer');
+  const defaultLifetime = '365d'; // as in "palisade token create"
   const expires = new TypedTime();
   let from = $state('');
   async function make() {
@@ -41,7 +49,7 @@
 </script>
 
 <ListPanel {list} title={t().access.tokens}>
-  {#snippet actions()}<Do scope="admin" onclick={() => { name = expires.text = from = ''; scope = 'viewer'; making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
+  {#snippet actions()}<Do scope="admin" onclick={() => { name = from = ''; expires.set(''); expires.text = defaultLifetime; scope = 'viewer'; making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
   {#snippet empty()}<Empty icon="access" title={t().access.noTokens}>{t().access.noTokensMore}</Empty>{/snippet}
   <thead><tr><th>{t().access.name}</th><th>{t().user.scope}</th><th>{t().access.expires}</th><th>{t().access.used}</th><th>{t().access.onlyFrom}</th><th>{t().access.created}</th><th>{t().access.by}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
   <tbody>
@@ -75,15 +83,20 @@
   <Ask title={t().access.addToken} word={t().access.create} run={make} onclose={() => (making = false)}>
     <div class="field"><label for="t-name">{t().access.name}</label><input id="t-name" type="text" maxlength="64" autocomplete="off" bind:value={name} /></div>
     <ScopeField bind:scope token />
-    <TimeField id="t-exp" label={t().access.expires} time={expires} hint={t().access.expiresHint} />
+    <TimeField id="t-exp" label={tokenTexts().expiresLabel} time={expires} hint={t().access.expiresHint} />
     <div class="field"><label for="t-from">{t().access.onlyFrom}</label><input id="t-from" type="text" maxlength="1000" autocomplete="off" placeholder="203.0.113.0/24" bind:value={from} /><span class="hint">{t().access.onlyFromHint}</span></div>
   </Ask>
 {/if}
 {#if rotating}
-  <RotateToken name={rotating} onrotated={(text) => { secret = text; list.soon(); }} onclose={() => (rotating = '')} />
+  <RotateToken name={rotating} lastFrom={list.items.find((x) => x.name === rotating && !x.expired)?.last_from ?? ''} onrotated={(text) => { secret = text; list.soon(); }} onclose={() => (rotating = '')} />
 {/if}
 {#if finishing}
-  <Ask title={tokenTexts().finishTitle(visible(finishing, 40))} word={tokenTexts().finish} danger run={() => send('DELETE', path('tokens', finishing, 'old-secrets')).then(() => list.soon())} onclose={() => (finishing = '')}><p>{tokenTexts().finishMore}</p></Ask>
+  <Ask title={tokenTexts().finishTitle(visible(finishing, 40))} word={tokenTexts().finish} danger run={() => send('DELETE', path('tokens', finishing, 'old-secrets')).then(() => list.soon())} onclose={() => (finishing = '')}>
+    <p>{tokenTexts().finishMore}</p>
+    {#each oldSecretUses as use (use)}
+      <p class="notice bad"><span>{tokenTexts().mayLockOut} <Name text={use.last_from ?? ''} max={40} />, <Time at={use.last_used} relative /></span></p>
+    {/each}
+  </Ask>
 {/if}
 {#if secret && !making && !rotating}
   <Dialog title={t().access.secretTitle} onclose={() => (secret = '')}>

@@ -5,7 +5,9 @@
   import { fleet } from '../lib/state.svelte';
   import { visible } from '../lib/text';
   import type { Scope, User } from '../lib/types';
+  import { consequences } from '../texts/consequences';
   import Ask from './Ask.svelte';
+  import DeleteUser from './DeleteUser.svelte';
   import Do from './Do.svelte';
   import Empty from './Empty.svelte';
   import Icon from './Icon.svelte';
@@ -44,9 +46,10 @@
     <ScopeField bind:scope />
     <div class="field"><label for="u-pw">{t().access.new}</label><input id="u-pw" type="password" autocomplete="new-password" maxlength="1024" bind:value={password} /><span class="hint">{edit.user ? t().access.keepPassword : t().access.passwordHint}</span></div>
     <label class="check"><input type="checkbox" bind:checked={change} />{t().access.mustChange}</label>
+    {#if edit.user}<p>{consequences().userSessions}</p>{/if}
   </Ask>
 {:else if lost}
   <Ask title={t().codes.resetOf(visible(lost.name, 40))} word={t().codes.reset} danger run={() => send('DELETE', path('users', lost!.name, 'codes')).then(() => list.soon())} onclose={() => (lost = null)}><p>{t().codes.resetAsk}</p></Ask>
 {:else if gone}
-  <Ask title={t().access.deleteUser(visible(gone.name, 40))} word={t().common.delete} danger run={() => send('DELETE', path('users', gone!.name)).then(() => list.soon())} onclose={() => (gone = null)}><p>{t().access.deleteUserAsk}</p></Ask>
+  <DeleteUser name={gone.name} ondeleted={() => list.soon()} onclose={() => (gone = null)} />
 {/if}

@@ -7,12 +7,14 @@
   import { fleet } from '../lib/state.svelte';
   import { TypedTime } from '../lib/typedTime.svelte';
   import type { VM } from '../lib/types';
+  import { consequences } from '../texts/consequences';
   import Dialog from './Dialog.svelte';
   import Do from './Do.svelte';
   import Problem from './Problem.svelte';
   import TimeField from './TimeField.svelte';
   let { vm, onclose, ondone }: { vm: VM; onclose: () => void; ondone: (v: VM) => void } = $props();
   const original = untrack(() => vm);
+  const nameIsReported = !!original.node && !!original.name; // the node's next report would undo a change
   let name = $state(original.name);
   let owner = $state(original.owner);
   let addresses = $state(original.declared.join('\n'));
@@ -65,8 +67,8 @@
 
 <Dialog title={t().vms.editTitle} {onclose}>
   <div class="stack">
-    {#if !billing}<div class="field"><label for="vm-name">{t().vms.columns.name}</label><input id="vm-name" type="text" maxlength="255" bind:value={name} /></div>{/if}
-    <div class="field"><label for="vm-owner">{t().vms.owner}</label><input id="vm-owner" type="text" maxlength="255" bind:value={owner} /></div>
+    {#if !billing}<div class="field"><label for="vm-name">{t().vms.columns.name}</label><input id="vm-name" type="text" maxlength="255" disabled={nameIsReported} bind:value={name} /><span class="hint">{nameIsReported ? consequences().reportedName : consequences().declaredName}</span></div>{/if}
+    <div class="field"><label for="vm-owner">{t().vms.owner}</label><input id="vm-owner" type="text" maxlength="255" bind:value={owner} />{#if original.node}<span class="hint">{consequences().reportedOwner}</span>{/if}</div>
     {#if asked}<OwnerChange would={asked.would} {same} onchoose={choose} />{/if}
     {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
     {#if fleet.sees('admin') && original.do_not_block_until}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
@@ -80,3 +82,7 @@
     <Do look="main" scope={fleet.blockScope} {busy} onclick={() => attempt(save)}>{t().common.save}</Do>
   {/snippet}
 </Dialog>
+
+<style>
+  input:disabled { color: var(--muted); background: none; border-style: dashed; }
+</style>

@@ -18,6 +18,11 @@ export class ApiError extends Error {
   }
 }
 
+/** A form's own refusal of its input. It has no name, so that only its message is shown. */
+export class FormError extends Error {
+  override name = '';
+}
+
 /** reads: the request changes nothing. once: two tries have one effect. twice: the second try has the same effect again. */
 export type Retry = 'reads' | 'once' | 'twice';
 
@@ -41,6 +46,8 @@ export interface RequestOptions {
   create?: boolean;
   /** Idempotency key: requests with the same key take effect only once. */
   key?: string;
+  /** Returns a successful answer as a Blob. */
+  blob?: boolean;
   signal?: AbortSignal;
   timeoutMs?: number;
 }
@@ -128,6 +135,7 @@ async function attempt<T>(p: string, o: RequestOptions): Promise<{ data: T; inde
     const init: RequestInit = { method: o.method ?? 'GET', headers, signal: ctl.signal, credentials: 'same-origin', cache: 'no-store' };
     if (body !== undefined) init.body = body;
     const res = await fetch(url(p, o.query), init);
+    if (o.blob && res.ok) return { data: (await res.blob()) as T, index: Infinity };
     const text = await res.text();
     const data = read<T>(p, res.status, res.headers.get('Retry-After'), text, res.headers.get('Content-Type'));
     return { data, index: Number(res.headers.get('Palisade-Index') ?? Infinity) };

@@ -72,6 +72,6 @@ export function subjectOf(r: AuditRecord): { target?: Target | undefined; name?:
   if (kind.endsWith('request') && fields.status) return { text: `${id} (HTTP ${fields.status})` };
   // The id of an account's setting may be a hash, so the account is taken from the content.
   if (kind && id.startsWith('vm:')) return { target: { vm: fields.vm || id.slice('vm:'.length) }, text: '' };
-  if (id.startsWith('account:') && fields.account) return { target: { account: fields.account }, text: '' };
+  if ((id.startsWith('account:') || kind === 'account-profile') && fields.account) return { target: { account: fields.account }, text: '' };
   return { text: id };
 }

@@ -15,6 +15,8 @@ export interface BlockForm {
   reason: string;
   note: string;
   publicNote: string;
+  /** Empty: the reason decides. */
+  mailCustomer: '' | 'yes' | 'no';
   /** When it starts, as on the command line: 1h, tomorrow 9:00. Empty: now. */
   start: string;
   /** When it ends, or how long it lasts. Empty: when somebody unblocks. */
@@ -30,7 +32,7 @@ export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'ma
 export function emptyForm(target: Target | undefined, reason: string): BlockForm {
   return {
     target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '', redirectTo: '', reason, note: '', publicNote: '',
-    start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false,
+    start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false, mailCustomer: '',
   };
 }
 
@@ -83,6 +85,7 @@ export function requestOf(f: BlockForm, times: Times | null): BlockRequest | nul
   if (f.kind === 'redirect' && f.redirectTo.trim()) r.redirect_to = f.redirectTo.trim();
   if (f.confirmWithin) r.confirm_within = f.confirmWithin;
   if (f.publicOnly && canSparePrivate(f)) r.public_only = true;
+  if (f.mailCustomer) r.mail_customer = f.mailCustomer;
   if (f.force) r.force = true;
   if (f.upstream && canUpstream(f)) r.upstream = true;
   return r;

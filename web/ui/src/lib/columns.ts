@@ -23,6 +23,7 @@ export const ofAccounts: Columns<Account> = {
   apps: (a) => a.services?.length ?? 0,
   do_not_block_until: (a) => a.do_not_block_until,
   note: (a) => a.note,
+  name: (a) => a.name,
 };
 
 export const ofBlocks: Columns<Block> = {

@@ -13,10 +13,10 @@ export function csv(rows: Cell[][]): string {
   return '\ufeff' + rows.map((row) => row.map(field).join(',') + '\r\n').join('');
 }
 
-/** Lets the browser save a text as a file. */
-export function saveFile(name: string, text: string, type: string): void {
+/** Lets the browser save a file. */
+export function saveFile(name: string, content: string | Blob, type: string): void {
   const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([text], { type }));
+  link.href = URL.createObjectURL(new Blob([content], { type }));
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

@@ -86,7 +86,7 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
     ...r.addresses.flatMap((a) => (a.had ?? []).map(pastHit)),
     ...r.accounts.map((a): Hit => ({
       kind: 'account', id: a.id, name: labelled(a.id, a.label), hint: t().map.vms(String(a.vms)), held: false,
-      byLabel: needsLabel(q, [a.label], [a.id]),
+      byLabel: !a.id.toLowerCase().includes(q.trim().toLowerCase()),
     })),
     ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), held: false })),
     ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', held: false })),

@@ -1,4 +1,5 @@
 import { get, path } from './api';
+import { accountTitle } from './accountNames.svelte';
 import type { BlockForm } from './blockForm';
 import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
@@ -57,7 +58,7 @@ export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { 
   if (i.network) return { name: i.network, href: `/vms?search=${encodeURIComponent(i.network)}`, target: { prefix: i.network } };
   if (i.vm) return { name: i.name || i.vm, href: href('vms', i.vm), target: { vm: i.vm } };
   const account = i.owner ?? '';
-  return { name: `${t().vms.owner} ${account}`, href: href('accounts', account), target: { account } };
+  return { name: `${t().vms.owner} ${accountTitle(account)}`, href: href('accounts', account), target: { account } };
 }
 
 /** Returns the values of the block dialog for an incident. */

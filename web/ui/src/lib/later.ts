@@ -17,6 +17,7 @@ export const later = {
   settings: () => import('../pages/Settings.svelte'),
   traffic: () => import('../pages/Traffic.svelte'),
   schedule: () => import('../components/Schedule.svelte'),
+  audience: () => import('../components/BlockAudience.svelte'),
   unblock: () => import('../components/LiftDialog.svelte'),
   editVM: () => import('../components/VMEdit.svelte'),
   drops: () => import('../components/DropsPanel.svelte'),

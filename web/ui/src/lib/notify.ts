@@ -16,7 +16,7 @@ export type Channel = NamedRecipient['channel'];
 export const channels: Channel[] = ['email', 'sms', 'chat', 'webhook'];
 export const channelIcons: Record<Channel, IconName> = { email: 'mail', sms: 'phone', chat: 'chat', webhook: 'globe' };
 
-export const services = ['slack', 'mattermost', 'teams', 'telegram', 'ntfy'] as const;
+export const services = ['slack', 'discord', 'mattermost', 'teams', 'telegram', 'ntfy'] as const;
 export type Service = (typeof services)[number];
 
 /** Returns the address of a chat from the URL or token of its service. For Telegram, it also needs the id of the chat. */

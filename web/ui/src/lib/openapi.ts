@@ -35,6 +35,7 @@ export interface components {
             do_not_block_until?: string;
             id: string;
             label?: string;
+            name?: string;
             note: string;
             other_reasons?: boolean;
             restriction?: components["schemas"]["Restriction"];
@@ -42,12 +43,26 @@ export interface components {
             services?: components["schemas"]["AccountService"][] | null;
             vms: number;
         };
+        AccountNames: {
+            names: {
+                [key: string]: string;
+            };
+        };
+        AccountProfile: {
+            email: string;
+            erase_at?: string;
+            language: string;
+            name: string;
+            sent_by?: string;
+            set_by_staff?: string[] | null;
+        };
         AccountRequest: {
             readonly actor?: unknown;
             readonly blocks?: unknown;
             do_not_block_until?: string;
             readonly id?: unknown;
             readonly label?: unknown;
+            readonly name?: unknown;
             note?: string;
             readonly other_reasons?: unknown;
             readonly restriction?: unknown;
@@ -140,6 +155,7 @@ export interface components {
             id: string;
             place: string;
             reason?: string;
+            user?: string;
         };
         AppLine: {
             number?: number;
@@ -216,6 +232,7 @@ export interface components {
             };
             sticky?: boolean;
             stop_first?: boolean;
+            stop_for_copy?: boolean;
             stop_timeout?: number;
             timeout?: number;
             unlink?: string[] | null;
@@ -301,11 +318,13 @@ export interface components {
             job?: string;
             last?: components["schemas"]["VolumeResult"];
             last_copy_job?: components["schemas"]["VolumeResult"];
+            live_copy?: boolean;
             nearly_full?: boolean;
             path: string;
             percent?: number;
             previous_copy?: string;
             replaced?: string;
+            restoring?: boolean;
             reused?: boolean;
             size: number;
             used?: number;
@@ -378,6 +397,7 @@ export interface components {
         Authority: {
             certificate: string;
             not_after: string;
+            rotated_at?: string;
             sha256: string;
             /** @enum {string} */
             state: "current" | "trusted";
@@ -472,6 +492,7 @@ export interface components {
             last_run?: string;
             problem?: string;
             reason: string;
+            shares_clients?: boolean;
         };
         BillingSyncs: {
             items: components["schemas"]["BillingSync"][];
@@ -494,6 +515,8 @@ export interface components {
             kind: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             lifted_at?: string;
             lifted_by?: string;
+            /** @enum {string} */
+            mail_customer?: "yes" | "no";
             not_cut_off?: components["schemas"]["NotCutOff"][];
             note: string;
             outlasted_by?: components["schemas"]["OtherBlock"][];
@@ -560,6 +583,8 @@ export interface components {
             force?: boolean;
             /** @enum {string} */
             kind?: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
+            /** @enum {string} */
+            mail_customer?: "yes" | "no";
             note?: string;
             ports?: (string | components["schemas"]["Port"])[];
             public_note?: string;
@@ -653,6 +678,7 @@ export interface components {
             confirmed_by?: string;
             from: string;
             last_report: string;
+            moved_at?: string;
             normal?: number;
             past_days?: number;
             reporters?: number;
@@ -722,6 +748,14 @@ export interface components {
             code: string;
             password: string;
             secret: string;
+        };
+        ComposedMail: {
+            from: string;
+            from_name: string;
+            reply_to?: string;
+            subject: string;
+            text: string;
+            type: string;
         };
         ConfigChange: {
             /** @enum {string} */
@@ -827,6 +861,14 @@ export interface components {
             in: number[];
             out: number[];
         };
+        CustomerMail: {
+            channel?: string;
+            from: string;
+            name?: string;
+            reply_to?: string;
+            signature?: string;
+            unpaid?: boolean;
+        };
         Detailed: {
             began: string;
             below_threshold?: boolean;
@@ -930,6 +972,10 @@ export interface components {
             node: string;
             settled: boolean;
         };
+        ErasedProfiles: {
+            erased: number;
+            still_billed: number;
+        };
         Event: {
             account?: components["schemas"]["Account"];
             actor: string;
@@ -979,11 +1025,14 @@ export interface components {
         Exec: {
             command: string[] | null;
             id: string;
+            input?: components["schemas"]["Image"];
             place: string;
+            user?: string;
         };
         ExecRequest: {
             command: string[];
             replica?: string;
+            user?: string;
         };
         Exemption: {
             actor: string;
@@ -1147,6 +1196,13 @@ export interface components {
             revision: number;
             since?: components["schemas"]["Epoch"];
         };
+        FleetClock: {
+            ahead: boolean;
+            now: string;
+            rescheduled?: string[] | null;
+            review?: string[] | null;
+            state_time: string;
+        };
         FleetKey: {
             name: string;
             waiting?: string;
@@ -1224,6 +1280,7 @@ export interface components {
             key: string;
         };
         Gateway: {
+            bearer?: string;
             body?: string;
             expect?: string;
             from?: string;
@@ -1306,6 +1363,8 @@ export interface components {
         };
         ImageRequirements: {
             arch: string;
+            base?: string;
+            base_layers?: string[] | null;
             max_image_bytes: number;
             port: boolean;
             records_source: boolean;
@@ -1465,6 +1524,15 @@ export interface components {
         KnownDrops: {
             from: string;
             node: string;
+        };
+        LanguageChange: {
+            changed: number;
+        };
+        LanguageFile: {
+            file: string;
+        };
+        LanguageList: {
+            items: components["schemas"]["ListedLanguage"][];
         };
         LibvirtAnswer: {
             allow: boolean;
@@ -1634,6 +1702,13 @@ export interface components {
             state: "invited" | "ready" | "silent" | "leaving" | "gone";
             usage?: components["schemas"]["Usage"];
         };
+        ListedLanguage: {
+            in_english: number;
+            loaded: number;
+            name: string;
+            shipped: boolean;
+            tag: string;
+        };
         ListedMessage: {
             after?: string;
             answer?: string;
@@ -1650,7 +1725,7 @@ export interface components {
             state: "waiting" | "sent" | "failed";
             subject?: string;
             /** @enum {string} */
-            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption" | "volume";
+            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption" | "volume" | "customer" | "move";
         };
         ListedNetwork: {
             actor: string;
@@ -1690,6 +1765,16 @@ export interface components {
             code?: string;
             password: string;
             user: string;
+        };
+        MailAudience: {
+            by_default: boolean;
+            enabled: boolean;
+            reachable: string[];
+            skipped: string[];
+        };
+        MailPreview: {
+            items: components["schemas"]["ComposedMail"][];
+            language: string;
         };
         Memory: {
             available: number;
@@ -1741,7 +1826,7 @@ export interface components {
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed" | "exemption";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed" | "exemption" | "mail_sent" | "mail_failed";
             unblock_note?: string;
             vm?: string;
         };
@@ -1782,6 +1867,7 @@ export interface components {
             unknown: string[];
         };
         NamedGateway: {
+            bearer?: string;
             body?: string;
             expect?: string;
             from?: string;
@@ -2107,7 +2193,7 @@ export interface components {
             text?: string;
             to_owner?: boolean;
             /** @enum {string} */
-            type: "incident" | "incident_over" | "incident_fixed" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test" | "exemption_granted" | "exemption_ending" | "exemption_ended" | "volume_full";
+            type: "incident" | "incident_over" | "incident_fixed" | "decision" | "block_set" | "block_started" | "block_lifted" | "block_ended" | "problem" | "problem_over" | "hourly" | "daily" | "test" | "exemption_granted" | "exemption_ending" | "exemption_ended" | "volume_full" | "move_done" | "move_still_away";
             vm?: string;
         };
         Offer: {
@@ -2336,6 +2422,28 @@ export interface components {
             status: number;
             title: string;
             type: string;
+        };
+        ProfileChange: {
+            account: string;
+            email?: string;
+            language?: string;
+            name?: string;
+        };
+        ProfileChanges: {
+            check_only?: boolean;
+            items: components["schemas"]["ProfileChange"][];
+        };
+        ProfileErasure: {
+            accounts?: string[] | null;
+            sent_by?: string;
+        };
+        ProfileProblem: {
+            account: string;
+            problem: string;
+        };
+        ProfilesResult: {
+            changed: number;
+            problems: components["schemas"]["ProfileProblem"][];
         };
         QuotaChanges: {
             items: components["schemas"]["JournalEntry"][];
@@ -2670,6 +2778,10 @@ export interface components {
             percent: number;
             proven?: boolean;
         };
+        SharedClients: {
+            actor: string;
+            shared: boolean;
+        };
         Sighting: {
             at: string;
             epoch: number;
@@ -2682,7 +2794,10 @@ export interface components {
         };
         Site: {
             contact?: string;
+            language?: string;
             name: string;
+            pay_url?: string;
+            time_zone?: string;
             url: string;
             /** @default 14 */
             valid_days: number;
@@ -2820,6 +2935,7 @@ export interface components {
             items: components["schemas"]["Successor"][];
         };
         Suspension: {
+            language?: string;
             link?: string;
             text?: string;
             title?: string;
@@ -3310,6 +3426,7 @@ export interface components {
             archive?: components["schemas"]["Image"];
             copy?: string;
             create?: boolean;
+            freeze?: boolean;
             hold?: boolean;
             load?: string;
             path: string;
@@ -3453,10 +3570,12 @@ export const billingServiceMatchValues: ReadonlyArray<FlattenedDeepRequired<comp
 export const billingServiceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BillingService"]["state"]> = ["active", "suspended", "ended"];
 export const blockDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["direction"]> = ["both", "in", "out"];
 export const blockKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
+export const blockMail_customerValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["mail_customer"]> = ["yes", "no"];
 export const blockStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["state"]> = ["pending", "active", "lifted", "ended"];
 export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used", "private_prefix", "wrong_direction"];
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
+export const blockRequestMail_customerValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["mail_customer"]> = ["yes", "no"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
 export const caseCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
 export const caseCorrectionKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CaseCorrection"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "other"];
@@ -3486,14 +3605,14 @@ export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
 export const listedMessageStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["state"]> = ["waiting", "sent", "failed"];
-export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume"];
+export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume", "customer", "move"];
 export const listedRecipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["direction"]> = ["both", "in", "out"];
 export const listedRecipeKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const momentEventValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["event"]> = ["began", "changed", "change_failed", "transferred", "ended"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner", "exception", "quota", "quota_added", "quota_reset", "fixed", "exemption"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner", "exception", "quota", "quota_added", "quota_reset", "fixed", "exemption", "mail_sent", "mail_failed"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -3508,7 +3627,7 @@ export const nodeExplanationVerdictValues: ReadonlyArray<FlattenedDeepRequired<c
 export const nodeProblemSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeProblem"]["severity"]> = ["critical", "warning"];
 export const notCutOffWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NotCutOff"]["why_code"]> = ["agent_silent", "unconfirmed", "no_member", "unidentified"];
 export const occurrenceCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
-export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "incident_fixed", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test", "exemption_granted", "exemption_ending", "exemption_ended", "volume_full"];
+export const occurrenceTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Occurrence"]["type"]> = ["incident", "incident_over", "incident_fixed", "decision", "block_set", "block_started", "block_lifted", "block_ended", "problem", "problem_over", "hourly", "daily", "test", "exemption_granted", "exemption_ending", "exemption_ended", "volume_full", "move_done", "move_still_away"];
 export const policyRequestModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["PolicyRequest"]["mode"]> = ["tell", "propose", "act"];
 export const problemCauseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Problem"]["cause"]> = ["vm_not_found"];
 export const quotaTermsCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["QuotaTerms"]["counts"]> = ["out", "in", "both", "larger"];
@@ -3566,6 +3685,8 @@ export const wholeReportResultValues: ReadonlyArray<FlattenedDeepRequired<compon
 export type operations = Record<string, never>;
 export type AbuseReport = components["schemas"]["AbuseReport"];
 export type Account = components["schemas"]["Account"];
+export type AccountNames = components["schemas"]["AccountNames"];
+export type AccountProfile = components["schemas"]["AccountProfile"];
 export type AccountRequest = components["schemas"]["AccountRequest"];
 export type AccountService = components["schemas"]["AccountService"];
 export type AccountToken = components["schemas"]["AccountToken"];
@@ -3641,6 +3762,7 @@ export type ChangedCase = components["schemas"]["ChangedCase"];
 export type Checklist = components["schemas"]["Checklist"];
 export type CodeSecret = components["schemas"]["CodeSecret"];
 export type CodesRequest = components["schemas"]["CodesRequest"];
+export type ComposedMail = components["schemas"]["ComposedMail"];
 export type ConfigChange = components["schemas"]["ConfigChange"];
 export type ConfigExport = components["schemas"]["ConfigExport"];
 export type ConfigKey = components["schemas"]["ConfigKey"];
@@ -3658,6 +3780,7 @@ export type Counting = components["schemas"]["Counting"];
 export type Counts = components["schemas"]["Counts"];
 export type Course = components["schemas"]["Course"];
 export type Curve = components["schemas"]["Curve"];
+export type CustomerMail = components["schemas"]["CustomerMail"];
 export type Detailed = components["schemas"]["Detailed"];
 export type Details = components["schemas"]["Details"];
 export type Device = components["schemas"]["Device"];
@@ -3669,6 +3792,7 @@ export type Due = components["schemas"]["Due"];
 export type Effect = components["schemas"]["Effect"];
 export type Egress = components["schemas"]["Egress"];
 export type Epoch = components["schemas"]["Epoch"];
+export type ErasedProfiles = components["schemas"]["ErasedProfiles"];
 export type Event = components["schemas"]["Event"];
 export type Exception = components["schemas"]["Exception"];
 export type ExceptionList = components["schemas"]["ExceptionList"];
@@ -3691,6 +3815,7 @@ export type FieldError = components["schemas"]["FieldError"];
 export type FixedClaim = components["schemas"]["FixedClaim"];
 export type FixedList = components["schemas"]["FixedList"];
 export type Fleet = components["schemas"]["Fleet"];
+export type FleetClock = components["schemas"]["FleetClock"];
 export type FleetKey = components["schemas"]["FleetKey"];
 export type FleetState = components["schemas"]["FleetState"];
 export type Follow = components["schemas"]["Follow"];
@@ -3735,6 +3860,9 @@ export type KeptVolumeStatus = components["schemas"]["KeptVolumeStatus"];
 export type KeyRotation = components["schemas"]["KeyRotation"];
 export type KeyStatus = components["schemas"]["KeyStatus"];
 export type KnownDrops = components["schemas"]["KnownDrops"];
+export type LanguageChange = components["schemas"]["LanguageChange"];
+export type LanguageFile = components["schemas"]["LanguageFile"];
+export type LanguageList = components["schemas"]["LanguageList"];
 export type LibvirtAnswer = components["schemas"]["LibvirtAnswer"];
 export type LibvirtHook = components["schemas"]["LibvirtHook"];
 export type LiftedBans = components["schemas"]["LiftedBans"];
@@ -3753,12 +3881,15 @@ export type ListSourceRequest = components["schemas"]["ListSourceRequest"];
 export type Listed = components["schemas"]["Listed"];
 export type ListedAnswer = components["schemas"]["ListedAnswer"];
 export type ListedHost = components["schemas"]["ListedHost"];
+export type ListedLanguage = components["schemas"]["ListedLanguage"];
 export type ListedMessage = components["schemas"]["ListedMessage"];
 export type ListedNetwork = components["schemas"]["ListedNetwork"];
 export type ListedRecipe = components["schemas"]["ListedRecipe"];
 export type LogLine = components["schemas"]["LogLine"];
 export type LoginMethods = components["schemas"]["LoginMethods"];
 export type LoginRequest = components["schemas"]["LoginRequest"];
+export type MailAudience = components["schemas"]["MailAudience"];
+export type MailPreview = components["schemas"]["MailPreview"];
 export type Memory = components["schemas"]["Memory"];
 export type Messages = components["schemas"]["Messages"];
 export type Migration = components["schemas"]["Migration"];
@@ -3835,6 +3966,11 @@ export type Port = components["schemas"]["Port"];
 export type Pressure = components["schemas"]["Pressure"];
 export type Preview = components["schemas"]["Preview"];
 export type Problem = components["schemas"]["Problem"];
+export type ProfileChange = components["schemas"]["ProfileChange"];
+export type ProfileChanges = components["schemas"]["ProfileChanges"];
+export type ProfileErasure = components["schemas"]["ProfileErasure"];
+export type ProfileProblem = components["schemas"]["ProfileProblem"];
+export type ProfilesResult = components["schemas"]["ProfilesResult"];
 export type QuotaChanges = components["schemas"]["QuotaChanges"];
 export type QuotaDay = components["schemas"]["QuotaDay"];
 export type QuotaList = components["schemas"]["QuotaList"];
@@ -3878,6 +4014,7 @@ export type Settled = components["schemas"]["Settled"];
 export type Setup = components["schemas"]["Setup"];
 export type SetupAdvice = components["schemas"]["SetupAdvice"];
 export type Share = components["schemas"]["Share"];
+export type SharedClients = components["schemas"]["SharedClients"];
 export type Sighting = components["schemas"]["Sighting"];
 export type SilentNode = components["schemas"]["SilentNode"];
 export type Site = components["schemas"]["Site"];

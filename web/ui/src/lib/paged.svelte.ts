@@ -33,7 +33,8 @@ export class Paged<T> {
   }, 2_000); // a node reads, and a page draws, up to a thousand rows
 
   /** since returns a number that grows with each change of the listed objects. */
-  constructor(private readonly path: string, private readonly size: number, since: () => number) {
+  constructor(private readonly path: string, private readonly size: number, since: () => number,
+    private readonly key: (item: T) => unknown = keyOf) {
     onChange(since, () => this.soon());
     $effect(() => () => {
       this.again.stop();
@@ -59,17 +60,17 @@ export class Paged<T> {
 
   /** Reuses the old objects for items that have not changed, so that their rows are not drawn again. */
   private kept(read: T[]): T[] {
-    const before = new Map(this.items.map((x) => [keyOf(x), x]));
+    const before = new Map(this.items.map((x) => [this.key(x), x]));
     return read.map((x) => {
-      const previous = before.get(keyOf(x));
+      const previous = before.get(this.key(x));
       return previous !== undefined && JSON.stringify(previous) === JSON.stringify(x) ? previous : x;
     });
   }
 
   /** Appends a page. Items that have moved to it from an earlier page in the meantime are left out. */
   private joined(more: T[]): T[] {
-    const known = new Set(this.items.map(keyOf));
-    return [...this.items, ...more.filter((x) => !known.has(keyOf(x)))];
+    const known = new Set(this.items.map(this.key));
+    return [...this.items, ...more.filter((x) => !known.has(this.key(x)))];
   }
 
   private async read(cursor: string | undefined, limit: number): Promise<void> {

@@ -1,4 +1,5 @@
 import { t } from './i18n.svelte';
+import { accountTitle } from './accountNames.svelte';
 import { answerToAll, kindName, reported } from './incidents';
 import { does, portText, visible } from './text';
 import type { Direction, ListedAnswer, NamedPolicy, StepRequest } from './types';
@@ -35,7 +36,7 @@ export function stepText(s: Step): string {
 /** The incidents to which a policy applies, in words. */
 export function scopeText(p: Policy): string {
   const kinds = p.on?.length ? p.on.map(kindName).join(', ') : t().policies.anyIncident;
-  const whom = p.vm ? visible(p.vm_name || p.vm, 60) : p.account ? `${t().vms.owner} ${visible(p.account, 60)}` : '';
+  const whom = p.vm ? visible(p.vm_name || p.vm, 60) : p.account ? `${t().vms.owner} ${visible(accountTitle(p.account), 80)}` : '';
   return whom ? `${kinds} · ${whom}` : kinds;
 }
 

@@ -1,14 +1,30 @@
+/** The state of an entry in the browser's history. */
+interface Entry {
+  /** Grows by one with each entry, so that a step back or forward can be undone. */
+  position?: number;
+  /** The entry only exists so that Back stays in this document. */
+  spare?: boolean;
+  /** The scroll position. */
+  y?: number;
+}
+
+const entry = (): Entry => (history.state as Entry | null) ?? {};
+const amend = (fields: Entry): void => history.replaceState({ ...entry(), ...fields }, '');
+const topDialog = () => [...document.querySelectorAll('dialog[open]')].at(-1);
+
 /** The place in the page: path and query, kept in the browser's history. */
 class Router {
   path = $state(location.pathname);
   query = $state.raw(new URLSearchParams(location.search));
+  /** The position of the entry that is shown. */
+  private position = entry().position ?? 0;
+  /** Runs once a step in the history has been undone. */
+  private afterReturn: (() => void) | undefined;
 
   constructor() {
     history.scrollRestoration = 'manual'; // the browser would scroll before the list has its rows
-    addEventListener('popstate', (e) => {
-      this.read();
-      this.restore((e.state as { y?: number } | null)?.y ?? 0);
-    });
+    amend({ position: this.position });
+    addEventListener('popstate', () => this.traversed());
     document.addEventListener('click', (e) => {
       if (e.defaultPrevented || e.button !== 0 || e.metaKey || e.ctrlKey || e.shiftKey || e.altKey) return;
       const a = e.target instanceof Element ? e.target.closest('a') : null;
@@ -16,6 +32,33 @@ class Router {
       e.preventDefault();
       this.go(a.pathname + a.search);
     });
+  }
+
+  /** Follows Back and Forward. A page can't cancel such a step, so while a dialog is open, it undoes the step and closes the dialog. */
+  private traversed(): void {
+    const { position = this.position + 1, spare, y = 0 } = entry(); // a typed #fragment makes an entry without a state
+    const steps = position - this.position;
+    const dialog = topDialog();
+    amend({ position });
+    if (steps === 0) {
+      this.afterReturn?.();
+      this.afterReturn = undefined;
+    } else if (dialog) {
+      this.afterReturn = () => dialog.dispatchEvent(new Event('cancel'));
+      history.go(-steps);
+    } else {
+      this.position = position;
+      this.read();
+      this.restore(y);
+      if (spare && steps === -1) history.back();
+    }
+  }
+
+  /** Makes sure that Back does not leave the document, so that it can close a dialog. */
+  catchBack(): void {
+    if (this.position > 0) return;
+    amend({ spare: true });
+    history.pushState({ ...entry(), spare: false, position: ++this.position }, '');
   }
 
   /** Restores the scroll position as soon as the page is long enough. */
@@ -37,8 +80,11 @@ class Router {
   go(to: string, replace = false): void {
     if (to === location.pathname + location.search) return;
     const other = to.split('?')[0] !== location.pathname;
-    if (!replace) history.replaceState({ ...(history.state as object | null), y: scrollY }, '');
-    history[replace ? 'replaceState' : 'pushState'](null, '', to);
+    if (!replace) {
+      amend({ y: scrollY, spare: false });
+      this.position++;
+    }
+    history[replace ? 'replaceState' : 'pushState']({ position: this.position }, '', to);
     this.read();
     if (other) {
       scrollTo(0, 0);

@@ -61,12 +61,15 @@ export const whyOf = (x: { why?: string | undefined; why_code?: string | undefin
 /** Returns the text of a refusal for people: without the path of the field, and without advice for programs. */
 export function refusal(p: Problem): string {
   const own = ownRefusal(p);
-  if (own) return own;
-  let s = p.detail;
+  // Force overrides all reasons at once, so none may be hidden, even if it has no translation.
+  const [first, others] = p.code === 'too_many' ? p.detail.split('. Also: ') : [p.detail];
+  const also = others ? ' ' + sentence(others) : '';
+  if (own) return own + also;
+  let s = first!;
   const m = /^(?:body\.)?([a-z_]+(?:\.[a-z_]+|\[\d+\])*): (?=\S)/.exec(s);
   if (m) s = aboutField({ location: m[1]!, message: s.slice(m[0].length) });
-  if (p.code === 'too_many') s = s.split('; ')[0]!;
-  return sentence(s);
+  if (p.code === 'too_many') s = s.split(m?.[1] === 'prefixes' ? '; the list stays' : '; ')[0]!;
+  return sentence(s) + also;
 }
 
 /** Makes the text begin with a capital letter and end with a full stop. */

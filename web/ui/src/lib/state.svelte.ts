@@ -1,10 +1,11 @@
+import { profiles } from './accountNames.svelte';
 import { Again } from './again';
 import { answer, ApiError, get, path, pause, send, whenUnauthorized } from './api';
 import { EventStream, type Link } from './events';
 import { Reader } from './reader';
-import type { Block, Due, FleetEvent, Node, NodeCounts, Page, Receipt, Scope, Standing, Status, VM, Whoami } from './types';
+import type { Block, Due, FleetEvent, Node, Page, Receipt, Scope, Standing, Status, VM, Whoami } from './types';
 
-/** With more VMs than this, the picture of the fleet shows only their number on each node. */
+/** With more VMs than this, the live state has none of them, and the overview reads their short form. */
 export const maxDrawn = 3_000;
 const maxInFlight = 12;
 /** The shortest time between two updates of the page, in ms. */
@@ -37,7 +38,6 @@ class FleetStore {
   nodes = $state.raw<Node[]>([]);
   /** Nodes that are no longer members are left out. */
   members = $derived(this.nodes.filter((n) => n.state !== 'retired'));
-  counts = $state.raw<Map<string, NodeCounts>>(new Map());
   /** All VMs, if there are at most maxDrawn of them. */
   vms = $state.raw<Map<string, VM>>(new Map());
   drawn = $state(false);
@@ -115,6 +115,7 @@ class FleetStore {
       this.login = 'in';
       this.pageOwner = who.actor;
       this.follow();
+      if (this.nextLogin) profiles.revision++;
       if (this.nextLogin) for (const kind of ['access', 'guards', 'settings', 'objects'] as const) this.rev[kind]++; // events were missed
       this.resolveLogin(true);
       this.nextLogin = null;
@@ -263,8 +264,7 @@ class FleetStore {
       this.pagesToo ? this.readNode() : this.readStatus(),
     ]);
     const drawn = !vms.next;
-    const counts = drawn ? null : await get<{ index: number; nodes: NodeCounts[] }>('/v1/overview');
-    const index = Math.min(vms.index, due.index, counts?.index ?? Infinity);
+    const index = Math.min(vms.index, due.index);
     this.loadError = null;
     this.meanwhile = null;
     // An answer that is older than what the page showed when it asked is ignored. Otherwise it is shown, with the events that have come
@@ -272,7 +272,6 @@ class FleetStore {
     if (this.login !== 'in' || (this.loaded && index < shown)) return index;
     this.due = due.items;
     this.drawn = drawn;
-    if (counts) this.counts = new Map(counts.nodes.map((n) => [n.id, n]));
     if (drawn) {
       const newest = new Map(vms.items.map((v) => [v.id, v]));
       for (const e of meanwhile) {
@@ -377,6 +376,7 @@ class FleetStore {
         this.rev.lists++;
         this.picture.want(e.index);
       }
+      if (e.object?.kind === 'account-profile') profiles.revision++;
       if (e.guard) this.rev.guards++;
       if (e.settings) this.rev.settings++;
       if (e.object || e.exemption) this.rev.objects++;

@@ -8,7 +8,6 @@ export type VMState = api.VM['state'];
 export type MigrationPhase = api.Migration['phase'];
 export type Move = api.VMMove;
 export type SearchResult = api.Found;
-export type NodeCounts = api.NodeOverview;
 
 /** An event of /v1/events. */
 export type FleetEvent = api.Event;

@@ -16,6 +16,7 @@
   import Ask from '../components/Ask.svelte';
   import Verdict from '../components/Verdict.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
+  import Contact from '../features/profiles/Contact.svelte';
   import { readAccount } from '../lib/account';
   import { path, send } from '../lib/api';
   import { serviceHref } from '../lib/services';
@@ -49,13 +50,13 @@
   }
   async function save(key: string) {
     const at = await until.resolve();
-    await send<Account>('PUT', path('accounts', id), { ...(billing ? {} : { note }), ...(at ? { do_not_block_until: at } : {}) }, { key, ...(seen?.revision ? { revision: seen.revision } : {}) });
+    await send<Account>('PUT', path('accounts', id), { ...(billing ? {} : { note }), ...(at ? { do_not_block_until: at } : {}) }, { key, revision: seen?.revision ?? 0, exactRevision: true });
     live.soon();
   }
 </script>
 
 <div class="page">
-  <div class="title"><h1><Icon name="user" /><Name text={labelled(id, a?.label)} max={80} /></h1>
+  <div class="title"><h1><Icon name="user" /><Name text={labelled(id, a?.name ?? a?.label)} max={80} /></h1>
     <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do></div>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
@@ -82,6 +83,7 @@
       <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
         <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
     {/if}
+    {#if fleet.sees('operator')}{#key id}<Contact account={id} />{/key}{/if}
     <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
     {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
     <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>

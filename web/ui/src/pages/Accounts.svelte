@@ -8,6 +8,7 @@
   import Restriction from '../components/Restriction.svelte';
   import SaveCSV from '../components/SaveCSV.svelte';
   import SearchField from '../components/SearchField.svelte';
+  import { profiles } from '../lib/accountNames.svelte';
   import { ofAccounts } from '../lib/columns';
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
@@ -15,7 +16,7 @@
   import { fleet, readAllPages } from '../lib/state.svelte';
   import { labelled, num, oneLine } from '../lib/text';
   import type { Account } from '../lib/types';
-  const list = new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks);
+  const list = new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks + profiles.revision);
   const search = $derived(router.query.get('search') ?? '');
   const blocked = $derived(router.query.get('blocked') ?? '');
   const sort = $derived(router.query.get('sort') ?? 'id');
@@ -53,7 +54,7 @@
         <tbody>
           {#each list.items as a (a.id)}
             <tr data-account={a.id}>
-              <td data-label={t().vms.owner}><a href={href('accounts', a.id)}><strong><Name text={labelled(a.id, a.label)} max={80} /></strong></a></td>
+              <td data-label={t().vms.owner}><a href={href('accounts', a.id)}><strong><Name text={labelled(a.id, a.name ?? a.label)} max={80} /></strong></a></td>
               <td data-label={t().vms.columns.holds}><span>{#if a.restriction}<Restriction of={a.restriction} brief={a.restriction.level === 'partial'} />{/if}</span></td>
               <td data-label={t().nav.vms} class="right num">{a.vms}</td>
               <td data-label={t().accounts.services} class="right num">{a.services?.length ?? 0}</td>

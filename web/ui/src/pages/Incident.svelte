@@ -1,5 +1,6 @@
 <script lang="ts">
   // One incident: what it is, how it went, where it came from, and what was done by whom.
+  import AccountName from '../components/AccountName.svelte';
   import Do from '../components/Do.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
@@ -72,7 +73,7 @@
         <header><h2>{t().incidents.about}</h2></header>
         <dl class="facts body">
           {#if i.node}<dt>{t().vms.node}</dt><dd><a href={href('nodes', i.node)}><Name text={i.node} /></a></dd>{/if}
-          {#if i.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', i.owner)}><Name text={i.owner} /></a>{#if i.owner_now}{' '}<span class="warn">{t().past.ownerNow} <a href={href('accounts', i.owner_now)}><Name text={i.owner_now} /></a></span>{/if}</dd>{/if}
+          {#if i.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', i.owner)}><AccountName id={i.owner} /></a>{#if i.owner_now}{' '}<span class="warn">{t().past.ownerNow} <a href={href('accounts', i.owner_now)}><AccountName id={i.owner_now} /></a></span>{/if}</dd>{/if}
           {#if !i.case}
             <dt>{t().incidents.began}</dt><dd><Time at={i.began} /> (<Time at={i.began} relative />)</dd>
             {#if i.ended}<dt>{t().incidents.ended}</dt><dd><Time at={i.ended} /></dd>{/if}

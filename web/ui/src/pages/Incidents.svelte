@@ -1,5 +1,6 @@
 <script lang="ts">
   // All incidents that the fleet keeps, at most 1,000. The page has them all, so that filters answer at once.
+  import { accountName } from '../lib/accountNames.svelte';
   import Empty from '../components/Empty.svelte';
   import IncidentRows from '../components/IncidentRows.svelte';
   import Loading from '../components/Loading.svelte';
@@ -27,7 +28,7 @@
   function fits(i: Incident): boolean {
     return (
       (!state || (state === 'open') === !i.ended) && (!kind || (groups[kind] ?? [kind]).includes(i.kind)) && (!node || i.node === node) &&
-      (!search || [i.id, i.vm, i.name, i.owner ?? ''].some((x) => x.toLowerCase().includes(search)))
+      (!search || [i.id, i.vm, i.name, i.owner ?? '', accountName(i.owner ?? '')].some((x) => x.toLowerCase().includes(search)))
     );
   }
   const items = $derived((live.value?.items ?? []).filter(fits));

@@ -57,7 +57,7 @@
     <button class="btn main" type="submit" aria-busy={busy}>{busy ? t().login.busy : t().login.go}</button>
     <!-- Leaving this tab for the provider would lose the forms. -->
     {#if oidc}<a class="btn" href="/v1/login/oidc" target={fleet.pageOwner ? '_blank' : undefined}>{t().login.oidc}</a>{/if}
-    <p class="small muted">{t().login.first} <code>palisade user add NAME --role operator</code></p>
+    <p class="small muted">{t().login.first} <code>palisade user add NAME --role admin</code></p>
     <div class="row small langs">{#each Object.entries(languages) as [k, v] (k)}<button type="button" class="btn quiet small" aria-pressed={language.lang === k} onclick={() => void language.set(k as Lang).catch(() => {})} lang={k}>{v}</button>{/each}</div>
   </form>
 </main>

@@ -2,6 +2,7 @@
   // Which events are sent to whom by e-mail, SMS, chat and webhook, and whether each message was delivered.
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
+  import CustomerMail from '../components/notify/CustomerMail.svelte';
   import FirstSteps from '../components/notify/FirstSteps.svelte';
   import Gateways from '../components/notify/Gateways.svelte';
   import Messages from '../components/notify/Messages.svelte';
@@ -35,6 +36,7 @@
     <Messages />
     <Rules items={setup.rules} recipients={setup.recipients} revisions={setup.revisions ?? {}} {again} />
     <Recipients {setup} {again} />
+    <CustomerMail />
     <Gateways items={setup.gateways} revisions={setup.revisions ?? {}} {again} />
   {/if}
 </div>

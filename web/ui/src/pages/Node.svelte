@@ -22,6 +22,7 @@
   import { fleet } from '../lib/state.svelte';
   import { num } from '../lib/text';
   import type { Node, Page, VM } from '../lib/types';
+  import { consequences } from '../texts/consequences';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => get<Node>(path('nodes', id), undefined, { signal }), {
     of: () => id, since: () => fleet.rev.nodes + fleet.rev.roles, everyMs: 5000,
@@ -36,6 +37,10 @@
   const change = (what: string, key: string, body?: unknown) => send<Node>('POST', path('nodes', id, what), body, { key }).then(async (x) => { live.value = x; await fleet.readStanding(); });
 </script>
 
+{#snippet neededBy(ids: string[])}
+  {#if ids.length}<p class="notice warn"><span>{t().links.needed} <Name text={ids.join(', ')} max={300} /></span></p>{/if}
+{/snippet}
+
 <div class="page">
   {#if error && !n}<Problem {error} again={() => live.soon()} />{/if}
   {#if !n}{#if !error}<Loading />{/if}
@@ -48,6 +53,9 @@
       {/if}
     </div>
     {#each problems as p (p.code)}<div class="notice {p.severity === 'critical' ? 'bad' : 'warn'}"><Icon name="warn" /><div class="grow"><Wrong {p} /> <code class="small muted">{p.code}</code></div></div>{/each}
+    {#if n.state === 'retired'}
+      <p class="notice" class:warn={!n.wiped_at}><Icon name="info" />{n.wiped_at ? consequences().wiped : consequences().notWiped}</p>
+    {/if}
     {#if n.problem}<div class="notice warn"><Icon name="warn" /><Said text={n.problem} /></div>{/if}
     {#if n.state === 'drained' && vms.length}<p class="notice warn"><Icon name="info" /><span>{t().nodes.stillThere(n.vms)}</span></p>{/if}
     {#if n.needed_by?.length}<p class="notice {n.state === 'drained' ? 'warn' : ''}" data-needed><Icon name="move" /><span>{t().links.needed} {#each n.needed_by.slice(0, 50) as v, i (v)}{i ? ', ' : ''}<a href={href('vms', v)}><Name text={v} /></a>{/each}{#if n.needed_by.length > 50} +{n.needed_by.length - 50}{/if}</span></p>{/if}
@@ -76,12 +84,14 @@
     </div>
     <HealthPanel node={n.id} />
     <DropsPanel path="/v1/drops" node={n.id} />
-    {#if act === 'drain'}<Ask title={t().nodes.drainTitle(n.name || n.id)} word={t().nodes.drain} run={(key) => change('drain', key)} onclose={() => (act = '')}><p>{t().nodes.drainAsk}</p></Ask>
+    {#if act === 'drain'}<Ask title={t().nodes.drainTitle(n.name || n.id)} word={t().nodes.drain} run={(key) => change('drain', key)} onclose={() => (act = '')}><p>{t().nodes.drainAsk}</p>{@render neededBy(n.needed_by ?? [])}</Ask>
     {:else if act === 'undrain'}<Ask title={t().nodes.undrain} word={t().nodes.undrain} run={(key) => change('undrain', key)} onclose={() => (act = '')}><p>{t().nodes.undrainAsk}</p></Ask>
     {:else if act === 'retire'}
       <Ask title={t().nodes.retireTitle(n.name || n.id)} word={t().nodes.retire} danger run={(key) => change('retire', key, { force })} onclose={() => (act = '')}>
         <p>{t().nodes.retireAsk(n.vms)}</p>
-        {#if n.state !== 'drained'}<label class="check"><input type="checkbox" bind:checked={force} />{t().nodes.retireForce}</label>{/if}
+        <p>{consequences().retire}</p>
+        {@render neededBy(n.needed_by ?? [])}
+        {#if n.state !== 'drained' || n.needed_by?.length}<label class="check"><input type="checkbox" bind:checked={force} />{t().nodes.retireForce}</label>{/if}
       </Ask>
     {/if}
   {/if}

@@ -8,9 +8,17 @@
   import Later from '../components/Later.svelte';
   import Loading from '../components/Loading.svelte';
   import NeedsYou from '../components/NeedsYou.svelte';
+  import Problem from '../components/Problem.svelte';
   import { t } from '../lib/i18n.svelte';
   import { later } from '../lib/later';
+  import { Live } from '../lib/live.svelte';
+  import { readMapVMs, toMapVM } from '../lib/map';
   import { fleet } from '../lib/state.svelte';
+  const large = $derived(fleet.loaded && !fleet.drawn);
+  const fetched = new Live(async (signal) => (large ? readMapVMs(signal) : []), {
+    of: () => large, since: () => fleet.rev.vms + fleet.rev.blocks, gapMs: 5_000,
+  });
+  const vms = $derived(large ? (fetched.value ?? []) : Array.from(fleet.vms.values(), toMapVM));
 </script>
 
 <div class="page">
@@ -23,9 +31,10 @@
       <FleetTraffic />
       <DueList />
     </div>
-    {#if !fleet.drawn}<Later load={later.cells} />{/if}
-    <FleetMap />
+    {#if fetched.error}<Problem error={fetched.error} again={() => fetched.soon()} />{/if}
+    <FleetMap {vms} />
     <InFlight />
+    {#if large}<Later load={later.cells} {vms} />{/if}
     <Later load={later.checklist} />
     {#if fleet.status?.counts.vms === 0}
       <section class="panel"><Empty icon="vms" title={t().vms.empty}>{t().vms.emptyMore}</Empty></section>

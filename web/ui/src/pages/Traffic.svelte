@@ -1,5 +1,6 @@
 <script lang="ts">
   // The VMs that send and receive most now, each with a button that blocks it.
+  import AccountName from '../components/AccountName.svelte';
   import Restriction from '../components/Restriction.svelte';
   import Do from '../components/Do.svelte';
   import DropsPanel from '../components/DropsPanel.svelte';
@@ -49,7 +50,7 @@
           <thead><tr><th>{t().vms.columns.name}</th><th>{t().vms.node}</th><th class="right">{t().traffic.in}</th><th class="right">{t().traffic.out}</th><th class="right">{t().traffic.mail}</th><th>{t().traffic.last}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
           <tbody>{#each traffic.vms as b (b.vm)}
             <tr data-vm={b.vm}>
-              <td data-label={t().vms.columns.name}><span><a href={href('vms', b.vm)}><strong><Name text={b.name || b.vm} /></strong></a>{#if b.restriction}{' '}<Restriction of={b.restriction} brief />{/if}{#if b.owner}<br /><a class="small muted" href={href('accounts', b.owner)}><Name text={b.owner} max={40} /></a>{/if}</span></td>
+              <td data-label={t().vms.columns.name}><span><a href={href('vms', b.vm)}><strong><Name text={b.name || b.vm} /></strong></a>{#if b.restriction}{' '}<Restriction of={b.restriction} brief />{/if}{#if b.owner}<br /><a class="small muted" href={href('accounts', b.owner)}><AccountName id={b.owner} /></a>{/if}</span></td>
               <td data-label={t().vms.node}><a href={href('nodes', b.node)}><Name text={b.node} max={30} /></a></td>
               <td data-label={t().traffic.in} class="right num"><span>{bits(b.in.bytes)}<br /><span class="small muted">{packets(b.in.packets)}</span></span></td>
               <td data-label={t().traffic.out} class="right num"><span>{bits(b.out.bytes)}<br /><span class="small muted">{packets(b.out.packets)}</span></span></td>

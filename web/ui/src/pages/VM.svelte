@@ -1,5 +1,6 @@
 <script lang="ts">
   // One VM: where it runs, which blocks apply to it and why, and where it was before.
+  import AccountName from '../components/AccountName.svelte';
   import Later from '../components/Later.svelte';
   import Ask from '../components/Ask.svelte';
   import AssignedAddresses from '../components/AssignedAddresses.svelte';
@@ -26,7 +27,7 @@
   import { reasonOf } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
-  import { bytes, labelled, portText, short, visible, vmTitle } from '../lib/text';
+  import { bytes, portText, short, visible, vmTitle } from '../lib/text';
   import type { Explanation, VM } from '../lib/types';
   import { pageIsAbout, ui } from '../lib/ui.svelte';
   let { id }: { id: string } = $props();
@@ -91,7 +92,7 @@
             <dl class="facts">
               <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
               <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
-              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><Name text={labelled(vm.owner, vm.owner_label)} max={80} /></a>{:else}–{/if}</dd>
+              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><AccountName id={vm.owner} label={vm.owner_label} /></a>{:else}–{/if}</dd>
               {#if vm.details?.billing}<Later load={later.services} {vm} />{/if}
               {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
               {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}

@@ -1,5 +1,6 @@
 <script lang="ts">
   // All VMs. There can be very many, so the node searches and sorts them, and the page has only the visible rows.
+  import AccountName from '../components/AccountName.svelte';
   import { untrack } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
   import Empty from '../components/Empty.svelte';
@@ -18,7 +19,7 @@
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { labelled, num, short, visible, vmTitle } from '../lib/text';
+  import { num, short, visible, vmTitle } from '../lib/text';
   import type { VM, VMState } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
 
@@ -123,7 +124,7 @@
     <label><span class="sr">{t().vms.node}</span><select value={q.get('node') ?? ''} onchange={(e) => router.filter({ node: e.currentTarget.value })}><option value="">{t().vms.allNodes}</option>{#each fleet.nodes as n (n.id)}<option value={n.id}>{n.name || n.id}</option>{/each}</select></label>
     <label><span class="sr">{t().vms.state}</span><select value={q.get('state') ?? ''} onchange={(e) => router.filter({ state: e.currentTarget.value })}><option value="">{t().vms.allStates}</option>{#each states as s (s)}<option value={s}>{t().vmStates[s]}</option>{/each}</select></label>
     <label><span class="sr">{t().vms.holds}</span><select value={q.get('blocked') ?? ''} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}><option value="">{t().vms.anyHold}</option><option value="true">{t().vms.held}</option><option value="false">{t().vms.free}</option></select></label>
-    {#if q.get('owner')}<button type="button" class="btn" onclick={() => router.filter({ owner: '' })}>{t().vms.owner}: <Name text={q.get('owner') ?? ''} max={24} /> <Icon name="x" /></button>{/if}
+    {#if q.get('owner')}<button type="button" class="btn" onclick={() => router.filter({ owner: '' })}>{t().vms.owner}: <AccountName id={q.get('owner') ?? ''} /> <Icon name="x" /></button>{/if}
   </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}
@@ -167,7 +168,7 @@
             </div>
             <div role="cell" class="c-state">{#if v.blocked}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && !['lost', 'gone', 'migrating'].includes(v.state)}>{t().vmStates[v.state]}</span></div>
             <div role="cell" class="c-node"><Name text={v.node} max={24} />{#if v.destination}{' '}<span class="move">→ <Name text={v.destination} max={20} /></span>{/if}</div>
-            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><Name text={labelled(v.owner, v.owner_label)} max={80} /></a>{/if}</div>
+            <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><AccountName id={v.owner} label={v.owner_label} /></a>{/if}</div>
             <div role="cell" class="c-holds"><Restriction of={v.restriction} /></div>
             <div role="cell" class="c-act" title={t().block.open}><Do look="small quiet" scope={fleet.blockScope} label={t().vms.blockOne(vmTitle(v))} onclick={() => ui.openBlock({ vm: v.id }, vmTitle(v))}><Icon name="ban" />{t().block.open}</Do></div>
           </div>

@@ -64,6 +64,7 @@ export const en = {
     lostMore: (at: string, ago: string) => `What you see is as of ${at}, ${ago} old. Blocks stay in force. Nothing can be changed from here now; the page tries again by itself.`,
     others: 'The same page on:',
     quorum: (node: string) => `${node} has no quorum.`,
+    lostVoter: (voter: string, node: string) => `Start the only voter, ${voter}, or repair the network. If it is lost, make sure that it is off, and run on ${node}:`,
     quorumMore: (age: string) => `It is cut off from most voters, so nothing can be changed here.${age ? ` The data is ${age} old.` : ''} All blocks stay in force in every kernel, scheduled blocks still start on time, and nothing is unblocked. Try a node on the other side.`,
     stale: (node: string) => `${node} is behind the fleet.`,
     staleMore: (age: string) => (age ? `What you see may be ${age} old.` : 'It has had no contact with a leader since its start; what you see may be old.'),
@@ -79,7 +80,6 @@ export const en = {
   map: {
     title: 'Fleet', legend: 'Legend', vms: (n: string) => `${n} ${plural(Number(n), 'VM', 'VMs')}`, inForce: 'up to date', late: (n: number) => `${n} ${plural(n, 'change', 'changes')} behind`, unknown: 'no contact yet', lastHeard: (at: string) => `state of ${at}`,
     silent: (s: string) => `No contact for ${s}. It keeps blocking.`, noVMs: 'No VMs here', nowhere: 'Not seen on any node yet',
-    bar: (n: number, held: number, moving: number, lost: number) => `${n} VMs: ${held} blocked, ${moving} migrating, ${lost} lost`,
   },
   cells: {
     legend: {
@@ -343,11 +343,11 @@ export const en = {
       block_ended: 'Block expired', hourly: 'Fleet status, hourly', daily: 'Fleet status, daily',
     } as Record<string, string>,
     chat: {
-      add: 'Add a chat', go: 'Save and send a test', service: 'Service', services: { slack: 'Slack', mattermost: 'Mattermost', teams: 'Microsoft Teams', telegram: 'Telegram', ntfy: 'ntfy' },
-      given: { slack: 'Incoming webhook URL', mattermost: 'Incoming webhook URL', teams: 'Workflow URL', telegram: 'Bot token', ntfy: 'Topic URL' },
-      examples: { slack: 'https://hooks.slack.com/services/…', mattermost: 'https://chat.example.com/hooks/…', teams: 'https://….api.powerplatform.com/…', telegram: '123456:ABC-DEF…', ntfy: 'https://ntfy.sh/…' },
+      add: 'Add a chat', go: 'Save and send a test', service: 'Service', services: { slack: 'Slack', discord: 'Discord', mattermost: 'Mattermost', teams: 'Microsoft Teams', telegram: 'Telegram', ntfy: 'ntfy' },
+      given: { slack: 'Incoming webhook URL', discord: 'Webhook URL', mattermost: 'Incoming webhook URL', teams: 'Workflow URL', telegram: 'Bot token', ntfy: 'Topic URL' },
+      examples: { slack: 'https://hooks.slack.com/services/…', discord: 'https://discord.com/api/webhooks/…', mattermost: 'https://chat.example.com/hooks/…', teams: 'https://….api.powerplatform.com/…', telegram: '123456:ABC-DEF…', ntfy: 'https://ntfy.sh/…' },
       how: {
-        slack: 'At api.slack.com/apps, make an app, turn on “Incoming Webhooks”, add one to a channel and copy its URL.', mattermost: 'In the menu: Integrations, Incoming Webhooks, Add. Copy its URL.',
+        slack: 'At api.slack.com/apps, make an app, turn on “Incoming Webhooks”, add one to a channel and copy its URL.', discord: 'In the channel’s settings: Integrations, Webhooks, New Webhook. Copy its URL.', mattermost: 'In the menu: Integrations, Incoming Webhooks, Add. Copy its URL.',
         teams: 'In the menu of the channel: Workflows, “Post to a channel when a webhook request is received”. Copy the URL that it shows.',
         telegram: 'Ask @BotFather for a bot and copy its token. Add the bot to the group, and write /start there.', ntfy: 'Choose a topic that nobody guesses, and subscribe to it in the app.',
       },
@@ -398,11 +398,15 @@ export const en = {
     reset: 'Reset', resetOf: (n: string) => `Reset the one-time codes of ${n}?`, resetAsk: 'The password is enough then, and all sessions of the user end. Make sure that it is the user who asks.',
     choose: 'Choose your password', chooseMore: 'Somebody else knows the one you have.', loginAgain: 'The password is changed. Log in with it.',
   },
+  unsaved: {
+    title: 'Leave without saving?',
+    where: 'You have unsaved changes in:',
+    leave: 'Discard and leave',
+    stay: 'Keep editing',
+  },
   settings: {
-    automatic: 'Automation',
-    logins: 'Logins', idle: 'Session idle timeout', idleHint: 'At 1h an open page counts as use; at any other time somebody must touch it.', lifetime: 'Maximum session lifetime', adminCodes: 'Require one-time codes for admins',
-    saved: 'Settings saved.', undo: 'Undo', limits: 'Limits', limitsMore: 'A larger block needs a confirmation or force.', maxVMs: 'Maximum VMs per block', maxAddresses: 'Maximum addresses per block', maxAddressesHint: 'IPv6 counts in /64 networks.', listShare: 'Minimum size of a blocked list after an update (%)', grace: 'Maximum grace period for billing', graceHint: 'How far ahead the role billing may set that an account is not blocked for unpaid, for example 14d.', listShareHint: 'Less than that looks like a broken file and is refused, unless an admin insists.', voters: 'Voters', replace: 'Replace an unreachable voter after', forget: 'Forget a deleted VM after',
-    page: 'The “suspended” page', pageMore: 'Visitors of a redirected VM see it.', title: 'Title', text: 'Text', link: 'Link',
+    saved: 'Settings saved.', maxVMs: 'Maximum VMs per block', maxAddresses: 'Maximum addresses per block',
+    title: 'Title', text: 'Text', link: 'Link',
   },
   guards: {
     title: 'Protected: never blocked', all: 'Show built-in entries', add: 'Add protection', what: 'Target', who: 'By', empty: 'No protected addresses or VMs', emptyMore: 'Nobody can block a protected address or VM: your monitoring, your own shop, a payment provider. The nodes’ own addresses are always protected.',
@@ -422,7 +426,7 @@ export const en = {
   customer: {
     title: 'Customer page', more: 'Whoever has the signed URL sees what is restricted and why, without a login.', make: 'Create a signed URL', until: 'Valid until',
     revoke: 'Revoke all signed URLs', revokeAsk: 'All signed URLs of this account stop working, also those in notifications that were sent.', revoked: 'The signed URLs are revoked.',
-    site: 'Customer pages', noSite: 'Not set up: customers get no signed URLs.', urlHint: 'Where customers reach the listener customer.listen.', name: 'Company name', contact: 'Support contact', days: 'Signed URL lifetime (days)',
+    name: 'Company name', contact: 'Support contact', days: 'Signed URL lifetime (days)',
   },
   needs: {
     quiet: 'No active alerts.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'Activity', more: (n: number) => `and ${n} more`,
@@ -474,7 +478,6 @@ export const en = {
     gets: (what: string) => `If so, it gets: ${what}.`, owner: (account: string) => `the account ${account}`, blocks: (n: number) => `${n} ${plural(n, 'block', 'blocks')}`, settings: 'the settings',
     same: { mac: 'MAC address', name: 'name', address: 'IP address' }, accept: 'Accept', decline: 'Different VM',
     decided: { accept: (vm: string) => `${vm} takes the place of the old VM.`, decline: (vm: string) => `${vm} gets nothing of the old VM.` },
-    follow: 'A new VM replaces a deleted one if it has the same', followMore: 'It then gets the blocks, the account and the settings of the old one. In other cases you are asked.',
   },
   routers: {
     title: 'Upstream routers', router: 'Router', session: 'Connected since', routes: 'Announced routes', most: 'Route limit',

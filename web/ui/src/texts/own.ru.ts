@@ -33,6 +33,10 @@ function tooMany({ administrator, own, accounts, max_vms, max_addresses }: NonNu
 }
 
 function noQuorum(alive: number, voters: number): string {
+  if (voters === 1 && !alive) {
+    return 'Сейчас войти нельзя: единственный узел с голосом недоступен. Все блокировки действуют. Запустите его или почините сеть. ' +
+      'Если он потерян, убедитесь, что он выключен, и выполните на этом узле: systemctl stop palisade; palisade recover; systemctl start palisade';
+  }
   return `Сейчас войти нельзя: из ${voters} узлов с голосом доступно ${alive}, а нужно ${Math.floor(voters / 2) + 1}. Все блокировки действуют. ` +
     'Откройте страницу другого узла или запустите недостающие узлы; их назовёт palisade status от root на этом узле.';
 }

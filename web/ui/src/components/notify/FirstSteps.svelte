@@ -12,7 +12,8 @@
   import Problem from '../Problem.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient
-  const server = $derived(setup.gateways.some((g) => g.url.startsWith('smtp')));
+  let added = $state(''); // the channel of the first try, which a second one corrects
+  const server = $derived(setup.gateways.some((g) => g.id !== added && g.url.startsWith('smtp')));
   let address = $state('');
   let url = $state('');
   let busy = $state(false);
@@ -26,11 +27,16 @@
     try {
       // A mail channel needs a sender. Most servers accept only the address that logs in.
       const from = /\/\/([^:@/]+@[^:@/]+):.*@/.exec(url.replace('%40', '@'))?.[1] ?? address.trim();
-      if (!server) await send('PUT', path('notify', 'gateways', freeName(setup, 'mail')), { url: url.trim(), from }, { create: true });
+      if (!server) {
+        const channel = added || freeName(setup, 'mail');
+        await send('PUT', path('notify', 'gateways', channel), { url: url.trim(), from }, { create: !added });
+        added = channel;
+      }
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
-      await send('PUT', path('notify', 'rules', 'alerts'), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
       const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
       ui.say(outcome.sent ? t().notify.tested(address, visible(outcome.answer, 120)) : t().notify.notTested(address, visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
+      // The rule settles the checklist, so it waits until mail gets through.
+      if (outcome.sent) await send('PUT', path('notify', 'rules', freeName(setup, 'alerts')), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
     } catch (e) {
       error = e;
     }

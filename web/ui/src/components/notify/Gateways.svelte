@@ -28,6 +28,7 @@
     const body: Record<string, string | number | boolean> = { url: form.url.trim() };
     if (form.from?.trim()) body['from'] = form.from.trim();
     if (web && form.body?.trim()) body['body'] = form.body.trim();
+    if (web && form.bearer?.trim()) body['bearer'] = form.bearer.trim();
     if (web && form.expect?.trim()) body['expect'] = form.expect.trim();
     if (form.plain && /^smpp:/i.test(form.url.trim())) body['plain'] = true;
     if (mail && form.oauth?.trim()) body['oauth'] = form.oauth.trim();
@@ -76,6 +77,10 @@
       </div>
     {/if}
     {#if web}
+      <div class="field">
+        <label for="g-bearer">{texts.bearer}</label>
+        <input id="g-bearer" type="text" class="mono" autocomplete="off" spellcheck="false" bind:value={form.bearer} />
+      </div>
       <div class="field"><label for="g-body">{t().notify.body}</label><input id="g-body" type="text" class="mono" maxlength="2000" autocomplete="off" bind:value={form.body} /><span class="hint">{t().notify.bodyHint}</span></div>
       <div class="field"><label for="g-expect">{t().notify.expect}</label><input id="g-expect" type="text" class="mono" maxlength="255" autocomplete="off" placeholder="OK" bind:value={form.expect} /></div>
     {/if}

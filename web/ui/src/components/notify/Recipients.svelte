@@ -1,5 +1,6 @@
 <script lang="ts">
   // The recipients of messages, each with a button that sends a test message.
+  import AccountName from '../../components/AccountName.svelte';
   import { path, send } from '../../lib/api';
   import { languages, t } from '../../lib/i18n.svelte';
   import { channelIcons, channels, type Channel, type Recipient } from '../../lib/notify';
@@ -55,7 +56,7 @@
       <thead><tr><th>{t().access.name}</th><th>{t().notify.address}</th><th>{t().user.language}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
       <tbody>{#each items as r (r.id)}
         <tr>
-          <td data-label={t().access.name}><strong><Name text={r.id} max={40} /></strong>{#if r.account}&nbsp;<span class="badge" title={recipientTexts().account}><Name text={r.account} max={40} /></span>{/if}</td>
+          <td data-label={t().access.name}><strong><Name text={r.id} max={40} /></strong>{#if r.account}&nbsp;<span class="badge" title={recipientTexts().account}><AccountName id={r.account} /></span>{/if}</td>
           <td data-label={t().notify.address}><span><Icon name={channelIcons[r.channel]} /> <Name text={r.address} max={80} /></span></td>
           <td data-label={t().user.language}>{languages[r.language as keyof typeof languages] ?? languages.en}</td>
           <td class="actions">

@@ -5,12 +5,14 @@ const en = {
   oauth: 'OAuth credentials',
   oauthHint:
     'Instead of a password. For Microsoft 365: JSON with tenant_id, client_id and client_secret. For Google: the content of the key file.',
+  bearer: 'Bearer token, if the provider needs one',
   connections: 'Connections at once',
 };
 
 const ru: typeof en = {
   oauth: 'Учётные данные OAuth',
   oauthHint: 'Вместо пароля. Для Microsoft 365: JSON с tenant_id, client_id и client_secret. Для Google: содержимое файла ключа.',
+  bearer: 'Токен Bearer, если он нужен провайдеру',
   connections: 'Одновременных соединений',
 };
 

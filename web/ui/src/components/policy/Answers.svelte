@@ -1,5 +1,6 @@
 <script lang="ts">
   // The answers of policies to incidents, the newest first.
+  import { accountTitle } from '../../lib/accountNames.svelte';
   import { get, path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { kindName } from '../../lib/incidents';
@@ -31,7 +32,7 @@
       <tbody>{#each all.slice(0, maxRows) as a (a.incident)}
         <tr>
           <td data-label={t().incidents.one}><a href={href('incidents', a.incident)}>{kindName(a.kind)}</a></td>
-          <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={nameOf(a)} max={40} /></a></td>
+          <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={a.vm ? nameOf(a) : accountTitle(a.account ?? '') || nameOf(a)} max={a.vm ? 40 : 80} /></a></td>
           <td data-label={t().policies.policy}><Name text={a.policy} max={40} /></td>
           <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}<Deadline answer={a} />{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
           <td data-label={t().policies.what}><span>{#each a.blocks ?? [] as b (b)}<a href={href('blacklist', b)}>{b}</a> {:else}{#if !a.syn_proxy && !a.in_force}–{/if}{/each}{#if a.syn_proxy}{t().policies.steps['synproxy']} {a.syn_proxy.map(portText).join(', ')} {/if}{#each a.in_force ?? [] as s (s.kind + s.parameter)}<bdi>{stepText(s)}</bdi> {/each}</span></td>

@@ -1,5 +1,6 @@
 <script lang="ts">
   // One app: how visitors get to it, where it runs, and what it writes.
+  import AccountName from '../../components/AccountName.svelte';
   import Ask from '../../components/Ask.svelte';
   import Copy from '../../components/Copy.svelte';
   import Do from '../../components/Do.svelte';
@@ -9,12 +10,15 @@
   import Problem from '../../components/Problem.svelte';
   import Said from '../../components/Said.svelte';
   import { ApiError, get, path, send } from '../../lib/api';
-  import { language, own } from '../../lib/i18n.svelte';
+  import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
-  import { href, router } from '../../lib/router.svelte';
+  import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
   import type { AppStatus } from '../../lib/types';
+  import { joinWords } from './command';
+  import Delete from './Delete.svelte';
+  import Edit from './Edit.svelte';
   import { en } from './en';
   import Lines from './Lines.svelte';
   import Links from './Links.svelte';
@@ -30,9 +34,8 @@
   const texts = $derived(own(en));
   const live = new Live((signal) => get<AppStatus>(path('apps', name), undefined, { signal }), { of: () => name, since: () => fleet.rev.objects, everyMs: 2_000 });
   const a = $derived(live.value);
-  const stopped = $derived(a && live.error instanceof ApiError && live.error.status === 404);
-  let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'restart' | 'stop'>('');
-  let deleteVolume = $state(false);
+  const deleted = $derived(a && live.error instanceof ApiError && live.error.status === 404);
+  let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'restart' | 'edit' | 'delete'>('');
   let domain = $state('');
   let dropping = $state('');
   let backs = $state<number | null>(1);
@@ -42,18 +45,19 @@
 </script>
 
 <div class="page">
-  {#if stopped}<p class="notice warn"><Icon name="info" />{texts.gone}</p>{:else if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
+  {#if deleted}<p class="notice warn"><Icon name="info" />{texts.gone}</p>{:else if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
   {#if !a}{#if !live.error}<Loading />{/if}
   {:else}
     <div class="title">
       <h1><Icon name="globe" /><Name text={a.name} /> <State state={a.state} /></h1>
-      {#if !stopped}
+      {#if !deleted}
         <Do onclick={() => (act = 'update')}><Icon name="upload" />{texts.update}</Do>
-        <Do onclick={() => (act = 'variables')}><Icon name="edit" />{texts.variables}</Do>
+        <Do onclick={() => (act = 'edit')}><Icon name="edit" />{t().common.edit}</Do>
+        <Do onclick={() => (act = 'variables')}><Icon name="access" />{texts.variables}</Do>
         <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do onclick={() => (act = 'restart')}><Icon name="pulse" />{texts.restart}</Do>
-        <Do look="danger" onclick={() => { deleteVolume = false; act = 'stop'; }}><Icon name="trash" />{texts.stop}</Do>
+        <Do look="danger" onclick={() => (act = 'delete')}><Icon name="trash" />{t().common.delete}</Do>
       {/if}
     </div>
     {#if a.reason}<p class="notice {a.state === 'failed' || a.state === 'blocked' ? 'bad' : 'warn'}"><Icon name="warn" /><Said text={a.reason} max={600} /></p>{/if}
@@ -71,15 +75,15 @@
           <dt>{texts.address}</dt><dd>{#each a.addresses as to (to)}<a href={to} target="_blank" rel="noreferrer">{to}</a><br />{:else}–{/each}</dd>
           {#if a.domains?.length}<dt>{texts.domains}</dt><dd class="stack" data-domains>{#each a.domains as d, i (d.name)}
             <p><Name text={d.name} max={80} /> <span class="badge {d.state === 'ready' ? 'ok' : 'warn'}">{texts.domainStates[d.state]}</span>
-              {#if i && fleet.sees('operator') && !stopped}<Do look="small" onclick={() => (dropping = d.name)}><Icon name="trash" />{texts.remove}</Do>{/if}
+              {#if i && fleet.sees('operator') && !deleted}<Do look="small" onclick={() => (dropping = d.name)}><Icon name="trash" />{texts.remove}</Do>{/if}
               {#if d.reason}<br /><span class="small"><Said text={d.reason} max={300} /></span>{/if}</p>
             {#if d.record}<Copy text={d.record} />{/if}
           {/each}</dd>{/if}
-          {#if a.account}<dt>{texts.account}</dt><dd><a href={href('accounts', a.account)}><Name text={a.account} /></a></dd>{/if}
+          {#if a.account}<dt>{texts.account}</dt><dd><a href={href('accounts', a.account)}><AccountName id={a.account} /></a></dd>{/if}
           <dt>{texts.version}</dt><dd class="num">{a.version}</dd>
           <dt>{texts.each}</dt><dd>{texts.cores(n(a.limits.cpu))}, {texts.ram(size(a.limits.memory))}, {texts.disk(size(a.limits.disk))}</dd>
           <dt>{texts.port}</dt>{#if a.worker}<dd>{texts.worker}</dd>{:else}<dd class="num">{a.port}</dd>{/if}
-          {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={a.command.join(' ')} max={200} /></dd>{/if}
+          {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={joinWords(a.command)} max={200} /></dd>{/if}
           {#if a.backs > 1 && !a.worker}<dt>{texts.visitors}</dt><dd>{a.sticky ? texts.sticky : texts.inTurn}</dd>{/if}
           {#if a.own_hosts}<dt>{texts.hosts}</dt><dd>{texts.ownHosts}</dd>{/if}
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
@@ -105,12 +109,13 @@
         {/each}</tbody>
       </table></div>
     </section>
-    {#if a.volume && !stopped}<Volume app={a} volume={a.volume} />{/if}
-    {#if a.links?.length && !stopped}<Links app={a} />{/if}
-    {#if a.tasks?.length && !stopped}<Tasks app={a} />{/if}
-    {#if fleet.sees('operator') && !stopped}<Lines app={a} />{/if}
-    {#if a.earlier_versions?.length && !stopped}<Versions app={a} />{/if}
-    {#if act === 'update'}<Run name={a.name} volume={!!a.volume} onclose={() => (act = '')} />
+    {#if a.volume && !deleted}<Volume app={a} volume={a.volume} />{/if}
+    {#if (a.links?.length || fleet.sees('operator')) && !deleted}<Links app={a} />{/if}
+    {#if a.tasks?.length && !deleted}<Tasks app={a} />{/if}
+    {#if fleet.sees('operator') && !deleted}<Lines app={a} />{/if}
+    {#if a.earlier_versions?.length && !deleted}<Versions app={a} />{/if}
+    {#if act === 'update'}<Run name={a.name} volume={!!a.volume} worker={!!a.worker} onclose={() => (act = '')} />
+    {:else if act === 'edit'}<Edit app={a} onclose={() => (act = '')} />
     {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'scale'}
       <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: backs ?? a.backs, fronts: fronts ?? a.fronts }, { key })} onclose={() => (act = '')}>
@@ -125,8 +130,7 @@
       </Ask>
     {:else if act === 'restart'}
       <Ask title={texts.restart} word={texts.restart} scope="operator" run={(key) => send('PUT', path('apps', a.name), { restart: true }, { key })} onclose={() => (act = '')}><p>{texts.restartAsk}</p></Ask>
-    {:else if act === 'stop'}
-      <Ask title={texts.stopTitle(visible(a.name, 40))} word={texts.stop} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name), undefined, { key, query: { delete_volumes: deleteVolume || undefined } }).then(() => router.go('/apps'))} onclose={() => (act = '')}><p>{texts.stopAsk}</p>{#if a.volume}{#if !deleteVolume}<p class="notice"><Icon name="info" />{texts.stopVolume}</p>{/if}<label class="check"><input type="checkbox" bind:checked={deleteVolume} />{texts.deleteVolume}</label>{/if}</Ask>
+    {:else if act === 'delete'}<Delete app={a} onclose={() => (act = '')} />
     {/if}
     {#if dropping}
       <Ask title={texts.dropTitle(visible(dropping, 60))} word={texts.remove} danger scope="operator" run={(key) => send('DELETE', path('apps', a.name, 'domains', dropping), undefined, { key })} onclose={() => (dropping = '')}><p>{texts.dropAsk}</p></Ask>

@@ -1,5 +1,6 @@
 <script lang="ts">
   // All apps, and the machines on which they run.
+  import AccountName from '../../components/AccountName.svelte';
   import Copy from '../../components/Copy.svelte';
   import Do from '../../components/Do.svelte';
   import Empty from '../../components/Empty.svelte';
@@ -42,7 +43,7 @@
               <td data-label={texts.state}><span><State state={a.state} />{#if a.reason}<br /><span class="small"><Said text={a.reason} max={200} /></span>{/if}</span></td>
               <td data-label={texts.copies} class="num" class:warn={running(a) < a.backs}>{texts.of(running(a), a.backs)}</td>
               <td data-label={texts.address}>{#if a.addresses.length}<span>{#each a.addresses as to (to)}<a href={to} target="_blank" rel="noreferrer">{to}</a><br />{/each}</span>{/if}</td>
-              <td data-label={texts.account}>{#if a.account}<a href={href('accounts', a.account)}><Name text={a.account} /></a>{/if}</td>
+              <td data-label={texts.account}>{#if a.account}<a href={href('accounts', a.account)}><AccountName id={a.account} /></a>{/if}</td>
             </tr>
           {/each}</tbody>
         </table></div>

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // The VMs and workers that an app reaches privately, each with a button that ends the link.
+  // The VMs and workers that an app reaches privately.
   import Ask from '../../components/Ask.svelte';
   import Do from '../../components/Do.svelte';
   import Icon from '../../components/Icon.svelte';
@@ -11,17 +11,21 @@
   import { href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
   import type { AppStatus } from '../../lib/types';
+  import Connect from './Connect.svelte';
   import { en } from './en';
   import { look } from './shown';
+  import { dialogTexts } from './texts';
   let { app }: { app: AppStatus } = $props();
   const texts = $derived(own(en));
+  let adding = $state(false);
   let ending = $state('');
   const unlink = (key: string) => send('PUT', path('apps', app.name), { unlink: [ending] }, { key });
 </script>
 
 <section class="panel" data-links>
-  <header><h2>{texts.links}</h2></header>
-  <div class="scroll"><table class="cards">
+  <header><h2>{texts.links}</h2><Do onclick={() => (adding = true)}><Icon name="plus" />{dialogTexts().connect}</Do></header>
+  {#if !app.links?.length}<p class="body muted">{dialogTexts().noLinks}</p>
+  {:else}<div class="scroll"><table class="cards">
     <thead><tr><th>{texts.linkName}</th><th>{texts.vm}</th><th>{texts.ports}</th><th>{texts.comesFrom}</th><th>{texts.state}</th><th></th></tr></thead>
     <tbody>{#each app.links ?? [] as l (l.name)}
       <tr>
@@ -33,8 +37,9 @@
         <td class="actions"><Do look="small" scope="operator" onclick={() => (ending = l.name)}><Icon name="trash" />{texts.unlink}</Do></td>
       </tr>
     {/each}</tbody>
-  </table></div>
+  </table></div>{/if}
 </section>
+{#if adding}<Connect {app} onclose={() => (adding = false)} />{/if}
 {#if ending}
   <Ask title={texts.unlinkTitle(visible(ending, 40))} word={texts.unlink} danger scope="operator" run={unlink} onclose={() => (ending = '')}><p>{texts.unlinkAsk}</p></Ask>
 {/if}

@@ -1,6 +1,7 @@
 <script lang="ts">
-  // Uploads an image and runs it: as a new app, or as the new version of one.
+  // Uploads an image and runs it: as a new app, or as the new version of one. For an image in a registry, it shows the command.
   import { untrack } from 'svelte';
+  import Copy from '../../components/Copy.svelte';
   import Dialog from '../../components/Dialog.svelte';
   import Do from '../../components/Do.svelte';
   import Problem from '../../components/Problem.svelte';
@@ -9,10 +10,21 @@
   import { router, href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
   import type { AppRequest, StoredImage } from '../../lib/types';
+  import { appCommand, splitWords } from './command';
   import { en } from './en';
-  import { readVariables } from './shown';
-  let { name: fixed = '', volume = false, onclose }: { /** of the app that gets a new version */ name?: string; /** that app has one */ volume?: boolean; onclose: () => void } = $props();
+  import { dialogTexts } from './texts';
+  import { readVariables } from './variables';
+  let { name: fixed = '', volume = false, worker: isWorker = false, onclose }: {
+    /** The app that gets a new version. volume and worker describe that app. */
+    name?: string; volume?: boolean; worker?: boolean; onclose: () => void;
+  } = $props();
   const texts = $derived(own(en));
+  const words = $derived(dialogTexts());
+  let inRegistry = $state(false);
+  let reference = $state('');
+  let worker = $state(untrack(() => isWorker));
+  let commandLine = $state('');
+  const command = $derived(splitWords(commandLine));
   let file = $state.raw<File | null>(null);
   let name = $state(untrack(() => fixed));
   let account = $state('');
@@ -20,6 +32,7 @@
   let folders = $state('');
   let volumeSize = $state<number | null>(null);
   let dailyCopy = $state(true);
+  let stopForCopy = $state(false);
   let env = $state('');
   let health = $state('');
   let tag = $state('');
@@ -31,11 +44,42 @@
   const stop = new AbortController(); // closing the dialog cancels the upload
   $effect(() => () => stop.abort());
   const { variables, bad: badLine } = $derived(readVariables(env));
-  const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : folders.trim() && (backs ?? 1) > 1 ? texts.oneReplica : badLine !== undefined ? texts.badLine(visible(badLine, 40)) : '');
+  const invalid = $derived.by(() => {
+    if (folders.trim() && (backs ?? 1) > 1) return texts.oneReplica;
+    if (badLine !== undefined) return texts.badLine(badLine);
+    return command ? '' : words.badCommand;
+  });
+  const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : invalid);
 
   function choose(f: File | undefined) {
     file = f ?? null;
     if (f && !name) name = f.name.toLowerCase().split('.')[0]!.replace(/[^a-z0-9]+/g, '-').replace(/^-|-$/g, '');
+  }
+  function settings(): AppRequest {
+    const body: AppRequest = {};
+    if (!fixed) body.backs = backs ?? 1;
+    if (account.trim()) body.account = account.trim();
+    if (env.trim()) body.set_variables = variables;
+    const [first, ...more] = folders.split('\n').map((line) => line.trim()).filter(Boolean);
+    if (first) {
+      body.volume = { path: first, size: (volumeSize ?? 0) * 2 ** 20 };
+      body.volume_folders = more;
+      body.daily_copy = dailyCopy;
+      if (dailyCopy && stopForCopy) body.stop_for_copy = true;
+    }
+    if (port && !worker) body.port = port;
+    if (memory) body.memory = memory * 2 ** 20;
+    if (cpu) body.cpu = cpu;
+    if (health.trim() && !worker) body.health = health.trim();
+    if (worker && !fixed) body.worker = true;
+    if (command?.length) body.command = command;
+    return body;
+  }
+  function registryCommand(): string {
+    const image = reference.trim() || 'IMAGE';
+    const start = fixed ? ['update', fixed, image] : ['run', image];
+    if (!fixed && name.trim()) start.push(`--name=${name.trim()}`);
+    return appCommand(start, settings());
   }
   async function run() {
     if (!file) return;
@@ -45,21 +89,7 @@
       const image = await upload<StoredImage>(path('app-images'), file, {
         method: 'POST', contentType: 'application/octet-stream', key: newKey(), query: { name: tag.trim() }, timeoutMs: 3_600_000, signal: stop.signal,
       }, (s) => (share = s));
-      const body: AppRequest = { image: image.digest };
-      if (!fixed) body.backs = backs ?? 1;
-      if (account.trim()) body.account = account.trim();
-      if (env.trim()) body.set_variables = variables;
-      const [first, ...more] = folders.split('\n').map((line) => line.trim()).filter(Boolean);
-      if (first) {
-        body.volume = { path: first, size: (volumeSize ?? 0) * 2 ** 20 };
-        body.volume_folders = more;
-        body.daily_copy = dailyCopy;
-      }
-      if (port) body.port = port;
-      if (memory) body.memory = memory * 2 ** 20;
-      if (cpu) body.cpu = cpu;
-      if (health.trim()) body.health = health.trim();
-      await send('PUT', path('apps', name.trim()), body, { create: !fixed });
+      await send('PUT', path('apps', name.trim()), { ...settings(), image: image.digest }, { create: !fixed });
       onclose();
       router.go(href('apps', name.trim()));
     } catch (e) {
@@ -72,9 +102,24 @@
 <Dialog title={fixed ? texts.updateTitle(visible(fixed, 40)) : texts.run} {onclose}>
   <div class="stack">
     {#if fixed}<p>{volume ? texts.withVolume : texts.updateMore}</p>{/if}
-    <div class="field"><label for="a-file">{texts.file}</label><input id="a-file" type="file" onchange={(e) => choose(e.currentTarget.files?.[0])} /></div>
+    <div class="row" role="radiogroup" aria-label={texts.image}>
+      <label class="check"><input type="radio" name="a-source" value={false} bind:group={inRegistry} />{words.fromFile}</label>
+      <label class="check">
+        <input type="radio" name="a-source" value={true} disabled={share >= 0} bind:group={inRegistry} onchange={() => (file = null)} />
+        {words.fromRegistry}
+      </label>
+    </div>
+    {#if inRegistry}
+      <div class="field">
+        <label for="a-reference">{texts.image}</label>
+        <input id="a-reference" type="text" placeholder="wordpress:6" autocapitalize="none" spellcheck="false" bind:value={reference} />
+      </div>
+    {:else}
+      <div class="field"><label for="a-file">{texts.file}</label><input id="a-file" type="file" onchange={(e) => choose(e.currentTarget.files?.[0])} /></div>
+    {/if}
     {#if !fixed}
       <div class="field"><label for="a-name">{texts.name}</label><input id="a-name" type="text" maxlength="63" autocapitalize="none" spellcheck="false" bind:value={name} /></div>
+      <label class="check"><input id="a-worker" type="checkbox" bind:checked={worker} />{words.worker}</label>
       <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" bind:value={backs} /><span class="hint">{texts.scaleMore} {texts.readable}</span></div>
       <div class="field"><label for="a-account">{texts.account}</label><input id="a-account" type="text" maxlength="255" bind:value={account} /><span class="hint">{texts.accountHint}</span></div>
       <div class="field">
@@ -87,28 +132,44 @@
           <input id="a-volume" type="number" min="16" placeholder="1024" bind:value={volumeSize} />
         </div>
         <label class="check"><input type="checkbox" bind:checked={dailyCopy} />{texts.dailyMore}</label>
+        {#if dailyCopy}<label class="check"><input type="checkbox" bind:checked={stopForCopy} />{texts.stopForCopy}</label>{/if}
       {/if}
     {/if}
     <details><summary>{texts.more}</summary>
       <div class="stack inner">
         <div class="field"><label for="a-env">{texts.env}</label><textarea id="a-env" class="mono" rows="3" spellcheck="false" bind:value={env}></textarea>{#if fixed}<span class="hint">{texts.envKept}</span>{/if}</div>
-        <div class="field"><label for="a-port">{texts.port}</label><input id="a-port" type="number" min="1" max="65535" bind:value={port} />{#if !fixed}<span class="hint">{texts.portHint}</span>{/if}</div>
-        <div class="field"><label for="a-health">{texts.health}</label><input id="a-health" type="text" maxlength="255" placeholder="/up" bind:value={health} /><span class="hint">{texts.healthHint}</span></div>
+        {#if !fixed}
+          <div class="field">
+            <label for="a-command">{texts.command}</label>
+            <input id="a-command" type="text" class="mono" autocapitalize="none" aria-invalid={!command} bind:value={commandLine} />
+            <span class="hint">{command ? words.commandHint : words.badCommand}</span>
+          </div>
+        {/if}
+        {#if !worker}
+          <div class="field"><label for="a-port">{texts.port}</label><input id="a-port" type="number" min="1" max="65535" bind:value={port} />{#if !fixed}<span class="hint">{texts.portHint}</span>{/if}</div>
+          <div class="field"><label for="a-health">{texts.health}</label><input id="a-health" type="text" maxlength="255" placeholder="/up" bind:value={health} /><span class="hint">{texts.healthHint}</span></div>
+        {/if}
         <div class="field"><label for="a-memory">{texts.mebibytes}</label><input id="a-memory" type="number" min="1" placeholder={fixed ? '' : '256'} bind:value={memory} /></div>
         <div class="field"><label for="a-cpu">{texts.coresOfEach}</label><input id="a-cpu" type="number" min="0.1" step="0.1" placeholder={fixed ? '' : '0.5'} bind:value={cpu} /></div>
-        <div class="field"><label for="a-tag">{texts.tag}</label><input id="a-tag" type="text" maxlength="255" placeholder="shop:latest" bind:value={tag} /></div>
+        {#if !inRegistry}<div class="field"><label for="a-tag">{texts.tag}</label><input id="a-tag" type="text" maxlength="255" placeholder="shop:latest" bind:value={tag} /></div>{/if}
       </div>
     </details>
     {#if share >= 0}<p role="status" class="row"><progress max="1" value={share < 1 ? share : undefined} aria-label={texts.progress}></progress>{share < 1 ? `${Math.round(share * 100)} %` : texts.unpacking}</p>{/if}
     {#if error}<Problem {error} />{/if}
   </div>
   {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-    <Do look="main" busy={share >= 0} why={missing} onclick={() => void run()}>{texts.go}</Do>
+    {#if inRegistry}
+      <div class="stack command">
+        {#if invalid}<p class="notice warn">{invalid}</p>{:else}<p>{words.registryMore}</p><Copy text={registryCommand()} />{/if}
+      </div>
+    {/if}
+    <button type="button" class="btn" onclick={onclose}>{inRegistry ? t().common.close : t().common.cancel}</button>
+    {#if !inRegistry}<Do look="main" busy={share >= 0} why={missing} onclick={() => void run()}>{texts.go}</Do>{/if}
   {/snippet}
 </Dialog>
 
 <style>
   progress { width: 220px; accent-color: var(--accent); }
+  .command { width: 100%; max-height: 30vh; overflow-y: auto; }
   .inner { padding-top: 10px; }
 </style>

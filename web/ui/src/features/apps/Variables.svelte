@@ -4,24 +4,24 @@
   import Name from '../../components/Name.svelte';
   import { path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
-  import { visible } from '../../lib/text';
   import type { AppRequest, AppStatus } from '../../lib/types';
   import { en } from './en';
-  import { readVariables } from './shown';
+  import { dialogTexts } from './texts';
+  import { readVariables } from './variables';
   let { app, onclose }: { app: AppStatus; onclose: () => void } = $props();
   const texts = $derived(own(en));
   let text = $state('');
   let removed = $state<string[]>([]);
   async function save(key: string) {
     const { variables, bad } = readVariables(text);
-    if (bad !== undefined) throw texts.badLine(visible(bad, 40));
+    if (bad !== undefined) throw texts.badLine(bad);
     const body: AppRequest = { set_variables: variables, unset_variables: removed.filter((name) => !(name in variables)) };
     await send('PUT', path('apps', app.name), body, { key });
   }
 </script>
 
 <Ask title={texts.variables} word={t().common.save} scope="operator" run={save} {onclose}>
-  <p>{texts.variablesMore} {app.volume ? texts.withVolume : texts.servesOn}</p>
+  <p>{texts.variablesMore} {app.volume ? texts.withVolume : texts.servesOn} {dialogTexts().filesLost}</p>
   <div class="field">
     <label for="v-set">{texts.env}</label>
     <textarea id="v-set" class="mono" rows="4" spellcheck="false" bind:value={text}></textarea>

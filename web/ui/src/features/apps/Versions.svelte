@@ -8,6 +8,7 @@
   import { own } from '../../lib/i18n.svelte';
   import type { AppStatus } from '../../lib/types';
   import { en } from './en';
+  import { dialogTexts } from './texts';
   let { app }: { app: AppStatus } = $props();
   const texts = $derived(own(en));
   let wanted = $state(0);
@@ -33,7 +34,7 @@
   </ul>
 </section>
 {#if wanted}
-  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore} {app.volume ? texts.withVolume : texts.servesOn}</p></Ask>
+  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore} {app.volume ? texts.withVolume : texts.servesOn} {dialogTexts().filesLost}</p></Ask>
 {/if}
 
 <style>

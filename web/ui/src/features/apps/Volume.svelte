@@ -15,10 +15,12 @@
   let { app, volume }: { app: AppStatus; volume: AppVolume } = $props();
   const texts = $derived(own(en));
   const MiB = 2 ** 20;
-  let dialog = $state<'' | 'grow' | 'dailyOn' | 'dailyOff' | 'copyNow' | 'restore'>('');
+  let dialog = $state<'' | 'grow' | 'dailyOn' | 'dailyOff' | 'copyNow' | 'restore' | 'cancelRestore'>('');
   let mebibytes = $state<number | null>(null);
+  let job = '';
   let previous = $state(false);
   const toggle = $derived(volume.daily_copy ? 'dailyOff' : 'dailyOn');
+  const why = $derived(dialog === 'cancelRestore' && !volume.restoring ? texts.restoreEnded : '');
   const warnings = $derived(
     [
       volume.nearly_full && texts.nearlyFull,
@@ -31,11 +33,13 @@
   function open(which: typeof dialog) {
     mebibytes = Math.ceil((2 * volume.size) / MiB);
     previous = false;
+    job = volume.job ?? '';
     dialog = which;
   }
   function run(key: string) {
     if (dialog === 'copyNow') return send('POST', path('apps', app.name, 'volume', 'copy'), undefined, { key });
     if (dialog === 'restore') return send('POST', path('apps', app.name, 'volume', 'restore'), { previous }, { key });
+    if (dialog === 'cancelRestore') return send('DELETE', path('apps', app.name, 'volume', 'jobs', job), undefined, { key });
     const body: AppRequest =
       dialog === 'grow' ? { volume: { path: '', size: (mebibytes ?? 0) * MiB } } : { daily_copy: dialog === 'dailyOn' };
     return send('PUT', path('apps', app.name), body, { key });
@@ -57,6 +61,8 @@
       {/if}
       <dt>{texts.daily}</dt>
       <dd>{volume.daily_copy ? texts.on : texts.off}</dd>
+      <dt>{texts.duringCopy}</dt>
+      <dd>{volume.live_copy ? texts.keepsRunning : texts.restarts}</dd>
       <dt>{texts.newestCopy}</dt>
       <dd><Time at={volume.copied} /></dd>
     </dl>
@@ -67,13 +73,14 @@
     <div class="row">
       <Do look={volume.daily_copy ? '' : 'main'} onclick={() => open(toggle)}>{texts[toggle]}</Do>
       <Do onclick={() => open('copyNow')}>{texts.copyNow}</Do>
-      {#if volume.copied}<Do onclick={() => open('restore')}>{texts.restore}</Do>{/if}
+      {#if volume.copied && !volume.restoring}<Do onclick={() => open('restore')}>{texts.restore}</Do>{/if}
+      {#if volume.restoring}<Do onclick={() => open('cancelRestore')}>{texts.cancelRestore}</Do>{/if}
       <Do onclick={() => open('grow')}>{texts.grow}</Do>
     </div>
   </div>
 </section>
 {#if dialog}
-  <Ask title={texts[dialog]} word={texts[dialog]} scope="operator" danger={dialog === 'restore'} {run} onclose={() => (dialog = '')}>
+  <Ask title={texts[dialog]} word={texts[dialog]} scope="operator" danger={dialog === 'restore'} {why} {run} onclose={() => (dialog = '')}>
     {#if dialog === 'grow'}
       <p>{texts.growMore}</p>
       <div class="field">
@@ -86,8 +93,10 @@
         <label class="check"><input type="checkbox" bind:checked={previous} />{texts.previousCopy} <Time at={volume.previous_copy} /></label
         >
       {/if}
+    {:else if dialog === 'copyNow'}
+      <p>{volume.live_copy ? texts.liveCopyMore : texts.copyMore}</p>
     {:else}
-      <p>{{ dailyOn: texts.dailyMore, dailyOff: texts.dailyOffMore, copyNow: texts.copyMore }[dialog]}</p>
+      <p>{why || { dailyOn: texts.dailyMore, dailyOff: texts.dailyOffMore, cancelRestore: texts.cancelRestoreMore }[dialog]}</p>
     {/if}
   </Ask>
 {/if}

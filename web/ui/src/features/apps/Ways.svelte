@@ -24,7 +24,7 @@
 {/snippet}
 
 <div class="ways">
-  <p class="visitors small"><Icon name="user" />{texts.visitors}</p>
+  <p class="visitors small"><Icon name={app.worker ? 'globe' : 'user'} />{app.worker ? texts.network : texts.visitors}</p>
   <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
     {#each fronts as f, i (f.id)}<line x1="0" y1="50" x2="100" y2={middle(i, fronts.length)} class:runs={runs(f)} />{/each}
   </svg>

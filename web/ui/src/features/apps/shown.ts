@@ -33,10 +33,3 @@ export function running(a: AppStatus): number {
 export function hostName(h: Pick<ListedHost, 'id' | 'name'>): string {
   return h.name || h.id;
 }
-
-/** Reads lines of the form NAME=VALUE. bad is the first line that has another form. */
-export function readVariables(text: string): { variables: Record<string, string>; bad: string | undefined } {
-  const lines = text.split(/\r?\n/).filter((l) => l.trim());
-  const pairs = lines.map((l) => [l.slice(0, l.indexOf('=')).trim(), l.slice(l.indexOf('=') + 1)]);
-  return { variables: Object.fromEntries(pairs), bad: lines.find((l) => !l.includes('=')) };
-}

@@ -1,22 +1,29 @@
 <script lang="ts">
   // The backup schedule, and each voter's last backup or error.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
   import Loading from '../../components/Loading.svelte';
   import Name from '../../components/Name.svelte';
   import Problem from '../../components/Problem.svelte';
   import Said from '../../components/Said.svelte';
   import Time from '../../components/Time.svelte';
-  import { get } from '../../lib/api';
+  import { get, send } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes } from '../../lib/text';
   import type { BackupStatus } from '../../lib/types';
   import { checklistTexts } from '../checklist/texts';
+  import DownloadDialog from './DownloadDialog.svelte';
+  import ScheduleDialog from './ScheduleDialog.svelte';
   import { backupTexts } from './texts';
   const texts = $derived(backupTexts());
   const refresh = { since: () => fleet.rev.objects, everyMs: 30_000 }; // a backup becomes overdue without an event
   const live = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), refresh);
   const status = $derived(live.value);
   const looks = { off: 'warn', pending: 'pending', ok: 'ok', failing: 'bad', overdue: 'bad' };
+  let dialog = $state<'' | 'schedule' | 'stop' | 'download'>('');
+  const onclose = () => (dialog = '');
+  const stop = (key: string) => send('DELETE', '/v1/backup-schedule', undefined, { key });
 </script>
 
 <div class="page">
@@ -25,6 +32,11 @@
       {checklistTexts().backups}
       {#if status}<span class="badge {looks[status.state]}">{checklistTexts().states[status.state]}</span>{/if}
     </h1>
+    {#if status}
+      <Do scope="admin" onclick={() => (dialog = 'download')}>{texts.download}</Do>
+      {#if status.schedule}<Do scope="admin" onclick={() => (dialog = 'stop')}>{texts.stop}</Do>{/if}
+      <Do scope="admin" look="main" onclick={() => (dialog = 'schedule')}>{status.schedule ? texts.edit : texts.schedule}</Do>
+    {/if}
   </div>
   {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !status}<Loading />{/if}
   {#if status?.schedule}
@@ -45,10 +57,6 @@
     </div>
   {:else if status}
     <p>{texts.setUp}</p>
-    <div class="code stack">
-      <code>palisade backup keygen backup.key &gt; backup.pub</code>
-      <code>palisade backup schedule --recipient "$(cat backup.pub)"</code>
-    </div>
   {/if}
   {#if status?.nodes.length}
     <div class="panel scroll">
@@ -75,3 +83,6 @@
     </div>
   {/if}
 </div>
+{#if status && dialog === 'schedule'}<ScheduleDialog {status} {onclose} />
+{:else if dialog === 'download'}<DownloadDialog recipients={status?.schedule?.recipients ?? []} {onclose} />
+{:else if dialog === 'stop'}<Ask title={texts.stop} word={texts.stop} danger run={stop} {onclose}><p>{texts.stopAbout}</p></Ask>{/if}

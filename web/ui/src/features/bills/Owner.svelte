@@ -1,5 +1,6 @@
 <script lang="ts">
   // The cell that says whose line it is.
+  import AccountName from '../../components/AccountName.svelte';
   import Name from '../../components/Name.svelte';
   import { own, t } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
@@ -9,7 +10,7 @@
 
 <td data-label={own(en).customer}>
   <span>
-    {#if of.account}<a href={href('accounts', of.account)}><Name text={of.account} /></a>{:else if !of.vm}<span class="muted">{t().past.nobody}</span>{/if}
+    {#if of.account}<a href={href('accounts', of.account)}><AccountName id={of.account} /></a>{:else if !of.vm}<span class="muted">{t().past.nobody}</span>{/if}
     {#if of.vm}{of.account ? '· ' : ''}<a href={href('vms', of.vm)}><Name text={of.name || of.vm} /></a>{/if}
   </span>
 </td>

@@ -1,18 +1,23 @@
 <script lang="ts">
   // The open incidents, the state of backups, and what the set-up still lacks.
+  import Do from '../../components/Do.svelte';
+  import Later from '../../components/Later.svelte';
   import { get } from '../../lib/api';
   import { language } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { toTheMinute } from '../../lib/time';
   import type { BackupStatus, Checklist } from '../../lib/types';
+  import { forms } from './forms';
   import { checklistTexts } from './texts';
-  const refresh = { since: () => fleet.rev.objects, gapMs: 2_000, everyMs: 60_000 };
+  const refresh = { since: () => fleet.rev.objects + fleet.rev.guards + fleet.nodes.length, gapMs: 2_000, everyMs: 60_000 };
   const checklist = new Live((signal) => get<Checklist>('/v1/checklist', undefined, { signal }), refresh);
   const backups = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), refresh);
   const texts = $derived(checklistTexts());
   const advice = $derived(checklist.value?.advice ?? []);
   const date = (time: string) => toTheMinute(time, language.lang);
+  let opened = $state('');
+  const dialog = $derived(forms[opened]);
 </script>
 
 <section class="panel">
@@ -41,12 +46,21 @@
       <dt>{texts.toDo}</dt>
       <dd data-advice>
         <ul>
-          {#each advice as a (a.code)}<li>{texts.advice[a.code] ?? a.text} <code class="muted">{a.command}</code></li>{/each}
+          {#each advice as a (a.code)}
+            {@const form = forms[a.code]}
+            <li>
+              <span>{texts.advice[a.code] ?? a.text}</span>
+              {#if form}<Do look="small" scope="admin" onclick={() => (opened = a.code)}>{texts.buttons[form.button]}</Do>
+              {:else}<code class="muted">{a.command}</code>{/if}
+            </li>
+          {/each}
         </ul>
+        {#if !fleet.sees('admin')}<p class="small muted">{texts.needsAdmin}</p>{/if}
       </dd>
     {/if}
   </dl>
 </section>
+{#if dialog}<Later load={dialog.load} done={!advice.some((a) => a.code === opened)} onclose={() => (opened = '')} />{/if}
 
 <style>
   dd {
@@ -56,10 +70,12 @@
     display: flex;
     flex-wrap: wrap;
     align-items: baseline;
-    gap: 0 12px;
+    justify-content: space-between;
+    gap: 4px 12px;
+    max-width: 720px;
   }
   li + li {
-    margin-top: 4px;
+    margin-top: 8px;
   }
   .failed {
     color: var(--warn);

@@ -15,6 +15,16 @@ const en = {
   toDo: 'Still to set up',
   /** Translations by code. The English texts come from the API. */
   advice: {} as Record<string, string>,
+  buttons: {
+    backups: 'Schedule backups',
+    notify: 'Set up notifications',
+    mail: 'Mail customers',
+    policies: 'Choose policies',
+    protect: 'Protect a network',
+    join: 'Add a node',
+  },
+  allOptions: 'All options',
+  needsAdmin: 'An admin can set these up.',
 };
 
 const ru: typeof en = {
@@ -33,10 +43,21 @@ const ru: typeof en = {
     no_backups: 'Не задано расписание резервных копий',
     no_problem_notifications: 'Никто не получает уведомлений о проблемах',
     no_incident_notifications: 'Сотрудники не получают уведомлений об атаках и нарушениях',
+    no_customer_mail: 'Клиенты не получают писем об ограничениях',
     no_policies: 'Нет общей политики реагирования на атаки и нарушения',
     no_protected_prefixes: 'Ни одна сеть, например офисная, не защищена от блокировок',
     few_nodes: 'Узлов с голосом меньше трёх: отказ одного может остановить все изменения',
   },
+  buttons: {
+    backups: 'Задать расписание',
+    notify: 'Настроить уведомления',
+    mail: 'Писать клиентам',
+    policies: 'Выбрать политики',
+    protect: 'Защитить сеть',
+    join: 'Добавить узел',
+  },
+  allOptions: 'Все настройки',
+  needsAdmin: 'Это может настроить администратор.',
 };
 
 const all: Record<Lang, typeof en> = { en, ru };

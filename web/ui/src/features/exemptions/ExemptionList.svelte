@@ -72,7 +72,7 @@
               </td>
               <td class="actions">
                 {#if e.source === 'protection'}
-                  <a class="btn small" href="/settings">{t().nav.settings}</a>
+                  <a class="btn small" href="/settings?section=protected">{t().nav.settings}</a>
                 {:else if e.source === 'policy'}
                   <a class="btn small" href="/policies">{t().policies.policy} <Name text={e.policy ?? ''} max={24} /></a>
                 {:else}

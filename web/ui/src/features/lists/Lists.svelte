@@ -1,8 +1,8 @@
 <script lang="ts">
-  import Copy from '../../components/Copy.svelte';
   import Do from '../../components/Do.svelte';
   import Empty from '../../components/Empty.svelte';
   import Icon from '../../components/Icon.svelte';
+  import FeedDialog from './FeedDialog.svelte';
   import Import from './Import.svelte';
   import Loading from '../../components/Loading.svelte';
   import More from '../../components/More.svelte';
@@ -21,16 +21,21 @@
   const list = new Paged<List>('/v1/lists', 100, () => fleet.rev.lists + fleet.rev.blocks);
   void list.load({});
   let importing = $state(false);
+  let addingFeed = $state(false);
 </script>
 
 <div class="page">
-  <div class="title"><h1>{texts.nav}</h1><Do look="main" onclick={() => (importing = true)}><Icon name="upload" />{texts.import}</Do></div>
+  <div class="title">
+    <h1>{texts.nav}</h1>
+    <Do onclick={() => (importing = true)}><Icon name="upload" />{texts.import}</Do>
+    <Do look="main" scope="admin" onclick={() => (addingFeed = true)}><Icon name="plus" />{texts.feed.add}</Do>
+  </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load({})} />{/if}
   {#if !list.loaded}<Loading />
   {:else}
     <section class="panel">
       {#if !list.items.length}
-        {#if !list.error}<Empty icon="list" title={texts.empty}>{texts.emptyMore}<Copy text={'palisade list put feed feed.txt\npalisade block add feed --list --direction out --reason attack'} /></Empty>{/if}
+        {#if !list.error}<Empty icon="list" title={texts.empty}>{texts.emptyMore}</Empty>{/if}
       {:else}
         <div class="scroll"><table class="cards">
           <thead><tr><th>{texts.name}</th><th class="right">{texts.size}</th><th>{texts.held}</th><th>{texts.origin}</th><th>{texts.loaded}</th><th>{texts.changedBy}</th></tr></thead>
@@ -50,4 +55,5 @@
     </section>
   {/if}
 </div>
+{#if addingFeed}<FeedDialog onclose={() => (addingFeed = false)} />{/if}
 {#if importing}<Import onclose={() => (importing = false)} />{/if}

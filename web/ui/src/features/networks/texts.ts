@@ -14,7 +14,8 @@ const en = {
     private: 'Several customers may use the same address.',
   },
   rule: 'The most specific network applies. All other addresses are shared.',
-  change: 'To add or change a network:',
+  add: 'Add a network',
+  force: 'Save even if a block then cuts off an admin’s address',
 };
 
 const ru: typeof en = {
@@ -30,7 +31,8 @@ const ru: typeof en = {
     private: 'Один адрес может быть у нескольких клиентов.',
   },
   rule: 'Действует самая узкая сеть. Все остальные адреса общие.',
-  change: 'Добавить или изменить сеть:',
+  add: 'Добавить сеть',
+  force: 'Сохранить, даже если блокировка отключит адрес администратора',
 };
 
 const all: Record<Lang, typeof en> = { en, ru };

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The billing services of a VM, as rows of its facts.
-  import Name from '../../components/Name.svelte';
+  import AccountName from '../../components/AccountName.svelte';
   import Time from '../../components/Time.svelte';
   import type { VM } from '../../lib/types';
   import { ownerTexts } from './texts';
@@ -12,7 +12,7 @@
   <dt>{texts.service}</dt>
   <dd data-service={s.id}>
     {s.id} <span class="badge" class:warn={s.state !== 'active'}>{texts.states[s.state]}</span>
-    {#if s.client}{texts.client} <Name text={s.client} max={60} />{/if}
+    {#if s.client}{texts.client} <AccountName id={s.client} />{/if}
     {#if !s.bound}· <span class="warn">{texts.unbound}</span>{/if}
     <br /><span class="small muted">{texts.reported} <Time at={s.reported_at} relative /></span>
   </dd>

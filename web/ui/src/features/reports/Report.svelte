@@ -1,5 +1,6 @@
 <script lang="ts">
   // One report: what the fleet has found out, and its text. Nothing in the text becomes a link or markup.
+  import AccountName from '../../components/AccountName.svelte';
   import Ask from '../../components/Ask.svelte';
   import Do from '../../components/Do.svelte';
   import Icon from '../../components/Icon.svelte';
@@ -54,7 +55,7 @@
       {#if r.address}<dt>{texts.address}</dt><dd><Name text={r.address} mono /></dd>{/if}
       {#if r.at}<dt>{texts.at}</dt><dd><Time at={r.at} /></dd>{/if}
       {#if r.vm}<dt>{t().targets.vm}</dt><dd><a href={href('vms', r.vm)}><Name text={labelled(r.name || r.vm, r.label)} /></a></dd>{/if}
-      {#if r.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', r.owner)}><Name text={r.owner} /></a></dd>{/if}
+      {#if r.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', r.owner)}><AccountName id={r.owner} /></a></dd>{/if}
       {#if r.decided_by}<dt>{texts.decidedBy}</dt><dd><Name text={who(r.decided_by)} /></dd>{/if}
       {#if r.sender}<dt>{texts.sender}</dt><dd><Name text={r.sender} max={200} /> <span class="muted">({texts.unchecked})</span></dd>{/if}
       {#if r.subject}<dt>{texts.subject}</dt><dd><Name text={r.subject} max={300} /></dd>{/if}

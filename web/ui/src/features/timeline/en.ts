@@ -24,6 +24,8 @@ export const en = {
   exempt: (what: string) => `${S} was exempted from “${what}”.`, exemptOver: (what: string) => `${S} is no longer exempt from “${what}”.`,
   quota: (size: string) => `The traffic quota of ${S} was set to ${size}.`, quotaOver: `The traffic quota of ${S} was removed.`,
   quotaAdded: (size: string) => `${S} got ${size} more traffic for this period.`, quotaReset: `The traffic quota of ${S} began a new period.`,
+  mailSent: `A mail to ${S} was sent.`,
+  mailFailed: `A mail to ${S} could not be sent.`,
   fixed: `The customer said that the problem of ${S} is fixed.`,
   second: (address: string, node: string) => `${S} got the second address ${address} on ${node}.`,
   dns: (address: string) => `The DNS name of ${S} leads to ${address || 'its own address again'}.`,

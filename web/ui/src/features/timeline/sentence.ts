@@ -1,4 +1,5 @@
 import { isAddress } from '../../lib/bans';
+import { accountTitle } from '../../lib/accountNames.svelte';
 import { serviceHref } from '../../lib/services';
 import { language, own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
@@ -51,6 +52,10 @@ export function sentenceOf(m: Moment): Sentence {
       return line('pulse', 'muted', x.quotaAdded(bytes(m.bytes ?? 0)));
     case 'quota_reset':
       return line('pulse', 'muted', x.quotaReset);
+    case 'mail_sent':
+      return line('mail', 'muted', x.mailSent, '', noteOf(m.text));
+    case 'mail_failed':
+      return line('mail', 'warn', x.mailFailed, '/messages', noteOf(m.text));
     case 'fixed':
       return line('user', 'warn', x.fixed, incident);
     case 'second_address':
@@ -85,7 +90,7 @@ export function sentenceOf(m: Moment): Sentence {
     case 'host':
       return { ...line('globe', 'muted', m.event === 'began' ? x.hostJoined : x.hostLeft), to: '/apps' };
     case 'owner':
-      return line('user', 'muted', x.owner(visible(m.former ?? '', 40), visible(m.owner ?? '', 40)), m.owner ? href('accounts', m.owner) : '');
+      return line('user', 'muted', x.owner(visible(accountTitle(m.former ?? ''), 80), visible(accountTitle(m.owner ?? ''), 80)), m.owner ? href('accounts', m.owner) : '');
     case 'login':
       return { ...line('user', 'muted', x.login(visible(m.from ?? '', 60))), subject: who(m.actor ?? '') };
   }
@@ -108,7 +113,7 @@ function subjectOf(m: Moment): Pick<Sentence, 'subject' | 'to'> {
   if (m.target.all_vms) return { subject: own(en).everyVM, to: '/all-vms' };
   const { kind, id } = targetOf(m.target);
   if (kind === 'list') return { subject: own(en).list(id), to: href('lists', id) };
-  return { subject: short(id), to: kind === 'account' ? href('accounts', id) : '' };
+  return { subject: kind === 'account' ? accountTitle(id) : short(id), to: kind === 'account' ? href('accounts', id) : '' };
 }
 
 /** Says who did it, unless the sentence says that, or nobody did. */

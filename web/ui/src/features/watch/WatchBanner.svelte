@@ -1,17 +1,24 @@
 <script lang="ts">
   // Warns on every page while the fleet or some of its nodes enforce no blocks.
+  import Ask from '../../components/Ask.svelte';
+  import Do from '../../components/Do.svelte';
   import Icon from '../../components/Icon.svelte';
   import Name from '../../components/Name.svelte';
-  import { get } from '../../lib/api';
+  import { get, send } from '../../lib/api';
+  import { countBlocks } from '../../lib/bans';
   import { Live } from '../../lib/live.svelte';
   import { fleet } from '../../lib/state.svelte';
   import type { WatchOnly } from '../../lib/types';
   import { watchTexts } from './texts';
   const texts = $derived(watchTexts());
-  const refresh = { since: () => fleet.rev.objects + fleet.rev.reset, gapMs: 3_000, everyMs: 60_000 };
+  // Nodes switch a moment after the setting has changed. Each reports a problem while it only watches.
+  const watchingNodes = $derived(fleet.status?.problems.filter((p) => p.code === 'watch_only').length ?? 0);
+  const refresh = { since: () => fleet.rev.objects + fleet.rev.reset + watchingNodes, gapMs: 3_000, everyMs: 60_000 };
   const live = new Live((signal) => get<WatchOnly>('/v1/watch-only', undefined, { signal }), refresh);
   const mode = $derived(live.value);
   const maxNames = 6;
+  let asking = $state(false);
+  const turnOff = (key: string) => send('PUT', '/v1/watch-only', { on: false }, { key });
 </script>
 
 {#snippet nodes(label: string, ids: string[])}
@@ -28,8 +35,21 @@
       {#if mode.on}
         {texts.fleet}
         {#if mode.enforcing.length}{@render nodes(texts.enforcing, mode.enforcing)}{/if}
-        {#if fleet.sees('admin')}<p class="small">{texts.turnOff} <code>palisade watch-only off</code></p>{/if}
-      {:else}{@render nodes(texts.nodes, mode.watching)}{/if}
+        <div><Do scope="admin" look="small" onclick={() => (asking = true)}>{texts.turnOff}</Do></div>
+        {#if asking}
+          <Ask title={texts.turnOffTitle} word={texts.turnOff} danger run={turnOff} onclose={() => (asking = false)}>
+            <p>{texts.turnOffAbout}</p>
+            <dl class="facts">
+              <dt>{texts.blocks}</dt>
+              <dd>{countBlocks(fleet.status, false).active}</dd>
+              <dt>{texts.bans}</dt>
+              <dd>{countBlocks(fleet.status, true).active}</dd>
+            </dl>
+          </Ask>
+        {/if}
+      {:else}{@render nodes(texts.nodes, mode.watching)}
+        <p class="small">{texts.stillWatching}</p>
+      {/if}
     </div>
   </div>
 {/if}

@@ -7,7 +7,12 @@ const en = {
   nodes: 'Blocks are not enforced on:',
   enforcing: 'These nodes still enforce them:',
   bypass: 'Emergency bypass.',
-  turnOff: 'To turn it off:',
+  turnOff: 'Start enforcing',
+  turnOffTitle: 'Leave watch-only mode?',
+  turnOffAbout: 'All active blocks take effect at once, including those that were added during the trial.',
+  blocks: 'Active blocks',
+  bans: 'Active bans',
+  stillWatching: 'A node keeps watching while it is unreachable, or has node.watch_only in its config.',
 };
 
 const ru: typeof en = {
@@ -16,7 +21,12 @@ const ru: typeof en = {
   nodes: 'Блокировки не действуют на узлах:',
   enforcing: 'Они ещё действуют на узлах:',
   bypass: 'Аварийный обход.',
-  turnOff: 'Выключить:',
+  turnOff: 'Включить блокировки',
+  turnOffTitle: 'Выйти из режима наблюдения?',
+  turnOffAbout: 'Все активные блокировки сразу начнут действовать, в том числе созданные во время наблюдения.',
+  blocks: 'Активных блокировок',
+  bans: 'Активных банов',
+  stillWatching: 'Узел остаётся в этом режиме, пока он недоступен или в его конфигурации задано node.watch_only.',
 };
 
 const all: Record<Lang, typeof en> = { en, ru };

@@ -1,0 +1,50 @@
+package browser
+
+import (
+	"testing"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+func TestSlowMailsToCustomers(t *testing.T) {
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 1})
+	callAPI(t, l, "PATCH", "/v1/vms/vm101", map[string]string{"owner": "42"})
+	profile := map[string]string{"account": "42", "name": "Beispiel GmbH", "email": "kunde@example.net"}
+	callAPI(t, l, "POST", "/v1/account-profiles", map[string]any{"items": []any{profile}})
+	callAPI(t, l, "PUT", "/v1/users/admin", map[string]string{"scope": "admin", "password": password})
+	b := open(t, l, "node-1")
+	b.login("admin")
+	b.click("Mail customers")
+	b.write("#cm-from", "support@example.net")
+	b.write("#cm-name", "Example Hosting")
+	b.write("#cm-server", "smtp://10.90.0.254")
+	b.shoot("customer-mail-form")
+	b.click("Save")
+	b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
+
+	b.visit("/messages")
+	b.until("they are on", says("[data-customer-mail]", "support@example.net"))
+	b.shoot("customer-mail")
+	b.click("Preview")
+	b.write("#cm-language", "de")
+	b.until("the sample is German", says("dialog[open]", "Guten Tag"))
+	b.size(360, 740, true)
+	b.fits("the preview", 360)
+	b.shoot("customer-mail-preview")
+	b.size(1440, 900, false)
+
+	b.go_("/vms/vm101")
+	b.until("the VM is shown", says("h1", "guest1"))
+	b.press("b")
+	b.until("the dialog says who is told", says("label:has(#b-mail:checked)", "Beispiel GmbH"))
+	b.shoot("customer-mail-block")
+	b.until("the mail is suppressed", `(document.querySelector('#b-mail').click(), true)`)
+	b.confirm("Block now")
+	b.until("it is blocked", `!document.querySelector('#block-form')`)
+	var block client.Block
+	if err := l.Call(t.Context(), "node-1", "GET", "/v1/blocks/b1", nil, &block); err != nil || block.MailCustomer != "no" {
+		t.Errorf("the block is %+v: %v", block, err)
+	}
+	b.quiet()
+}

@@ -1,0 +1,176 @@
+package browser
+
+import (
+	"encoding/base64"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/test/rig"
+)
+
+const noDialog = `!document.querySelector('dialog')`
+
+// TestSlowAnAdminNeedsNoTerminal takes a new fleet from the first login to an empty checklist, a blocked feed and a suspended customer.
+func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
+	l := own(t, fleet.Options{GuestsPerNode: 1})
+	callAPI(t, l, "PUT", "/v1/watch-only", map[string]bool{"on": true})
+	b := open(t, l, "node-1")
+	b.until("the first user is to be an admin", says("main", "--role admin"))
+	callAPI(t, l, "PUT", "/v1/users/admin", map[string]string{"scope": "admin", "password": password})
+	b.login("admin")
+	key := b.completeChecklist(l)
+	b.click("Start enforcing")
+	b.confirm("Start enforcing")
+	b.until("all nodes enforce", noDialog+` && !document.querySelector('[data-banner=watch-only]')`)
+
+	b.click("Nodes")
+	b.click("Networks")
+	b.click("Add a network")
+	b.write("#network-prefix", "2001:db8:789a:bcde::/64"+kb.Enter)
+	b.until("the network is listed", noDialog+" && "+says(`[data-network^="2001:"]`, "Ours"))
+	b.checkLayout("networks")
+	b.blockFeed(l)
+	b.suspendCustomer(l)
+	b.rebindService(l)
+
+	b.click("Nodes")
+	b.click("Backups")
+	b.downloadBackup(key)
+	b.click("Edit schedule")
+	b.replace("#backup-folder", filepath.Join(l.Dir(), "not", "mounted")+kb.Enter)
+	b.until("a voter's error is shown", says("h1", "Failing")+" && "+says("main table", "the folder must exist"))
+	b.checkLayout("failing-backups")
+	b.click("Overview")
+	b.until("the overview has it too", says("[data-backups=failing]", "the folder must exist"))
+}
+
+// completeChecklist uses the form of each item, and returns the file with the secret key of the backups.
+func (b *tab) completeChecklist(l *rig.Rig) (key string) {
+	b.click("Schedule backups")
+	key = b.saved("Create a key")
+	b.clickOn("#backup-key-stored")
+	b.replace("#backup-folder", filepath.Join(l.Dir(), "backups")+kb.Enter)
+
+	hook, accepts := startMattermost(b.t, l)
+	accepts.Store(true)
+	b.click("Set up notifications")
+	b.click("Add a chat")
+	b.choose("#c-service", "mattermost")
+	b.write("#c-given", hook+kb.Enter)
+
+	b.click("Choose policies")
+	b.click("Enable: Spam")
+	b.click("Close")
+	b.click("Protect a network")
+	b.write("#block-target", "198.51.100.0/24")
+	b.until("the network is offered", says("#target-0[aria-selected=true]", "198.51.100.0/24"))
+	b.press(kb.Enter)
+	b.click("Add protection")
+	b.until("the checklist is empty", says("[data-backups=ok]", "Last")+` && !document.querySelector('[data-advice]')`)
+	return key
+}
+
+// blockFeed adds a feed with more addresses than an ordinary block may have, and lets one of them in.
+func (b *tab) blockFeed(l *rig.Rig) {
+	var listener net.Listener
+	outside, _ := l.Ends(b.t, fleet.Outside)
+	if err := (nstest.NS{Name: outside.Netns}).Do(func() (err error) {
+		listener, err = net.Listen("tcp", net.JoinHostPort(l.OutsideAddresses()[0].String(), "0"))
+		return err
+	}); err != nil {
+		b.t.Fatal(err)
+	}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "198.18.0.0/15\n203.0.113.7\n")
+	})}
+	go func() { _ = server.Serve(listener) }()
+	b.t.Cleanup(func() { _ = server.Close() })
+
+	b.click("Blocks")
+	b.click("Lists")
+	b.click("Add a feed")
+	b.write("#feed-name", "attackers")
+	b.write("#feed-url", "http://"+listener.Addr().String()+"/feed.txt"+kb.Enter)
+	b.until("the feed is loaded and blocked", says("h1", "attackers blocked")+" && "+says("main", "198.18.0.0/15"))
+	b.write("#search", "203.0.113.7"+kb.Enter)
+	b.click("Allow for 30 minutes")
+	b.confirm("Save")
+	b.until("the address is allowed", noDialog+" && "+says("[data-exemptions]", "203.0.113.7"))
+	blocked := state(b.t, l, blocks(b.t, l, "active")[0])
+	if blocked.Reason != "attack" || blocked.Direction != "out" {
+		b.t.Errorf("the exemption does not cover the feed's block: %+v", blocked)
+	}
+}
+
+func (b *tab) suspendCustomer(l *rig.Rig) {
+	b.click("VMs")
+	b.clickOn(`main a[href="/vms/` + id(b.t, l, "guest1") + `"]`)
+	b.click("Edit")
+	b.write("#vm-owner", "acme")
+	b.click("Save")
+	b.click("acme")
+	b.until("the account is shown", says("h1", "acme"))
+	b.click("Block")
+	b.until("the dialog has the account", says("dialog [data-target]", "acme"))
+	b.click("Block now")
+	b.until("every node enforces it", `document.querySelector('dialog [data-receipts=complete]')`)
+	b.click("Close")
+	b.until("the customer is cut off", `document.querySelector('[data-verdict=cut_off]')`)
+}
+
+// rebindService has a billing system report two services for one VM, and detaches one of them.
+func (b *tab) rebindService(l *rig.Rig) {
+	b.click("Bills")
+	b.click("Billing systems")
+	b.replace("#billing-limit", "250"+kb.Enter)
+	b.until("the limit is saved", says("body", "Settings saved")+" && "+hasValue("#billing-limit", "250"))
+	b.reportServices(`['17', '18'].map(id => ({id, state: 'active', vm: ` + quote(id(b.t, l, "guest2")) + `}))`)
+	b.until("the conflict is shown", says("[data-conflicts]", "Another service has the same VM"))
+	b.checkLayout("billing")
+	b.click("Rebind 18")
+	b.confirm("Rebind")
+	b.until("the service is detached", says(`[data-services] [data-service="18"]`, "No match"))
+}
+
+// reportServices sends a billing system's report. services is a JavaScript expression for an array.
+func (b *tab) reportServices(services string) {
+	var refusal string
+	b.js(`fetch('/v1/billing/services?by=id&queried_at=' + new Date().toISOString(), {method: 'POST',
+		headers: {'Palisade-CSRF': '1', 'Content-Type': 'application/jsonl'}, body: `+services+`.map(s => JSON.stringify(s)).join('\n')})
+		.then(r => r.ok ? '' : r.text())`, &refusal)
+	if refusal != "" {
+		b.t.Fatal(refusal)
+	}
+}
+
+// downloadBackup checks that the key which the browser has made opens a downloaded backup, and that the form does not send that key.
+func (b *tab) downloadBackup(key string) {
+	b.click("Download a backup")
+	b.write("#backup-keys", " AGE-SECRET-KEY-1")
+	b.click("Download")
+	b.until("a secret key is refused", says("dialog [role=alert]", "was not sent"))
+	b.click("Cancel")
+	b.js(`(URL.createObjectURL = file => (window.backup = file, '#'), true)`, new(bool))
+	b.click("Download a backup")
+	b.click("Download")
+	b.until("a file is saved", `window.backup`)
+	var encoded string
+	b.js(`new Promise(done => Object.assign(new FileReader(), {onload: e => done(e.target.result.split(',')[1])})
+		.readAsDataURL(window.backup))`, &encoded)
+	secret, err := backup.ParseKey([]byte(key))
+	if err == nil {
+		_, err = backup.Read(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)), secret)
+	}
+	if err != nil {
+		b.t.Errorf("the key does not open the backup: %v", err)
+	}
+}

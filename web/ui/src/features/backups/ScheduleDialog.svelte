@@ -1,0 +1,47 @@
+<script lang="ts">
+  // Creates or changes the backup schedule.
+  import { untrack } from 'svelte';
+  import Ask from '../../components/Ask.svelte';
+  import { send } from '../../lib/api';
+  import { t } from '../../lib/i18n.svelte';
+  import type { BackupStatus } from '../../lib/types';
+  import { parseRecipients } from './key';
+  import KeyField from './KeyField.svelte';
+  import { backupTexts } from './texts';
+  let { status, onclose }: { status?: BackupStatus; onclose: () => void } = $props();
+  const texts = $derived(backupTexts());
+  const original = untrack(() => status);
+  const form = $state({ every: '1d', at: '03:00', keep: 7, folder: '/var/backups/palisade', ...original?.schedule });
+  let keys = $state(original?.schedule?.recipients?.join('\n') ?? '');
+  function save(key: string) {
+    const body = { ...form, every: form.every.trim(), at: form.at.trim(), folder: form.folder.trim(), recipients: parseRecipients(keys) };
+    return send('PUT', '/v1/backup-schedule', body, { key, revision: original?.revision ?? 0, create: !original?.schedule });
+  }
+</script>
+
+<Ask title={original?.schedule ? texts.edit : texts.schedule} word={t().common.save} run={save} {onclose}>
+  <KeyField bind:value={keys} />
+  <div class="columns">
+    <div class="field">
+      <label for="backup-every">{texts.every}</label><input id="backup-every" type="text" required bind:value={form.every} />
+    </div>
+    <div class="field"><label for="backup-at">{texts.at}</label><input id="backup-at" type="text" required bind:value={form.at} /></div>
+    <div class="field">
+      <label for="backup-keep">{texts.keep}</label><input id="backup-keep" type="number" min="1" required bind:value={form.keep} />
+    </div>
+  </div>
+  <div class="field">
+    <label for="backup-folder">{texts.folder}</label>
+    <input id="backup-folder" type="text" class="mono" required bind:value={form.folder} />
+    <span class="hint">{texts.folderHint}</span>
+  </div>
+</Ask>
+
+<style>
+  .columns {
+    display: grid;
+    grid-template-columns: repeat(3, 1fr);
+    gap: 12px;
+    align-items: end;
+  }
+</style>
