@@ -2,6 +2,7 @@ package test
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -232,9 +233,12 @@ func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 
 func closeMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	id := strings.Fields(l.palisade(t, "block", "add", "--all-vms", "--port", "smtp", "--direction", "out", "--wait", "--timeout", "20s"))[0]
-	l.palisade(t, "block", "except", id, g.VM)
+	var exception struct{ ID string } // unexcept would refuse the VM's id if an account has the same number
+	if err := json.Unmarshal([]byte(l.palisade(t, "block", "except", id, g.VM, "-o", "json")), &exception); err != nil {
+		t.Fatal(err)
+	}
 	return nil, func() {
-		l.palisade(t, "block", "unexcept", g.VM) // an exception outlasts its block
+		l.palisade(t, "block", "unexcept", exception.ID) // an exception outlasts its block
 		l.Heal(t)
 	}
 }

@@ -62,6 +62,9 @@ var recipes = []struct {
 	{page: "guides/access.md", heading: "A person leaves", after: "palisade session ls --user ann"},
 	{page: "guides/access.md", heading: "Tokens", after: "use_billing_token", leaves: "unpaid drop lifted"},
 	{page: "reference/security.md", heading: "A token is stolen", after: "lock_out_thief"},
+	{page: "guides/billing-systems.md", heading: "Move to a system with new client numbers", before: "bill_in_old_system",
+		after: "report_debtor new new-1042", leaves: "unpaid drop active, unpaid drop active"},
+	{page: "guides/billing-systems.md", heading: "Retire the old system", after: "check_new_system"},
 }
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

@@ -58,3 +58,22 @@ lock_out_thief() {
 	for id in $(palisade -o json join-token ls | jq -r '.items[].id'); do palisade join-token rm "$id"; done
 	palisade node retire node-3 --force
 }
+
+report_debtor() { # TOKEN CLIENT: creates a billing system whose only service is suspended
+	curl -sSk --noproxy '*' --fail-with-body -H "Authorization: Bearer $(palisade token create "$1" --role billing)" \
+		"https://127.0.0.1:18441/v1/billing/services?by=id&complete=true&set_owners=true&queried_at=$(date -u +%FT%TZ)" \
+		-d '{"id":"1","client":"'"$2"'","vm":"vm700","state":"suspended"}'
+}
+
+bill_in_old_system() {
+	palisade vm set vm700 --create
+	report_debtor old 7
+	palisade exemption add vm700 --port tcp/25
+	printf '7 new-1042\r\n' > clients.txt
+}
+
+check_new_system() {
+	palisade -o json block ls vm700 | jq -e '[.items[].actor] == ["token:new"]'
+	palisade -o json exemption ls vm700 | jq -e '.items | length == 1'
+	palisade -o json vm show vm700 | jq -e '.owner == "new-1042"'
+}
