@@ -13,7 +13,7 @@ export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 
-.PHONY: help go build build-race build-emulate stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race build-emulate stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -64,15 +64,18 @@ test: go ## the packages' quick tests, and real agents and packets for each part
 	@test/run.sh test
 
 test-all: ## make test, and the rest: all fleets, QEMU, the browser, upgrades, linter, race detector, the Debian package
-	@PALISADE_TEST_STRICT=1 $(MAKE) --no-print-directory --keep-going -j1 test test-rest
+	@PALISADE_TEST_STRICT=1 $(MAKE) --no-print-directory --keep-going -j1 test test-rest test-long
 
 test-rest: build # the tier installs its packages while it compiles
 	@test/run.sh rest
 
+test-long: deps build ## the part of test-all that CI has no time for: booted Debian systems, emulated kernels, the longest fleets
+	@test/run.sh long
+
 stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
 
-release-check: deps build ## what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
+release-check: test-long ## test-long, and what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release
 	@BASE=$$(head -n 1 test/previous) FOR=10m test/stress.sh
 

@@ -4,7 +4,8 @@
 #   test/run.sh check            no root: format, vet, the tests that need no root
 #   test/run.sh changed          no root: of these tests, those of changed packages and their importers
 #   test/run.sh test             the packages' quick tests, and a real fleet for each part of the product, as far as this machine allows
-#   test/run.sh rest             as root: what `make test-all` adds to it
+#   test/run.sh rest             as root: what CI adds to it
+#   test/run.sh long             as root: the longest of the slow tests, which `make test-all` adds to these two
 #   test/run.sh release          as root: what only a release needs
 #   test/run.sh platforms        as root: the conformance suite on every platform
 #   test/run.sh soak             as root: a hoster's fleet under faults
@@ -20,7 +21,7 @@ cd "$(dirname "$0")/.."
 . test/report.sh
 
 tier=${1:-}
-[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,16p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
+[ -n "$tier" ] && [ -n "${tiers[$tier]:-}" ] || { sed -n '2,17p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 shift
 privileged=yes
 internal/testutil/testenv/namespaces.sh --real-root || { privileged= && tiers[test]="emulated ${tiers[test]}"; }

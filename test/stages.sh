@@ -6,7 +6,8 @@ declare -A tiers=(
 	[check]="format vet rootless"
 	[changed]="changed"
 	[test]="smoke kernel system unit format"
-	[rest]="race storm slow_platforms fleet slow_fleet slow_parallel browser slow_browser networks package qemu slow_qemu slow_kernel rigs"
+	[rest]="race storm fleet slow_fleet slow_parallel browser slow_browser networks qemu slow_kernel rigs"
+	[long]="long_fleet package slow_platforms slow_qemu long_others"
 	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu release_promises fuzz"
 	[platforms]="platforms"
 	[soak]="soak"
@@ -15,7 +16,7 @@ declare -A tiers=(
 tiers[rest]+=" lint slow web promises next_format generated workflow vuln"
 # The tests of these stages wait for slots in the machine's pool (internal/testutil/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
-pooled+=" slow_platforms smoke rigs release_qemu"
+pooled+=" slow_platforms smoke rigs release_qemu long_fleet long_others"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
 alone="emulated race storm release_fleet release_soak platforms soak"
@@ -27,6 +28,14 @@ smoke_tests+='|ASpammerLosesItsMailPortsAndNothingElse|AGuestMovesToAnotherSubne
 smoke_tests+='|DataOfEveryRelease|ExceptionsOfRelease06BecomeExemptions|EverySecurityPromiseNamesItsTests'
 smoke_tests+='|RoomsImportOnlyWhatTheyMay|ThirdPartyTypesStayWithTheirAdapter|TheSoakResumes'
 
+# CI leaves these slow tests to the tier long, to stay within its 90 minutes on a slow machine. Most need 45 s or more on two busy cores.
+long_tests='DebiansKernel|GeneratedGoClient|BlocksFollowTheContainersOfARealLXD|ManyNodesWithFeatures|OpenTabsAreQuiet'
+long_tests+='|WhatCutsAVM|EveryRestrictionKeepsItsPromises|AFloodIsAnsweredAndEasesOff|CrowdSecBansOnAllNodes'
+long_tests+='|AFleetWithADistantVoter|VotersAndNonVoters|ANodeThatGossipConsidersDeadConfirmsItsBlocks|DrillEndedCertificate'
+long_tests+='|AFirewallBreaksLinks|AStormOfMovesBetweenSubnets|BillsOutliveTheirNodes'
+long_tests+='|ABlogAndItsDatabaseRunOverHomeLines|AVolumeIsLookedAfter|WorkersAndTasks|RealServersRunAsApps'
+long="^TestSlow($long_tests)\$"
+
 # Otherwise, the beginning of a test's name says its tier.
 # The timeout is only for tests that hang. It is long, because it includes the wait for slots.
 isolated() {
@@ -37,7 +46,8 @@ isolated() {
 	fi
 }
 quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
-slower() { isolated -run=^TestSlow "$@"; }
+all_slow() { isolated -run=^TestSlow "$@"; }
+slower() { all_slow -skip="$long" "$@"; }
 for_release() { isolated -run=^TestRelease "$@"; }
 by_pool=-parallel=100 # the pool limits how many tests run, not go test
 
@@ -97,6 +107,7 @@ having() { # PREFIX PACKAGE...: prints the packages that have a test with this p
 compile() {
 	case $tier in
 	test) compile_tests "the tests" ./test $kernel $(without_fleet) ;;
+	long) compile_tests "the tests" ./test $qemu $debian $platforms && previous 1p ;;
 	rest)
 		local installer
 		deploy/install-deps.sh test &
@@ -183,7 +194,7 @@ web() { # checks the source of the page, and that the committed types and build 
 race() {
 	CGO_ENABLED=1 isolated -race -p 3 -skip "^TestRelease|$without_race|$(slow_tests $(raced) | grep -vxF "$(slow_with_race)" | any_of)" $(raced)
 }
-slow() { slower -p 3 -skip "$(slow_with_race | any_of)" $(having TestSlow $(without_fleet) ./test/isolation); }
+slow() { slower -p 3 -skip "$long|$(slow_with_race | any_of)" $(having TestSlow $(without_fleet) ./test/isolation); }
 fuzz() { nice test/fuzz.sh 2000x; }
 workflow() { unoptimized go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
@@ -196,11 +207,11 @@ promises_of() { # LINES of test/previous
 	done
 	return $code
 }
-package() { slower $debian; }
-slow_platforms() { slower -p 1 $(having TestSlow $platforms); }
+package() { all_slow $debian; }
+slow_platforms() { all_slow -p 1 $(having TestSlow $platforms); }
 platforms() { isolated -p 1 $platforms; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
-slow_fleet() { previous 1p && slower ./test -skip "$(slow_parallel_tests)"; }
+slow_fleet() { previous 1p && slower ./test -skip "$long|$(slow_parallel_tests)"; }
 slow_parallel() { previous 1p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
 slow_parallel_tests() {
 	grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | any_of
@@ -208,7 +219,7 @@ slow_parallel_tests() {
 storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
 slow_kernel() { slower -p 1 $(having TestSlow $kernel ./test/matrix); }
 networks() { isolated $by_pool -skip=^TestRelease $networks; }
-slow_qemu() { slower $qemu; }
+slow_qemu() { all_slow $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code
 	node_modules || return
@@ -221,6 +232,18 @@ slow_browser() { # two tests at a time. Each half has its own fleet, and always 
 }
 browser_half() { # 1 or 2
 	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
+}
+
+long_fleet() {
+	local name
+	for name in ${long_tests//|/ }; do
+		git grep -q "^func TestSlow$name(" || { echo "test/stages.sh names TestSlow$name, which does not exist"; return 1; }
+	done
+	previous 1p && isolated $by_pool -run="$long" ./test
+}
+long_others() { # the other stages of this tier run all slow tests of their packages
+	node_modules && isolated -p 1 -run="$long" $(git grep -lE "^func TestSlow($long_tests)\(" -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' |
+		sort -u | grep -vx ./test)
 }
 
 release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
