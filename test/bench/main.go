@@ -449,7 +449,8 @@ func (b *bench) scale(ctx context.Context) error {
 		return err
 	}
 	b.duration(fmt.Sprintf("load of %d blocks by 64 writers", b.blocks), time.Since(begin), "")
-	many, _, err := b.oneByOne(ctx, 300)
+	// After the load, the agents may check all their elements, which takes as long as hundreds of blocks. That must not decide the median.
+	many, _, err := b.oneByOne(ctx, 5000)
 	if err != nil {
 		return err
 	}
