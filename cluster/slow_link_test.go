@@ -97,7 +97,7 @@ func (n *node) compactLargeState() int64 {
 }
 
 // BenchmarkSlowLink measures how many bytes cross a link of 1 Mbit/s while a node catches up, with all headers and heartbeats. It shapes
-// the loopback interface, so it needs a network namespace of its own; docs/design/performance.md has the command.
+// the loopback interface, so it needs a network namespace of its own; test/bench/README.md has the command.
 func BenchmarkSlowLink(b *testing.B) {
 	testenv.NeedRoot(b)
 	if links, err := net.Interfaces(); err != nil || len(links) != 1 {
