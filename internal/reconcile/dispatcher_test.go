@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"runtime/metrics"
 	"sync/atomic"
@@ -54,12 +55,17 @@ func TestAWriteDoesNotWakeUnconcernedLoops(t *testing.T) {
 				f.startNeighbour(Loop{Kinds: []string{"rule"}})
 			}
 			synctest.Wait()
-			before := sampledWakeUps()
-			for range 1000 {
-				f.put("other")
-				synctest.Wait()
+			// The count includes the garbage collector's goroutines, which can yield thousands of times in a row on a busy machine. That
+			// only adds to the count, so the lowest of several is the most accurate.
+			count = math.MaxUint64
+			for range 10 {
+				before := sampledWakeUps()
+				for range 50 {
+					f.put("other")
+					synctest.Wait()
+				}
+				count = min(count, sampledWakeUps()-before)
 			}
-			count = sampledWakeUps() - before
 		})
 		return count
 	}
