@@ -68,6 +68,7 @@ func Withheld(view *fsm.View, m *Mail, queued, now time.Time) string {
 		}
 		return false
 	}
+	owned := func(s service) bool { return hasService(view, m.Account, s, now) }
 	switch _, on := Settings(view); {
 	case !on, m == nil:
 		return "mails to customers were turned off"
@@ -77,6 +78,8 @@ func Withheld(view *fsm.View, m *Mail, queued, now time.Time) string {
 		return "it is more than two days old"
 	case slices.ContainsFunc(m.Services, suspected):
 		return "its VM has a confidential case"
+	case !slices.ContainsFunc(m.Services, owned): // the account's id, and so its address, may be another client's by now
+		return "the account no longer has the VM or app"
 	}
 	return ""
 }

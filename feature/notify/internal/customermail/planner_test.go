@@ -220,6 +220,21 @@ func TestAConfidentialCaseStopsMailsThatAreUnderWay(t *testing.T) {
 	b.want(0, "alice lifted")
 }
 
+func TestAWaitingMailIsWithheldOnceAllItsVMsHaveLeftTheAccount(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.AddBlock{Target: fsm.Target{Account: "alice"}})
+	b.want(0, "alice started")
+	for _, vm := range []string{"a1", "a2"} {
+		if why := Withheld(b.View(), b.mails[0], b.now, b.now); why != "" {
+			t.Errorf("while alice has %s, the mail is withheld: %s", vm, why)
+		}
+		b.Apply(fsm.DeclareVM{ID: vm, Owner: "bob"})
+	}
+	if Withheld(b.View(), b.mails[0], b.now, b.now) == "" {
+		t.Error("the mail is sent although alice has none of its VMs")
+	}
+}
+
 func TestImpliedRestrictionsAreMailed(t *testing.T) {
 	b := newBed(t)
 	network := fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/29")}

@@ -128,7 +128,7 @@ func (c *comparer) end(old *record) *update {
 	awaitsMail := n.Block != "" && !old.Closed
 	vm, _ := c.view.VM(n.Service.VM)
 	switch {
-	case !c.hasService(n), !awaitsMail && age >= keepRecord:
+	case !hasService(c.view, n.Account, n.Service, c.now), !awaitsMail && age >= keepRecord:
 		return &update{}
 	case vm != nil && vm.State == fsm.VMGone: // it may be deleted, so the mail waits for its return
 		return nil
@@ -146,14 +146,14 @@ func (c *comparer) end(old *record) *update {
 	return nil
 }
 
-// hasService reports whether the notice's VM or app still exists, and belongs to its account.
-func (c *comparer) hasService(n *notice) bool {
-	if n.Service.VM == "" {
-		app, _ := shared.Apps.Get(c.view, n.Service.Name)
-		return n.Service.Name == "" || app.Account == n.Account
+// hasService reports whether a VM or app still exists, and belongs to an account.
+func hasService(view *fsm.View, account string, s service, now time.Time) bool {
+	if s.VM == "" {
+		app, _ := shared.Apps.Get(view, s.Name)
+		return s.Name == "" || app.Account == account
 	}
-	vm, found := c.view.VM(n.Service.VM)
-	return found && vm.ConfirmedOwner() == n.Account && !retention.Deleted(c.view, vm, c.now)
+	vm, found := view.VM(s.VM)
+	return found && vm.ConfirmedOwner() == account && !retention.Deleted(view, vm, now)
 }
 
 // waitBeforeEnd returns how long the end of a restriction is kept from the customer, in case it returns.
