@@ -54,7 +54,7 @@ func mayImport() map[string][]string {
 
 		"internal/overview": {"fsm"},
 		"feature/clock":     {"fsm", "feature", "httpapi", "httpapi/wire", "internal/text"},
-		"feature/checklist": {"fsm", "feature", "httpapi", "internal/overview"},
+		"feature/checklist": {"fsm", "feature", "httpapi", "internal/overview", "internal/syncstate"},
 		"feature/backups": {"fsm", "feature", "backup", "httpapi", "httpapi/wire", "internal/files", "internal/loop", "internal/overview",
 			"internal/text", "internal/when"},
 

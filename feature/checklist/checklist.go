@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/overview"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // namedIncidents is how many of the open incidents the checklist names.
@@ -57,8 +58,12 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	if !notifiesStaff(view, "incident") {
 		add("no_incident_notifications", "No staff are notified of attacks or abuse", "palisade notify --help")
 	}
-	if shared.CustomerMails.Count(view) == 0 && hasCustomerAddress(view) {
+	switch hasAddress := hasCustomerAddress(view); {
+	case hasAddress && shared.CustomerMails.Count(view) == 0:
 		add("no_customer_mail", "Customers are not mailed about restrictions", "palisade notify customers on --help")
+	case !hasAddress && syncstate.HasServices(view): // modules that were installed before 0.9 keep their config.php
+		add("no_customer_addresses", "No customer has an e-mail address. Set send_contacts in the billing module's config.php, or import them",
+			"palisade account import --help")
 	}
 	if !hasFleetPolicy(view) {
 		add("no_policies", "No fleet-wide policy responds to attacks or abuse", "palisade policy --help")
