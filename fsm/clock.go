@@ -84,7 +84,8 @@ func (v *View) CheckClock(op Op, now time.Time) *Error {
 		"which is ahead of the voters' clocks; see palisade clock", stamp(v.Time()))}
 }
 
-// blockTime is the present for the start and the duration of a block: the state time, unless that is ahead of the voters' clocks.
+// blockTime returns the time against which blocks and their exemptions are judged. Usually that is the state time. While the state time is
+// ahead of the voters' clocks, it is the command's stamp, so that no block starts early.
 func (a *applier) blockTime() time.Time {
 	if a.format >= clockFormat && a.Ahead(a.stamped) > 0 {
 		return a.stamped
@@ -114,6 +115,9 @@ func (ResetTime) apply(a *applier) Result {
 			result.Items = append(result.Items, Result{Index: a.index, Block: a.changeBlock(old, &b, transition(old, &b))})
 		}
 	}
+	for _, e := range slices.Collect(a.exemptions.byID.all()) { // the wrong clock may have removed their exceptions from blocks
+		a.updateBlocks(a.BlocksReaching(e.Subject))
+	}
 	a.redateAccess()
 	a.redateObjects()
 	return result
@@ -126,7 +130,8 @@ func (b *Block) firedEarly(now time.Time) bool {
 	return b.StartsAt.After(now) && b.StartedAt.After(b.StartsAt) && !plannedInFuture
 }
 
-// redateAccess keeps sessions and join tokens from the future from lasting too long, and lets the use of API tokens be recorded again.
+// redateAccess keeps sessions, join tokens and old secrets from the future from lasting too long, and lets the use of API tokens be
+// recorded again.
 func (a *applier) redateAccess() {
 	now := a.Time()
 	for _, s := range slices.Collect(a.access.sessions.all()) {
@@ -142,13 +147,31 @@ func (a *applier) redateAccess() {
 		}
 	}
 	for _, old := range slices.Collect(a.access.tokens.all()) {
-		if old.LastUsed.After(now) {
-			t := *old
-			t.LastUsed = now
-			a.setToken(old, &t)
+		if old.LastUsed.After(now) || old.RotatedAt.After(now) {
+			a.setToken(old, old.redated(now))
 		}
 	}
 	a.replaced = nil // no event follows whose audit record needs the old version
+}
+
+// redated returns a copy of the token whose uses and rotations are not after now. The overlap of such a rotation begins again.
+func (t *Token) redated(now time.Time) *Token {
+	next := new(*t)
+	next.OldSecrets = slices.Clone(t.OldSecrets)
+	times := []*time.Time{&next.LastUsed, &next.RotatedAt}
+	for i := range next.OldSecrets {
+		s := &next.OldSecrets[i]
+		if s.ReplacedAt.After(now) {
+			s.ExpiresAt = now.Add(s.ExpiresAt.Sub(s.ReplacedAt))
+		}
+		times = append(times, &s.ReplacedAt, &s.LastUsed)
+	}
+	for _, at := range times {
+		if at.After(now) {
+			*at = now
+		}
+	}
+	return next
 }
 
 // redateObjects corrects the times from which features count timeouts. The data and the revisions of the objects stay.

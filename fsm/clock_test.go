@@ -102,3 +102,46 @@ func TestEndingAnExemptionStartsNoBlockEarlyWhileTheStateIsAhead(t *testing.T) {
 		t.Errorf("the block is %s from %s, want pending until %s", b.State, b.StartsAt, start)
 	}
 }
+
+func TestExemptionsHoldThroughAWrongClock(t *testing.T) {
+	account := Target{Account: "a"}
+	for _, subject := range []Target{account, {VM: "vm1"}} {
+		for _, blockedBefore := range []bool{false, true} {
+			s, l := formed(t)
+			l.format = clockFormat
+			l.ok(t, DeclareVM{ID: "vm1", Owner: "a"})
+			e := l.ok(t, GrantExemption{Subject: subject, From: Cause{Reason: ReasonUnpaid}, Duration: 72 * time.Hour}).Exemption
+			add := AddBlock{Target: account, Reason: ReasonUnpaid, Defer: true}
+			var b *Block
+			check := func(when string) {
+				b, _ = s.View().Block(b.ID)
+				if b.State == BlockActive && len(b.Exceptions()) == 0 || !b.Due().Equal(e.EndsAt) {
+					t.Errorf("%s is exempt, blocked before: %t. %s, the block is %s, due at %s", subject, blockedBefore, when, b.State, b.Due())
+				}
+			}
+			if blockedBefore {
+				b = l.ok(t, add).Block
+				l.whileAhead(t, func() { l.ok(t, FireBlock{ID: b.ID, Revision: b.Revision, At: l.time}) })
+			} else {
+				l.whileAhead(t, func() {})
+				b = l.ok(t, add).Block
+				check("Before the reset")
+			}
+			l.ok(t, ResetTime{})
+			check("After the reset")
+		}
+	}
+}
+
+func TestResetTimeShortensTheOverlapOfARotationFromTheFuture(t *testing.T) {
+	s, l := formed(t)
+	l.format = clockFormat
+	l.ok(t, CreateToken{Name: "billing", Scope: ScopeBilling, Hash: [32]byte{1}})
+	l.whileAhead(t, func() {})
+	l.ok(t, RotateToken{Name: "billing", Hash: [32]byte{2}, Overlap: time.Hour})
+	l.ok(t, ResetTime{})
+	now := s.View().Time()
+	if token, _ := s.View().Token("billing"); !token.RotatedAt.Equal(now) || !token.OldSecrets[0].ExpiresAt.Equal(now.Add(time.Hour)) {
+		t.Errorf("at %s, the token was rotated at %s, and its old secret ends at %s", now, token.RotatedAt, token.OldSecrets[0].ExpiresAt)
+	}
+}

@@ -136,7 +136,7 @@ func (op Unblock) checkExempt(a *applier, b *Block) *Error {
 // ownExemptions returns the exemptions that free a subject from a block. It refuses if one of them also frees somebody else.
 func (a *applier) ownExemptions(b *Block, subject Target) (own []*Exemption, refused *Error) {
 	for _, e := range a.exemptionsReaching(b.Target) {
-		whole, parts := a.ExemptPart(e, b)
+		whole, parts := a.exemptPartAt(e, b, a.blockTime())
 		frees := whole && subject == b.Target || slices.Contains(parts, subject) || e.Subject == subject && (whole || len(parts) > 0)
 		ofVMsAddress := subject.VM != "" && len(parts) > 0 && slices.Contains(a.addressesOf(subject), e.Subject.Prefix)
 		switch {
@@ -189,7 +189,7 @@ func (op ResumeBlock) endExemptions(a *applier) Result {
 // the other blocks that the caller must update after it has stored b.
 func (a *applier) reschedule(old, b *Block, grace bool) (others []*Block, refused *Error) {
 	if !grace {
-		if e := a.Exempting(b); e != nil && e.lastsBeyond(b.StartsAt) {
+		if e := a.exemptingAt(b, a.blockTime()); e != nil && e.lastsBeyond(b.StartsAt) {
 			b.State, b.StartedAt, b.Override = BlockPending, old.StartedAt, a.overriding(b).Override
 			b.Override.AgreedStart = b.StartsAt
 			a.suspend(b, e.EndsAt)
@@ -197,7 +197,7 @@ func (a *applier) reschedule(old, b *Block, grace bool) (others []*Block, refuse
 		return nil, nil
 	}
 	own, refused := a.ownExemptions(old, old.Target)
-	if e := a.Exempting(old); refused != nil && e.lastsBeyond(b.StartsAt) {
+	if e := a.exemptingAt(old, a.blockTime()); refused != nil && e.lastsBeyond(b.StartsAt) {
 		return nil, refused
 	}
 	if b.State == BlockPending && (b.StartsAt.After(old.StartsAt) || old.postponed()) {
@@ -228,7 +228,7 @@ func (a *applier) checkUndoExemptions(old, b *Block) *Error {
 			return &Error{CodeConflict, "id", fmt.Sprintf("exemption %s has changed since block %s was unblocked", id, b.ID)}
 		}
 	}
-	for _, e := range a.pausing(b) {
+	for _, e := range a.pausing(b, a.blockTime()) {
 		if !slices.Contains(granted, e.ID) && e.lastsBeyond(b.StartsAt) {
 			return e.refusal(b)
 		}

@@ -29,8 +29,13 @@ func (v *View) BlockWithoutRoom() *Block {
 // ExemptPart returns what an exemption takes out of a block: all of it, or some VMs or prefixes. The block must be one of BlocksReaching.
 // Blocks on all VMs can have thousands of exempt parts, so the feature that enforces them looks these up itself.
 func (s *state) ExemptPart(e *Exemption, b *Block) (whole bool, parts []Target) {
+	return s.exemptPartAt(e, b, s.Time())
+}
+
+// exemptPartAt is ExemptPart with a given present. An applier passes blockTime, so that a wrong state time ends no exemption.
+func (s *state) exemptPartAt(e *Exemption, b *Block, now time.Time) (whole bool, parts []Target) {
 	switch {
-	case !e.AppliesTo(b) || !e.lastsBeyond(s.Time()):
+	case !e.AppliesTo(b) || !e.lastsBeyond(now):
 		return false, nil
 	case e.Subject == b.Target:
 		return e.From.Opens(b.Direction, b.Ports...), nil
@@ -84,26 +89,28 @@ func (s *state) addressesOf(subject Target) (all []netip.Prefix) {
 }
 
 // pausing returns the exemptions that cover all of a block.
-func (s *state) pausing(b *Block) []*Exemption {
+func (s *state) pausing(b *Block, now time.Time) []*Exemption {
 	return slices.DeleteFunc(s.exemptionsReaching(b.Target), func(e *Exemption) bool {
-		whole, _ := s.ExemptPart(e, b)
+		whole, _ := s.exemptPartAt(e, b, now)
 		return !whole
 	})
 }
 
 // Exempting returns the longest exemption that covers all of a block, nil if there is none. The block may be one that is yet to be added.
-func (s *state) Exempting(b *Block) (longest *Exemption) {
-	for _, e := range s.pausing(b) {
+func (s *state) Exempting(b *Block) (longest *Exemption) { return s.exemptingAt(b, s.Time()) }
+
+func (s *state) exemptingAt(b *Block, now time.Time) (longest *Exemption) {
+	for _, e := range s.pausing(b, now) {
 		longest = longer(longest, e)
 	}
 	return longest
 }
 
 // exceptionsFor returns the parts of a block that are exempt, sorted. If there are too many, older exemptions win.
-func (s *state) exceptionsFor(b *Block) (exceptions []BlockException) {
+func (a *applier) exceptionsFor(b *Block) (exceptions []BlockException) {
 	longest := map[Target]*Exemption{}
-	for _, e := range s.exemptionsReaching(b.Target) {
-		_, parts := s.ExemptPart(e, b)
+	for _, e := range a.exemptionsReaching(b.Target) {
+		_, parts := a.exemptPartAt(e, b, a.blockTime())
 		for _, t := range parts {
 			if longest[t] == nil && len(exceptions) < maxComputedExceptions {
 				exceptions = append(exceptions, BlockException{Target: t})
@@ -139,7 +146,7 @@ func (a *applier) withExemptions(old *Block) *Block {
 	}
 	b, agreed := a.overriding(old), old.agreedStart()
 	b.Override.Exceptions = a.exceptionsFor(old)
-	switch e := a.Exempting(old); {
+	switch e := a.exemptingAt(old, a.blockTime()); {
 	case e != nil && (e.lastsBeyond(agreed) || e.EndsAt.Equal(agreed)):
 		b.Override.AgreedStart = agreed
 		a.suspend(b, e.EndsAt)
@@ -217,7 +224,7 @@ func transition(old, b *Block) EventType {
 func (a *applier) exemptNewBlock(op AddBlock, b *Block, id string, start time.Time) *Error {
 	isCopy := op.Original != "" || op.Override != nil
 	inherited := a.inheritable(op.Replaces, b)
-	covering := slices.DeleteFunc(append(a.pausing(b), inherited...), func(e *Exemption) bool { return !e.lastsBeyond(start) })
+	covering := slices.DeleteFunc(append(a.pausing(b, a.blockTime()), inherited...), func(e *Exemption) bool { return !e.lastsBeyond(start) })
 	forced := op.Force && !op.Defer && !isCopy
 	for _, e := range covering {
 		canWait := (op.Defer || isCopy) && !e.EndsAt.IsZero() && !b.endsBy(e.EndsAt)
@@ -234,7 +241,7 @@ func (a *applier) exemptNewBlock(op AddBlock, b *Block, id string, start time.Ti
 	a.moveExemptions(inherited, b.Target.VM)
 	b.Original = cmp.Or(op.Original, id) // the block has no id yet
 	if forced {
-		for _, old := range a.pausing(b) {
+		for _, old := range a.pausing(b, a.blockTime()) {
 			e := *old
 			e.Excluded = append(slices.Clip(e.Excluded), id)
 			a.changeExemption(old, &e, EventExemptionChanged)
