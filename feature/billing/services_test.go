@@ -130,6 +130,16 @@ func TestAWrongClockIsReportedAndForgotten(t *testing.T) {
 	b.expect("", "")
 }
 
+func TestPaymentsCountAfterBothClocksWereAhead(t *testing.T) {
+	b := newShop(t)
+	right := b.now
+	b.later(400 * 24 * time.Hour)
+	b.cron("1/a/suspended")
+	b.now = right
+	b.cron("1/a/active")
+	b.expect("", "")
+}
+
 func TestAReusedIDNeedsEvidence(t *testing.T) {
 	b := newShop(t)
 	services := []string{"1/a/suspended", "2/b/suspended", "3/c/active"}

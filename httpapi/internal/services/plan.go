@@ -117,7 +117,8 @@ func (p *planner) warn(format string, args ...any) {
 // isNewer reports whether a stored state was queried after the report. A time in the future counts only while an older request can still
 // be in transit. Otherwise one report with the wrong year would make the fleet ignore all payments until then.
 func (p *planner) isNewer(queried, received time.Time) bool {
-	wrongClock := queried.Sub(received) > maxDelay && p.Now.Sub(received).Abs() > maxDelay
+	inFuture := queried.Sub(received) > maxDelay || queried.Sub(p.Now) > maxDelay // the fleet's clock may have been wrong too
+	wrongClock := inFuture && p.Now.Sub(received).Abs() > maxDelay
 	return queried.After(p.report.QueriedAt) && !wrongClock
 }
 
