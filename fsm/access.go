@@ -124,7 +124,7 @@ type CreateToken struct {
 	Sources []netip.Prefix `pb:"5,since=4" audit:"sources"`
 }
 
-// TouchToken records that a token is in use, from the address in Command.From. It changes only LastUsed and LastFrom, and emits no event.
+// TouchToken records that a token is in use, from the address in Command.From. It changes only the recorded uses, and emits no event.
 type TouchToken struct {
 	Name string `pb:"1"`
 }

@@ -43,6 +43,12 @@ func (op TouchToken) apply(a *applier) Result {
 	}
 	token := new(*old)
 	token.LastUsed, token.LastFrom = a.Time(), a.from
+	token.OldSecrets = slices.Clone(old.OldSecrets)
+	for i, s := range token.OldSecrets {
+		if s.LastUsed.IsZero() && s.LastFrom == a.from { // if the call had an old secret, TouchOldSecret records that
+			token.OldSecrets[i].LastFrom = ""
+		}
+	}
 	a.setToken(old, token)
 	a.replaced = nil // no event follows whose audit record needs the old version
 	return Result{Token: token.public()}

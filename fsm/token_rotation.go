@@ -11,6 +11,8 @@ const (
 	// maxOldSecrets is more than one so that a rotation whose answer was lost can be repeated without ending the secret that is in use.
 	maxOldSecrets = 4
 	maxOverlap    = 90 * 24 * time.Hour
+	// lastCallerFormat is the first format in which an old secret keeps the token's last caller.
+	lastCallerFormat = 16
 )
 
 // OldSecret is a secret of a token that RotateToken has replaced. It stays valid for an overlap.
@@ -19,7 +21,8 @@ type OldSecret struct {
 	Actor      string    `pb:"2,intern" audit:"actor"` // who was given this secret
 	ReplacedAt time.Time `pb:"3" audit:"replaced_at"`
 	ExpiresAt  time.Time `pb:"4" audit:"expires_at"`
-	// LastUsed and LastFrom are the time and the address of the last recorded use since ReplacedAt, see TouchOldSecret.
+	// LastUsed and LastFrom are the time and the address of the last recorded use since ReplacedAt, see TouchOldSecret. Without such a
+	// use, LastFrom is the token's last caller before the rotation, until that address calls again.
 	LastUsed time.Time `pb:"5"`
 	LastFrom string    `pb:"6"`
 }
@@ -105,6 +108,9 @@ func (op RotateToken) apply(a *applier) Result {
 		}
 	}
 	token.OldSecrets = old.secretsUntil(now, end)
+	if i := token.oldSecretIndex(old.Hash); i >= 0 && a.format >= lastCallerFormat {
+		token.OldSecrets[i].LastFrom = old.LastFrom
+	}
 	if len(token.OldSecrets) > maxOldSecrets {
 		return Result{Err: &Error{CodeConflict, "overlap",
 			fmt.Sprintf("the token already has %d valid old secrets; finish the rotation first, or rotate without an overlap", maxOldSecrets)}}

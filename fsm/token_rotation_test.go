@@ -67,3 +67,24 @@ func TestOldSecretsStayInTheirToken(t *testing.T) {
 		t.Error("an old secret outlives its token")
 	}
 }
+
+func TestAnOldSecretKeepsItsCallerUntilThatCallsAgain(t *testing.T) {
+	const billing, admin = "192.0.2.8", "192.0.2.9"
+	for format, want := range map[uint32]string{lastCallerFormat - 1: "", lastCallerFormat: billing} {
+		log := newLog(NewStore())
+		log.format = format
+		use := func(from string) *Token {
+			log.from = from
+			return log.ok(t, TouchToken{Name: "shop"}).Token
+		}
+		log.ok(t, CreateToken{Name: "shop", Scope: ScopeBilling, Hash: [32]byte{1}})
+		use(billing)
+		log.ok(t, RotateToken{Name: "shop", Hash: [32]byte{2}, Overlap: time.Hour})
+		if got := use(admin).OldSecrets[0].LastFrom; got != want {
+			t.Errorf("format %d: after a call from elsewhere, the old secret's caller is %q, want %q", format, got, want)
+		}
+		if got := use(billing).OldSecrets[0].LastFrom; got != "" {
+			t.Errorf("format %d: after its own call, the old secret's caller is still %q", format, got)
+		}
+	}
+}

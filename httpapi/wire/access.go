@@ -26,7 +26,7 @@ type OldSecret struct {
 	ExpiresAt time.Time `json:"expires_at"`
 	Expired   bool      `json:"expired,omitempty"`
 	LastUsed  time.Time `json:"last_used,omitzero" doc:"Can be an hour late; absent if the secret was not used since the rotation"`
-	LastFrom  string    `json:"last_from,omitempty"`
+	LastFrom  string    `json:"last_from,omitempty" doc:"Without last_used: a caller that has been silent since the rotation"`
 }
 
 // TokenRotation asks for a new secret for a token.

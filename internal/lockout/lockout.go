@@ -104,16 +104,19 @@ func ByEndOfSecrets(ctx context.Context, t feature.Terminal, name string, all bo
 		return nil, nil
 	}
 	valid := slices.DeleteFunc(token.OldSecrets, func(s wire.OldSecret) bool { return s.Expired })
+	const silent = ", which has not called since the rotation"
 	var clients []string
 	for _, s := range valid {
 		if !s.LastUsed.IsZero() {
 			clients = append(clients, s.LastFrom+", which still used an old secret at "+text.Time(s.LastUsed))
+		} else if s.LastFrom != "" && s.LastFrom != token.LastFrom {
+			clients = append(clients, s.LastFrom+silent)
 		}
 	}
 	if all {
 		clients = append(clients, token.LastFrom+", which used the token at "+text.Time(token.LastUsed))
 	} else if len(valid) > 0 && token.LastUsed.Before(token.RotatedAt) {
-		clients = append(clients, token.LastFrom+", which has not called since the rotation")
+		clients = append(clients, token.LastFrom+silent)
 	}
 	if len(clients) == 0 {
 		return nil, nil

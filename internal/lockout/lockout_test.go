@@ -22,7 +22,8 @@ func (terminal) Get(_ context.Context, path string, query url.Values, out any) e
 		"/v1/ca":       `{"authorities":[{"rotated_at":FEB}]}`,
 		"/v1/hosts":    `{"items":[{"id":"absent","heard":JAN},{"id":"present","heard":MAR}]}`,
 		"/v1/tokens":   `{"next":"+2","items":[{"name":"unused"},{"name":"updated","last_used":MAR,"rotated_at":FEB,"old_secrets":[{}]}]}`,
-		"/v1/tokens+2": `{"items":[{"name":"quiet","last_from":"192.0.2.8","last_used":JAN,"rotated_at":FEB,"old_secrets":[{}]}]}`,
+		"/v1/tokens+2": `{"items":[{"name":"quiet","last_from":"192.0.2.8","last_used":JAN,"rotated_at":FEB,"old_secrets":[{}]},
+			{"name":"tried","last_from":"192.0.2.9","last_used":MAR,"rotated_at":FEB,"old_secrets":[{"last_from":"192.0.2.8"}]}]}`,
 	}[path+query.Get("cursor")]
 	months := strings.NewReplacer("JAN", `"2026-01-01T00:00:00Z"`, "FEB", `"2026-02-01T00:00:00Z"`, "MAR", `"2026-03-01T00:00:00Z"`)
 	return json.Unmarshal([]byte(months.Replace(body)), out)
@@ -43,7 +44,7 @@ func TestASecondRotationNamesItsClientsAndAsks(t *testing.T) {
 }
 
 func TestOnlyClientsWithoutTheNewSecretAreNamed(t *testing.T) {
-	for name, lines := range map[string]int{"unused": 0, "updated": 0, "quiet": 2} {
+	for name, lines := range map[string]int{"unused": 0, "updated": 0, "quiet": 2, "tried": 2} {
 		if warning, err := ByEndOfSecrets(t.Context(), terminal{}, name, false); err != nil || len(warning) != lines {
 			t.Errorf("%s: %q, %v", name, warning, err)
 		}
