@@ -36,7 +36,8 @@ func plan(b *belongings, arrived map[string]time.Time, departed map[string]depar
 	for o, f := range kindFormer.All(view) {
 		vm, known := view.VM(o.ID)
 		if !known || vm.State != fsm.VMGone && !f.Gone.IsZero() || vm.Life > o.Revision {
-			steps = append(steps, step{ops: append(p.followEarlierLife(o.ID, f), kindFormer.Delete(o.ID, o.Revision))})
+			ops := append(p.followEarlierLife(o.ID, f), p.liftOriginals(vm, f)...)
+			steps = append(steps, step{ops: append(ops, kindFormer.Delete(o.ID, o.Revision))})
 			continue
 		}
 		p.known[o.ID] = f
@@ -142,6 +143,32 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	}
 	f.State = stateFollowed
 	return &step{instead: instead, ops: append(lacks.ops, put(f))}
+}
+
+// liftOriginals returns the ops that lift the blocks on a replaced VM's id whose copies were lifted, when a new VM gets that id. Otherwise
+// they would cut off a customer whose next reinstallation gets the first id again. A VM that returns from a backup keeps them. vm may be nil.
+func (p *planner) liftOriginals(vm *fsm.VM, f former) (ops []fsm.Op) {
+	heir, known := p.view.VM(shared.LastReplacement(p.view, f.VM))
+	if vm == nil || !known || f.State != stateFollowed || mayBeRestored(vm, f) {
+		return nil
+	}
+	remaining := slices.Collect(p.view.OpenOn(fsm.Target{VM: heir.ID}))
+	for b := range p.view.OpenOn(fsm.Target{VM: vm.ID}) {
+		sameReason := func(other *fsm.Block) bool { return other.Reason == b.Reason }
+		if slices.Contains(f.Blocks, b.ID) && !slices.ContainsFunc(remaining, sameReason) {
+			ops = append(ops, fsm.LiftBlock{ID: b.ID, IfRevision: b.Revision})
+		}
+	}
+	return ops
+}
+
+// mayBeRestored is false if a VM's UUID or its MAC addresses show that it is not the gone VM that had its id.
+func mayBeRestored(vm *fsm.VM, f former) bool {
+	if vm.Predecessor != nil && vm.Predecessor.Fingerprint != vm.Fingerprint {
+		return false
+	}
+	macs, _ := cards(vm)
+	return len(macs) == 0 || len(f.MACs) == 0 || slices.ContainsFunc(macs, func(mac string) bool { return slices.Contains(f.MACs, mac) })
 }
 
 // lapses reports whether a question about a VM with a new id has waited long enough, although only settings depend on it.
