@@ -226,7 +226,7 @@ func (p *planner) describe(s *service) ServiceResult {
 	case s.current && s.State == syncstate.Ended:
 		r.Problem = ""
 	case s.problem != "":
-		r.Urgent = !s.current || s.State == syncstate.Suspended || s.line.Error != ""
+		r.Urgent = !s.current || s.State == syncstate.Suspended || s.line.Error != "" || p.paysForDebtor(s)
 	}
 	return r
 }

@@ -58,6 +58,8 @@ func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 		return false
 	case ownedBy(vm, s.Client):
 		return true
+	case s.lostID(vm, p.Now):
+		return false
 	case p.report.ByName && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < retention.MaxInstallTime):
 		return s.Match != syncstate.Reassigned
 	}
@@ -78,9 +80,9 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 		since, inTime = vm.AppearedAt, vm.AppearedAt.Sub(old.GoneAt) < retention.MaxInstallTime
 	}
 	switch {
-	case s.stored.Match == syncstate.Reassigned, shared.IsDeclined(p.View, s.VM, vm.ID):
+	case s.stored.Match == syncstate.Reassigned, shared.IsDeclined(p.View, s.VM, vm.ID), s.lostID(vm, since):
 		return since, false
-	case s.State == syncstate.Suspended && p.hasNextCustomer(s, vm, since):
+	case s.State == syncstate.Suspended && p.isAwaited(s, since):
 		return since, false
 	case s.VM == "": // its node may have joined the fleet only now
 		return since, s.State == syncstate.Active
@@ -95,13 +97,18 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 	return since, false
 }
 
-// hasNextCustomer reports whether a newer VM, which is known since a time, was found to be another customer's, or an order waits for it.
-func (p *planner) hasNextCustomer(s *service, vm *fsm.VM, since time.Time) bool {
+// isAwaited reports whether another order waits for the newer VM that a service names. since is when that VM became known.
+func (p *planner) isAwaited(s *service, since time.Time) bool {
 	for _, other := range syncstate.ServicesOf(p.View, s.Name) {
 		if other != s.stored && other.Name == s.Name && other.AwaitsVM(since) {
 			return true
 		}
 	}
+	return false
+}
+
+// lostID reports whether a newer VM with the id of the service's VM was found to be another customer's. since is when it became known.
+func (s *service) lostID(vm *fsm.VM, since time.Time) bool {
 	// An older IDReusedAt is from before the service's own VM: it survives a reinstallation.
 	return vm.ID == s.VM && vm.Life != s.Life && since.Sub(vm.IDReusedAt) < retention.MaxInstallTime
 }

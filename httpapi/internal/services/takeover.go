@@ -108,7 +108,7 @@ func (p *planner) takeovers() (changes []OwnerChange) {
 		}
 	}
 	for _, s := range p.services {
-		if !s.mayTakeOver() {
+		if !s.mayTakeOver() || p.isForgotten(s) {
 			continue
 		}
 		claims[s.wanted.ID]++
@@ -139,6 +139,20 @@ func (s *service) mayTakeOver() bool {
 		return s.State == syncstate.Active
 	}
 	return s.Claim == syncstate.Takeover || s.vm != s.wanted && s.namedInLifeOf(s.wanted) && !s.wanted.SoldAt.After(s.LostAt)
+}
+
+// isForgotten reports whether a suspended service is older than the order of the VM's owner, and so was for an earlier VM with that id.
+func (p *planner) isForgotten(s *service) bool {
+	isNewer := func(other *service) bool { return other.Client == s.wanted.Owner && other.hasHigherID(s) }
+	return s.Claim == "" && s.State == syncstate.Suspended && slices.ContainsFunc(p.byVM[s.wanted.ID], isNewer)
+}
+
+// paysForDebtor reports whether a service has kept its own VM, but now names one that is blocked for another client's debt.
+func (p *planner) paysForDebtor(s *service) bool {
+	if s.vm == nil || s.wanted == nil || s.vm == s.wanted {
+		return false
+	}
+	return slices.ContainsFunc(p.byVM[s.wanted.ID], func(other *service) bool { return other.State == syncstate.Suspended })
 }
 
 // ownerHasLeft reports whether a VM's owner had services for it, and all have ended or are bound to other VMs now.
