@@ -37,7 +37,16 @@ type unit struct {
 	done    chan struct{}   // closed when run has returned
 	stop    context.Context //nolint:containedctx // ends when end is called
 	end     func()          // tells the process to stop, after which run returns
+
+	// These outlive a connection to the process, which ends whenever prepare fails.
+	running    *place.Back // of the last orders that were sent
+	killsEarly atomic.Bool // the process is older than graceLevel
 }
+
+// prepareError is a failure of unit.prepare.
+type prepareError struct{ error }
+
+func (e prepareError) Unwrap() error { return e.error }
 
 func newUnit(dir string, command []string) *unit {
 	stop, end := context.WithCancel(context.Background())
@@ -65,11 +74,16 @@ func (u *unit) run(ctx context.Context) bool {
 		if err != nil && ctx.Err() == nil {
 			u.failed(err)
 		}
-		if time.Since(begin) > retryUnit {
+		slow := time.Since(begin) > retryUnit
+		if slow {
 			pause.Reset() // the process ran well for a while
 		}
+		wait := pause.Next()
+		if slow && errors.As(err, new(prepareError)) { // the leader must see the failure before the next download replaces that report
+			wait = retryUnit
+		}
 		select {
-		case <-time.After(pause.Next()):
+		case <-time.After(wait):
 		case <-u.woken:
 		case <-ctx.Done():
 		}
@@ -88,13 +102,13 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return true, nil // it does not run
 	}
 	if err != nil {
+		u.killsEarly.Store(false)
 		c, err = u.start(ctx)
 	}
 	if err != nil {
 		return false, err
 	}
 	defer c.Close()
-	var killsEarly atomic.Bool
 	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
 	go func() {
 		defer close(gone)
@@ -104,7 +118,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			if d.Decode(&places) != nil {
 				return // the process has ended, or this connection
 			}
-			killsEarly.Store(len(places) > 0 && places[0].Level < graceLevel)
+			u.killsEarly.Store(len(places) > 0 && places[0].Level < graceLevel)
 			u.report(places)
 			if len(places) > 0 && places[0].Level < volumeLevel {
 				loop.Wake(outdated)
@@ -113,9 +127,14 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 	}()
 	to, replace := json.NewEncoder(c), false
 	for {
+		if u.killsEarly.Load() && restartsWithVolume(u.running, orders.Back) {
+			u.stopApp(ctx, u.running)
+			orders, replace = place.Orders{Stop: true}, true
+		}
 		if err := to.Encode(orders); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
 		}
+		u.running = orders.Back
 		if orders.Stop {
 			select {
 			case <-gone:
@@ -136,13 +155,8 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		case <-tooOld:
 			orders, replace = place.Orders{Stop: true}, true
 		case <-u.woken:
-			running := orders.Back
 			if orders, err = u.orders(ctx); err != nil {
 				return false, err
-			}
-			if killsEarly.Load() && restartsWithVolume(running, orders.Back) {
-				u.stopApp(ctx, running)
-				orders, replace = place.Orders{Stop: true}, true
 			}
 		}
 	}
@@ -185,8 +199,12 @@ func (u *unit) orders(ctx context.Context) (place.Orders, error) {
 	defer context.AfterFunc(u.stop, cancel)() //nolint:contextcheck // u.stop only ends an image that is on its way
 	if u.stop.Err() == nil {
 		o, err := u.prepare(ctx)
-		if u.stop.Err() == nil {
-			return o, err
+		switch {
+		case u.stop.Err() != nil:
+		case err != nil:
+			return o, prepareError{err}
+		default:
+			return o, nil
 		}
 	}
 	return place.Orders{Stop: true}, nil
