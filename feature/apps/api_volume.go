@@ -40,8 +40,11 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 		}
 	}
 	out.DailyCopy, out.CopyOverdue = a.DailyCopy, v.Copies.Overdue(p.Now)
-	place := p.Places[v.Place]
-	out.LiveCopy = a.FreezesForCopy() && (place == nil || !p.Contacts[place.Host].LacksLiveData())
+	out.LiveCopy = a.FreezesForCopy()
+	if place := p.Places[v.Place]; place != nil {
+		host := p.Contacts[place.Host]
+		out.LiveCopy = out.LiveCopy && !host.LacksLiveData() && !host.Places[place.ID].Volume.NoFreeze
+	}
 	out.Copied, out.PreviousCopy = v.Copies.Newest.At, v.Copies.Previous.At
 	if v.Copies.Job != nil {
 		out.CopyJob = v.Copies.Job.ID

@@ -50,11 +50,11 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 		return "", err
 	case id == "" || id == string(loaded):
 		s.removeSnapshot(b.ID) // a crash may have left one
-		s.state.setVolume(b.ID, hostapi.VolumeState{Exists: container.Volume(dir).Exists(), Job: id})
+		s.reportVolume(b.ID, hostapi.VolumeState{Exists: container.Volume(dir).Exists(), Job: id})
 		return idle, nil
 	case b.Volume.Hold && b.Volume.Save != "" && s.tooSlowToMove(b.ID):
 		const fault = "the upload limit of its host is too low to send it in time; the owner can raise it with palisade host limit"
-		s.state.setVolume(b.ID, hostapi.VolumeState{Exists: true, Job: id, Fault: fault})
+		s.reportVolume(b.ID, hostapi.VolumeState{Exists: true, Job: id, Fault: fault})
 		return "", nil
 	}
 	s.lock.Lock()
@@ -68,6 +68,11 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 		return cmp.Or(idle, "its volume is being copied"), nil
 	}
 	return idle, nil
+}
+
+func (s *Service) reportVolume(id string, state hostapi.VolumeState) {
+	state.NoFreeze = tooSlowToFreeze(s.dir.place(id))
+	s.state.setVolume(id, state)
 }
 
 // tooSlowToMove reports whether a move would stop a running app only to time out. It is false once the upload has begun, because the app
@@ -97,7 +102,7 @@ func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volu
 		}
 		state.Exists = container.Volume(s.dir.place(b.ID)).Exists()
 		if ctx.Err() == nil {
-			s.state.setVolume(b.ID, state)
+			s.reportVolume(b.ID, state)
 		}
 		close(job.done)
 	}()
@@ -168,25 +173,6 @@ func (s *Service) saveVolume(ctx context.Context, b hostapi.Back, job *volumeJob
 		err = s.sendVolume(ctx, job.id, snapshot)
 	}
 	return err
-}
-
-// freezeLimit is how long an app's writes wait for a local copy at most. It is half of the default timeout of a request.
-const freezeLimit = 30 * time.Second
-
-// snapshot makes the local copy of a volume. If freezing fails, it stops the app: a restart does less harm than having no copy.
-func (s *Service) snapshot(ctx context.Context, b hostapi.Back, job *volumeJob) (snapshot container.Volume, err error) {
-	volume := container.Volume(s.dir.place(b.ID))
-	if b.Volume.Freeze {
-		if snapshot, err = volume.LiveSnapshot(ctx, freezeLimit); err == nil || ctx.Err() != nil {
-			return snapshot, err
-		}
-		s.Log.Warn("an app is stopped for the copy of its volume", "place", b.ID, "err", err)
-	}
-	err = s.withAppStopped(ctx, b.ID, job, func() (err error) {
-		snapshot, err = volume.Snapshot(ctx)
-		return err
-	})
-	return snapshot, err
 }
 
 func (s *Service) sendVolume(ctx context.Context, job string, volume container.Volume) error {

@@ -45,6 +45,8 @@ type VolumeState struct {
 	Exists bool   `json:"exists,omitempty"`
 	Job    string `json:"job,omitempty"`   // the last one that has ended
 	Fault  string `json:"fault,omitempty"` // why it has failed
+	// NoFreeze is true if the app is stopped for copies, because they take longer than its volume may stay frozen.
+	NoFreeze bool `json:"no_freeze,omitempty"`
 }
 
 // SaveVolume sends the archive of a volume to the node that has answered last. It does not try again.

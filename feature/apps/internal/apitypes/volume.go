@@ -22,7 +22,7 @@ type AppVolume struct {
 	ActualSize int64  `json:"actual_size,omitempty" doc:"Bytes, while it has not grown to its size"`
 
 	DailyCopy    bool                `json:"daily_copy,omitempty"`
-	LiveCopy     bool                `json:"live_copy,omitempty" doc:"The volume is frozen for a copy. Otherwise the app is stopped, by its setting or because its host is too old"`
+	LiveCopy     bool                `json:"live_copy,omitempty" doc:"The volume is frozen for a copy. Otherwise the app is stopped, by its setting or because its host is too old or too slow"`
 	Copied       time.Time           `json:"copied,omitzero" doc:"Time of the newest copy on the nodes; missing if it has no copy"`
 	PreviousCopy time.Time           `json:"previous_copy,omitzero" doc:"Time of the copy before that one"`
 	CopyOverdue  bool                `json:"copy_overdue,omitempty"`
