@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
@@ -17,7 +19,7 @@ func (p *plan) recordOutages(view *fsm.View, before map[string]time.Time) map[st
 	since := map[string]time.Time{}
 	for _, a := range p.Apps {
 		expected := p.Releases[a.ID] != nil && p.Stopped[a.Account] == nil && p.VolumeOf(a).Job == nil
-		if shared.CustomerMails.Count(view) == 0 || !expected || slices.ContainsFunc(p.serving(a), p.Works) {
+		if shared.CustomerMails.Count(view) == 0 || !expected || p.isUp(a) {
 			continue
 		}
 		since[a.ID] = cmp.Or(before[a.ID], p.Now)
@@ -32,4 +34,14 @@ func (p *plan) recordOutages(view *fsm.View, before map[string]time.Time) map[st
 		}
 	}
 	return since
+}
+
+// isUp reports whether an app has a healthy replica. That of a volume runs its previous version while the host downloads the next one.
+func (p *plan) isUp(a *state.App) bool {
+	runsPrevious := func(place *state.Place) bool {
+		report := p.Contacts[place.Host].Places[place.ID]
+		previous := place.Volume > 0 && report.Version != 0 && report.Version != place.Version
+		return previous && p.Heard(place.Host) && !report.Sick && (report.State == hostapi.Running || report.State == hostapi.Fetching)
+	}
+	return slices.ContainsFunc(p.serving(a), p.Works) || slices.ContainsFunc(p.OfApp[a.ID], runsPrevious)
 }

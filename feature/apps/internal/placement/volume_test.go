@@ -113,3 +113,15 @@ func TestTheTimeToStartBeginsAfterTheDownload(t *testing.T) {
 		w.want("it has not started in time", "a:1", "")
 	}
 }
+
+func TestAnAppIsUpWhileItsPreviousVersionRunsBesideADownload(t *testing.T) {
+	for during, up := range map[hostapi.State]bool{hostapi.Fetching: true, hostapi.Running: true, hostapi.Starting: false} {
+		w := withVolume(t)
+		w.states["a"], w.version = during, 1
+		w.app(func(a *state.App) { a.Version = 2 })
+		w.pass(3 * time.Second)
+		if w.want("during the download", "a:2", ""); w.last.isUp(w.last.Apps["shop"]) != up {
+			t.Errorf("the host reports %s for the previous version: want up %t", during, up)
+		}
+	}
+}
