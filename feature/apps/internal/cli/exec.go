@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
@@ -76,11 +77,11 @@ func (c *execCmd) start(ctx context.Context, t feature.Terminal, command []strin
 	}
 	switch {
 	case !c.Stdin:
-		if size > 0 {
-			t.Note("Warning: the command does not get the file on standard input. To pass it on, add -i.\n")
-		}
 		request := apitypes.ExecRequest{Command: command, Replica: c.Replica, User: c.User}
 		err = t.Send(ctx, http.MethodPost, appPath(c.Name)+"/execs", request, &e)
+		if size > 0 || pipeHasData(stdin) { // after the request, so that a pipe's writer has had time to begin
+			t.Note("Warning: the command does not get the data on standard input. To pass it on, add -i.\n")
+		}
 		return e, err
 	case term.IsTerminal(int(stdin.Fd())):
 		return e, fmt.Errorf("-i takes a file or a pipe, not a terminal: palisade app exec %s -i -- psql < dump.sql", c.Name)
@@ -95,6 +96,16 @@ func (c *execCmd) start(ctx context.Context, t feature.Terminal, command []strin
 	defer context.AfterFunc(ctx, func() { _ = body.Close() })() // a read of standard input itself can't be interrupted
 	err = t.Upload(ctx, appPath(c.Name)+"/execs-with-input?"+query.Encode(), body, &e)
 	return e, err
+}
+
+// pipeHasData reports whether f is a pipe with unread bytes. Commands under ssh and cron have an empty pipe, which deserves no warning.
+func pipeHasData(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+		return false
+	}
+	unread, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCINQ)
+	return err == nil && unread > 0
 }
 
 // awaitExec updates e until it has ended. If the user interrupts the wait, the command is killed.

@@ -24,3 +24,19 @@ func TestAFileOnStandardInputIsNeverDroppedSilently(t *testing.T) {
 		}
 	}
 }
+
+func TestAPipeGetsTheWarningOnlyIfItHasData(t *testing.T) {
+	for _, data := range []string{"", "CREATE TABLE"} {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = w.WriteString(data)
+		line := &slowLine{}
+		_, _ = (&execCmd{Name: "db"}).start(t.Context(), line, []string{"psql"}, r)
+		if warned := strings.Contains(line.notes.String(), "add -i"); warned != (data != "") {
+			t.Errorf("with %q in the pipe, the command says %q", data, &line.notes)
+		}
+		_, _ = r.Close(), w.Close()
+	}
+}
