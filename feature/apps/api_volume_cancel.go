@@ -20,7 +20,11 @@ func (s *service) cancelRestore(ctx context.Context, f httpapi.Fleet, in *cancel
 	}
 	switch v := c.VolumeOf(a); {
 	case v.Restoring() && v.Job.ID == in.Job:
-		v.End(s.node.Now(), "it was cancelled")
+		why := "it was cancelled"
+		if v.Old == "" && !v.Job.Restore { // a load in place ends on the host, which hears of this later
+			why += ", but its host may just have replaced the data"
+		}
+		v.End(s.node.Now(), why)
 		_, err = s.commitVolume(ctx, f, a, &v)
 	case v.Last.Job != in.Job || v.Last.Fault == "":
 		err = httpapi.Refuse(wire.CodeConflict, `it has ended already, or is neither a restore nor a load; see "palisade app show %s"`, a.ID)

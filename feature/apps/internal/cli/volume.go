@@ -86,6 +86,9 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return startError(t, c.Name, err)
 	}
 	if err := awaitRestore(ctx, t, c.Name, v.Job); err != nil {
+		if ctx.Err() != nil {
+			t.Note("If the host was about to finish, it has replaced the data all the same. Check the app's data.\n")
+		}
 		return fmt.Errorf("load the volume: %w", err)
 	}
 	return nil
