@@ -169,6 +169,10 @@ func (c *runCmd) target() (runTarget, error) {
 	case c.Next != "":
 		name, typed = c.Image, c.Next
 	case state.AppName.MatchString(c.Image) && !isFile(c.Image):
+		if name != "" && name != c.Image {
+			return runTarget{}, fmt.Errorf("%q means the app of that name, but --name is %q; for an image, add a tag, such as %[1]s:latest",
+				c.Image, name)
+		}
 		return runTarget{name: c.Image}, nil
 	}
 	image, err := findImage(typed)
