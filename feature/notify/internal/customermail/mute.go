@@ -3,6 +3,7 @@ package customermail
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
@@ -50,7 +51,8 @@ func (p mutePolicy) mutes(b *fsm.Block, account, vm string) bool {
 	case b.MailCustomer != "":
 		return b.MailCustomer != "yes"
 	}
-	return !p.mailsReason(b.Reason)
+	// A restore that finds a block only in a kernel can't know its reason, which may be one that is never mailed.
+	return !p.mailsReason(b.Reason) || strings.HasPrefix(b.Note, "carried over from a kernel")
 }
 
 func (p mutePolicy) mailsReason(reason string) bool {

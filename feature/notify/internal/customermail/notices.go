@@ -32,6 +32,7 @@ type notice struct {
 	index     uint64 // log index at which it became true
 	known     bool   // the customer has heard of it in another mail
 	permanent bool   // its block has no end
+	redated   bool   // a person has changed the end of its block, which a policy had set
 }
 
 // id is the same for all notices about one service and topic.
@@ -140,6 +141,8 @@ func (c *collector) addBlock(n *notice, b *fsm.Block) {
 	origin, f := causes.OriginOf(c.view, b), &n.Facts
 	f.Type, f.Effects, f.Starts, f.Ends = started, []effect{effectOf(b)}, b.Since(), origin.EndsAt
 	f.Automatic, f.Ongoing = origin.Source != "block" || b.IsBan(), origin.Ends == causes.EndsWithIncident
+	answer, _ := shared.Answers.Get(c.view, origin.Incident)
+	n.redated = slices.Contains(answer.Blocks, b.ID) && !answer.Until.Equal(b.EndsAt)
 	n.permanent, f.Approved = b.EndsAt.IsZero(), origin.Policy != "" && !customers.IsAutomatic(c.view, b)
 	if b.State == fsm.BlockPending {
 		f.Type, f.Starts = planned, b.StartsAt
@@ -148,8 +151,11 @@ func (c *collector) addBlock(n *notice, b *fsm.Block) {
 	c.explain(n, b, origin.Incident)
 
 	topic := fmt.Sprint(b.Reason, f.Effects, b.Target.Prefix)
-	if origin.Source != "block" {
+	switch {
+	case origin.Source != "block":
 		topic = automaticTopic(b.Incident)
+	case b.Reason == fsm.ReasonMaintenance: // each window is announced by itself
+		topic = cmp.Or(b.Original, b.ID)
 	}
 	id := n.id(topic)
 	c.notices[id] = merge(c.notices[id], n)
@@ -246,10 +252,12 @@ func (c *collector) addIncident(o *fsm.Object, i *incident.Incident) {
 		n.known, n.Muted = c.notices[n.id(automaticTopic(i.Kind))] != nil, c.policy.vms[i.VM]
 		if i.Case == nil { // measured abuse gets a new incident each time that it returns
 			topic = "deadline " + customers.Cause(i.Kind)
-		} else if !i.Case.MovedAt.IsZero() {
-			n.known = true
 		}
 	default:
+		return
+	}
+	if i.Case != nil { // it follows its VM to a new id, and the customer has heard of it already
+		c.notices[(&notice{Account: n.Account}).id(topic)] = n
 		return
 	}
 	c.notices[n.id(topic)] = n

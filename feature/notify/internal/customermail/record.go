@@ -112,7 +112,7 @@ func changeType(old, n *notice) string {
 		return ""
 	}
 	newEnd := !after.Ends.Equal(before.Ends) || after.Ongoing != before.Ongoing
-	if slices.ContainsFunc(after.Effects, before.lacks) || newEnd && (!after.Automatic || n.permanent) {
+	if slices.ContainsFunc(after.Effects, before.lacks) || newEnd && (!after.Automatic || n.permanent || n.redated) {
 		return changed
 	}
 	return ""
@@ -136,7 +136,7 @@ func (c *comparer) end(old *record) *update {
 		return &update{}
 	case awaitsMail && age >= c.waitBeforeEnd(old):
 		next.Closed = true
-		if n.Facts.Type == planned {
+		if n.Facts.Type == planned && !c.hasStarted(n) {
 			return &update{record: &next, mail: c.factsFor(n, canceled)}
 		}
 		return &update{record: &next, mail: c.factsFor(n, lifted)}
@@ -144,6 +144,12 @@ func (c *comparer) end(old *record) *update {
 		return &update{record: &next}
 	}
 	return nil
+}
+
+// hasStarted reports whether a planned block has started. No round may have seen that, for example while the queue was full.
+func (c *comparer) hasStarted(n *notice) bool {
+	b, found := c.view.Block(n.Block)
+	return found && !b.StartedAt.Before(n.Facts.Starts)
 }
 
 // hasService reports whether a VM or app still exists, and belongs to an account.

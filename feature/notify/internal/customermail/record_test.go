@@ -1,0 +1,93 @@
+package customermail
+
+import (
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// planWindow plans an hour of maintenance.
+func (b *bed) planWindow(in time.Duration) string {
+	return b.block(fsm.AddBlock{Reason: fsm.ReasonMaintenance, StartsAt: b.now.Add(in), EndsAt: b.now.Add(in + time.Hour)})
+}
+
+// fire starts or ends a block as the scheduler does.
+func (b *bed) fire(id string) {
+	block, _ := b.View().Block(id)
+	b.Apply(fsm.FireBlock{ID: id, Revision: block.Revision, At: block.Due()})
+}
+
+func TestEachMaintenanceWindowHasItsOwnMails(t *testing.T) {
+	b := newBed(t)
+	b.planWindow(240 * time.Hour)
+	b.want(0, "alice planned")
+	early := b.planWindow(48 * time.Hour)
+	b.want(0, "alice planned")
+	b.planWindow(480 * time.Hour)
+	b.want(0, "alice planned")
+	b.fire(early)
+	b.want(0, "alice started")
+	b.fire(early)
+	b.want(0, "alice lifted")
+}
+
+func TestAWindowThatPassedUnseenIsNotCalledCanceled(t *testing.T) {
+	b := newBed(t)
+	id := b.planWindow(2 * time.Hour)
+	b.want(0, "alice planned")
+	b.fire(id)
+	b.fire(id)
+	b.want(4*time.Hour, "alice lifted")
+}
+
+func TestABlockOfUnknownReasonFromAKernelIsNeverMailed(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{Note: "carried over from a kernel that blocked it when the fleet was restored"})
+	b.want(0, "")
+	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(b.now.Add(72 * time.Hour))})
+	b.want(0, "")
+	b.lift(id)
+	b.want(0, "")
+}
+
+func TestACaseIsMailedOnceWhetherItsVMIsReinstalledBeforeOrAfter(t *testing.T) {
+	for _, confirmedFirst := range []bool{false, true} {
+		b := newBed(t)
+		i := incident.Incident{VM: "a1", Owner: "alice", Kind: "report_phishing", Began: b.now, Case: &incident.Case{}}
+		put := func(mails string) {
+			b.Apply(shared.Incidents.Put("c1", i, nil))
+			b.want(time.Hour, mails)
+		}
+		if confirmedFirst {
+			i.Case.ConfirmedBy = "user:ann"
+			put("alice abuse")
+		}
+		i.VM, i.Case.MovedAt = "a2", b.now
+		put("")
+		if !confirmedFirst {
+			i.Case.ConfirmedBy = "user:ann"
+			put("alice abuse")
+		}
+		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a2", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+		b.want(0, "alice abuse")
+	}
+}
+
+func TestANewEndOfAPolicysBlockIsMailedOnlyIfAPersonSetIt(t *testing.T) {
+	b := newBed(t)
+	op := closeSMTP("mail")
+	op.EndsAt = b.now.Add(time.Hour).Truncate(time.Second)
+	id := b.block(op)
+	answer := shared.Answer{VM: "a1", State: "acting", Until: op.EndsAt, Blocks: []string{id}}
+	b.Apply(shared.Answers.Put("i1", answer, nil))
+	b.want(0, "alice started")
+	answer.Until = answer.Until.Add(time.Hour)
+	b.as("policy:spam", fsm.PatchBlock{ID: id, EndsAt: &answer.Until})
+	b.Apply(shared.Answers.Put("i1", answer, nil))
+	b.want(0, "")
+	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(b.now.Add(720 * time.Hour))})
+	b.want(0, "alice changed")
+}
