@@ -127,12 +127,12 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 func (b *tab) runWorker(archive string) {
 	b.click("Run an app")
 	b.run("choose a registry", chromedp.Click("dialog input[type=radio]:not(:checked)", chromedp.ByQuery))
-	b.write("#a-reference", "busybox:1")
+	b.write("#a-reference", "busybox")
 	b.write("#a-name", "queue")
 	b.run("make it a worker", chromedp.Click("#a-worker", chromedp.ByQuery))
 	b.click("More settings")
 	b.write("#a-command", "/bin/busybox sleep 600")
-	b.until("the command is shown", says("dialog pre", "palisade app run busybox:1 --name=queue --worker -- /bin/busybox sleep 600"))
+	b.until("the command is shown", says("dialog pre", "palisade app run busybox:latest --name=queue --worker -- /bin/busybox sleep 600"))
 	b.shoot("app-registry")
 	b.run("choose a file instead", chromedp.Click("dialog input[type=radio]:not(:checked)", chromedp.ByQuery),
 		chromedp.SetUploadFiles("#a-file", []string{archive}, chromedp.ByQuery))

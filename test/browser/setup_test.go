@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -38,6 +39,10 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.write("#network-prefix", "2001:db8:789a:bcde::/64"+kb.Enter)
 	b.until("the network is listed", noDialog+" && "+says(`[data-network^="2001:"]`, "Ours"))
 	b.checkLayout("networks")
+	b.click("Add a network")
+	b.write("#network-prefix", "10.0.0.0/8"+kb.Enter)
+	b.until("a listed network keeps its type", says("dialog", "listed already")+" && "+says(`[data-network="10.0.0.0/8"]`, "Private"))
+	b.click("Cancel")
 	b.blockFeed(l)
 	b.suspendCustomer(l)
 	b.rebindService(l)
@@ -63,6 +68,13 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	hook, accepts := startMattermost(b.t, l)
 	accepts.Store(true)
 	b.click("Set up notifications")
+	b.write("#f-address", "noc@example.net")
+	b.write("#f-url", "smtp://"+net.JoinHostPort(l.OutsideAddresses()[0].String(), "2525")+kb.Enter)
+	b.until("the test mail fails", says("body", "was not sent"))
+	wait.Until(b.t, "the server and the recipient are not kept", func() (gone bool) {
+		b.js(`fetch('/v1/notify').then((r) => r.json()).then((n) => !n.gateways.length && !n.recipients.length)`, &gone)
+		return gone
+	})
 	b.click("Add a chat")
 	b.choose("#c-service", "mattermost")
 	b.write("#c-given", hook+kb.Enter)

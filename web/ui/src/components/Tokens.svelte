@@ -32,7 +32,7 @@
     const token = list.items.find((x) => x.name === finishing);
     const valid = token?.old_secrets?.filter((old) => !old.expired) ?? [];
     if (token && valid.length && Date.parse(token.last_used ?? '') < Date.parse(token.rotated_at ?? '')) return [token];
-    return valid.filter((old) => old.last_used);
+    return valid.filter((old) => old.last_used || old.last_from);
   });
   let secret = $state('');
   let name = $state('');
@@ -94,7 +94,7 @@
   <Ask title={tokenTexts().finishTitle(visible(finishing, 40))} word={tokenTexts().finish} danger run={() => send('DELETE', path('tokens', finishing, 'old-secrets')).then(() => list.soon())} onclose={() => (finishing = '')}>
     <p>{tokenTexts().finishMore}</p>
     {#each oldSecretUses as use (use)}
-      <p class="notice bad"><span>{tokenTexts().mayLockOut} <Name text={use.last_from ?? ''} max={40} />, <Time at={use.last_used} relative /></span></p>
+      <p class="notice bad"><span>{tokenTexts().mayLockOut} <Name text={use.last_from ?? ''} max={40} />{#if use.last_used}, <Time at={use.last_used} relative />{/if}</span></p>
     {/each}
   </Ask>
 {/if}

@@ -79,7 +79,7 @@
   </div>
   {#snippet footer()}
     <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-    <Do look="main" scope={fleet.blockScope} {busy} onclick={() => attempt(save)}>{t().common.save}</Do>
+    <Do look="main" scope={fleet.blockScope} {busy} why={original.name && !name.trim() ? consequences().keepsName : ''} onclick={() => attempt(save)}>{t().common.save}</Do>
   {/snippet}
 </Dialog>
 

@@ -3453,6 +3453,7 @@ export interface components {
             exists?: boolean;
             fault?: string;
             job?: string;
+            no_freeze?: boolean;
         };
         VolumeUse: {
             percent: number;

@@ -24,6 +24,7 @@
     if (busy) return;
     busy = true;
     error = null;
+    const created: string[] = [];
     try {
       // A mail channel needs a sender. Most servers accept only the address that logs in.
       const from = /\/\/([^:@/]+@[^:@/]+):.*@/.exec(url.replace('%40', '@'))?.[1] ?? address.trim();
@@ -31,15 +32,20 @@
         const channel = added || freeName(setup, 'mail');
         await send('PUT', path('notify', 'gateways', channel), { url: url.trim(), from }, { create: !added });
         added = channel;
+        created.push(path('notify', 'gateways', channel));
       }
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
+      created.unshift(path('notify', 'recipients', id));
       const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
       ui.say(outcome.sent ? t().notify.tested(address, visible(outcome.answer, 120)) : t().notify.notTested(address, visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
+      if (outcome.sent) created.length = 0;
       // The rule settles the checklist, so it waits until mail gets through.
       if (outcome.sent) await send('PUT', path('notify', 'rules', freeName(setup, 'alerts')), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
     } catch (e) {
       error = e;
     }
+    // A server that has not worked must not stay: once this form is closed, it would no longer ask for one.
+    for (const object of created) await send('DELETE', object).catch((e: unknown) => (error ??= e));
     busy = false;
     again();
   }

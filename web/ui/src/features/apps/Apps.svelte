@@ -53,4 +53,4 @@
   {#if hosts.error}<Problem error={hosts.error} again={() => hosts.soon()} />{/if}
   {#if hosts.value}<Hosts hosts={hosts.value.items} />{/if}
 </div>
-{#if adding}<Run onclose={() => (adding = false)} />{/if}
+{#if adding}<Run taken={apps.value?.items.map((a) => a.name) ?? []} onclose={() => (adding = false)} />{/if}

@@ -14,9 +14,11 @@
   import { en } from './en';
   import { dialogTexts } from './texts';
   import { readVariables } from './variables';
-  let { name: fixed = '', volume = false, worker: isWorker = false, onclose }: {
+  let { name: fixed = '', volume = false, worker: isWorker = false, taken = [], onclose }: {
     /** The app that gets a new version. volume and worker describe that app. */
-    name?: string; volume?: boolean; worker?: boolean; onclose: () => void;
+    name?: string; volume?: boolean; worker?: boolean;
+    /** The names of the existing apps. */
+    taken?: string[]; onclose: () => void;
   } = $props();
   const texts = $derived(own(en));
   const words = $derived(dialogTexts());
@@ -45,11 +47,13 @@
   $effect(() => () => stop.abort());
   const { variables, bad: badLine } = $derived(readVariables(env));
   const invalid = $derived.by(() => {
+    if (!name.trim()) return texts.needName;
+    if (taken.includes(name.trim())) return words.nameTaken; // the command for a registry would update that app
     if (folders.trim() && (backs ?? 1) > 1) return texts.oneReplica;
     if (badLine !== undefined) return texts.badLine(badLine);
     return command ? '' : words.badCommand;
   });
-  const missing = $derived(!file ? texts.needFile : !name.trim() ? texts.needName : invalid);
+  const missing = $derived(!file ? texts.needFile : invalid);
 
   function choose(f: File | undefined) {
     file = f ?? null;
@@ -76,10 +80,8 @@
     return body;
   }
   function registryCommand(): string {
-    const image = reference.trim() || 'IMAGE';
-    const start = fixed ? ['update', fixed, image] : ['run', image];
-    if (!fixed && name.trim()) start.push(`--name=${name.trim()}`);
-    return appCommand(start, settings());
+    const image = (reference.trim() || 'IMAGE').replace(/^[a-z0-9-]+$/, '$&:latest'); // without a tag, it would mean an app
+    return appCommand(fixed ? ['update', fixed, image] : ['run', image, `--name=${name.trim()}`], settings());
   }
   async function run() {
     if (!file) return;

@@ -26,6 +26,7 @@ const en = {
   worker: 'Worker: it has no visitors, like a queue or a database',
   fromFile: 'Upload an archive',
   fromRegistry: 'Image in a registry',
+  nameTaken: 'An app with this name exists. Choose another name, or update that app on its page.',
   registryMore: 'The page can’t pull from a registry. Run this command, which has the settings of this form:',
 };
 
@@ -54,6 +55,7 @@ const ru: typeof en = {
   worker: 'Фоновый процесс: без посетителей, как очередь или база данных',
   fromFile: 'Загрузить архив',
   fromRegistry: 'Образ в реестре',
+  nameTaken: 'Приложение с таким именем уже есть. Выберите другое имя или обновите приложение на его странице.',
   registryMore: 'Страница не скачивает образы из реестра. Выполните эту команду, в ней настройки из формы:',
 };
 

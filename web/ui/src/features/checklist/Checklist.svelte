@@ -51,6 +51,7 @@
             <li>
               <span>{texts.advice[a.code] ?? a.text}</span>
               {#if form}<Do look="small" scope="admin" onclick={() => (opened = a.code)}>{texts.buttons[form.button]}</Do>
+              {:else if a.code === 'no_customer_addresses'}<a class="btn small" href="/accounts">{texts.enterAddresses}</a>
               {:else}<code class="muted">{a.command}</code>{/if}
             </li>
           {/each}

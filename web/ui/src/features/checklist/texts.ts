@@ -23,6 +23,7 @@ const en = {
     protect: 'Protect a network',
     join: 'Add a node',
   },
+  enterAddresses: 'Open the accounts',
   allOptions: 'All options',
   needsAdmin: 'An admin can set these up.',
 };
@@ -44,7 +45,8 @@ const ru: typeof en = {
     no_problem_notifications: 'Никто не получает уведомлений о проблемах',
     no_incident_notifications: 'Сотрудники не получают уведомлений об атаках и нарушениях',
     no_customer_mail: 'Клиенты не получают писем об ограничениях',
-    no_customer_addresses: 'Ни у одного клиента нет адреса почты. Включите send_contacts в config.php модуля биллинга или импортируйте адреса',
+    no_customer_addresses:
+      'Ни у одного клиента нет адреса почты. Включите send_contacts в config.php модуля биллинга или импортируйте адреса',
     no_policies: 'Нет общей политики реагирования на атаки и нарушения',
     no_protected_prefixes: 'Ни одна сеть, например офисная, не защищена от блокировок',
     few_nodes: 'Узлов с голосом меньше трёх: отказ одного может остановить все изменения',
@@ -57,6 +59,7 @@ const ru: typeof en = {
     protect: 'Защитить сеть',
     join: 'Добавить узел',
   },
+  enterAddresses: 'Открыть список клиентов',
   allOptions: 'Все настройки',
   needsAdmin: 'Это может настроить администратор.',
 };

@@ -2,10 +2,11 @@
   // Adds a network, or changes its type.
   import { untrack } from 'svelte';
   import Ask from '../../components/Ask.svelte';
-  import { ApiError, send } from '../../lib/api';
+  import { ApiError, FormError, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { networkTexts } from './texts';
-  let { network, onclose }: { network: { prefix: string; type: string }; onclose: () => void } = $props();
+  let { network, listed, onclose }: { network: { prefix: string; type: string }; listed: string[]; onclose: () => void } = $props();
+  const taken = untrack(() => (network.prefix ? [] : listed));
   const texts = $derived(networkTexts());
   const form = $state(untrack(() => ({ ...network })));
   let refusedForm = $state('');
@@ -13,6 +14,7 @@
   const offersForce = $derived(refusedForm === JSON.stringify(form));
   async function save(key: string) {
     const body = { prefix: form.prefix.trim(), shared: form.type !== 'private', ours: form.type === 'ours', force: force && offersForce };
+    if (taken.includes(body.prefix.toLowerCase())) throw new FormError(texts.taken);
     try {
       await send('POST', '/v1/networks', body, { key });
     } catch (e) {

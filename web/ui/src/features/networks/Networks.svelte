@@ -68,4 +68,4 @@
       <dd>{texts.meanings[type]}</dd>{/each}
   </dl>
 </div>
-{#if edited}<NetworkDialog network={edited} onclose={() => (edited = null)} />{/if}
+{#if edited}<NetworkDialog network={edited} listed={networks.map((n) => n.prefix)} onclose={() => (edited = null)} />{/if}

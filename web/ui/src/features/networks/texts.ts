@@ -15,6 +15,7 @@ const en = {
   },
   rule: 'The most specific network applies. All other addresses are shared.',
   add: 'Add a network',
+  taken: 'This network is listed already. To change its type, use its Edit button.',
   force: 'Save even if a block then cuts off an admin’s address',
 };
 
@@ -32,6 +33,7 @@ const ru: typeof en = {
   },
   rule: 'Действует самая узкая сеть. Все остальные адреса общие.',
   add: 'Добавить сеть',
+  taken: 'Эта сеть уже есть в списке. Чтобы сменить её тип, нажмите «Изменить» в её строке.',
   force: 'Сохранить, даже если блокировка отключит адрес администратора',
 };
 
