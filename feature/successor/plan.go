@@ -148,8 +148,11 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 // liftOriginals returns the ops that lift the blocks on a replaced VM's id whose copies were lifted, when a new VM gets that id. Otherwise
 // they would cut off a customer whose next reinstallation gets the first id again. A VM that returns from a backup keeps them. vm may be nil.
 func (p *planner) liftOriginals(vm *fsm.VM, f former) (ops []fsm.Op) {
-	heir, known := p.view.VM(shared.LastReplacement(p.view, f.VM))
-	if vm == nil || !known || f.State != stateFollowed || mayBeRestored(vm, f) {
+	if vm == nil || mayBeRestored(vm, f) {
+		return nil
+	}
+	heir, known := p.view.VM(shared.LastReplacement(p.view, vm.ID))
+	if !known || heir.ID == vm.ID { // there is no replacement, or another customer has its id by now
 		return nil
 	}
 	remaining := slices.Collect(p.view.OpenOn(fsm.Target{VM: heir.ID}))
