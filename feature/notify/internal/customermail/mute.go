@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 )
 
 const (
@@ -70,7 +71,7 @@ func Withheld(view *fsm.View, m *Mail, queued, now time.Time) string {
 		}
 		return false
 	}
-	owned := func(s service) bool { return hasService(view, m.Account, s, now) }
+	owned := func(s service) bool { return m.stillConcerns(view, s, now) }
 	switch _, on := Settings(view); {
 	case !on, m == nil:
 		return "mails to customers were turned off"
@@ -84,6 +85,19 @@ func Withheld(view *fsm.View, m *Mail, queued, now time.Time) string {
 		return "the account no longer has the VM or app"
 	}
 	return ""
+}
+
+// stillConcerns reports whether the mail's account still has one of its services, or may be reinstalling it. A case waits longer for a
+// deleted VM, and is not mailed again when that returns.
+func (m *Mail) stillConcerns(view *fsm.View, s service, now time.Time) bool {
+	if s.VM == "" {
+		return hasService(view, m.Account, s, now)
+	}
+	vm, found := view.VM(shared.LastReplacement(view, s.VM))
+	if !found || vm.Owner != m.Account {
+		return false
+	}
+	return m.Facts.Type == abuse || !retention.Deleted(view, vm, now) || now.Sub(vm.GoneAt) < retention.MaxInstallTime
 }
 
 func isConfidential(i *incident.Incident, now time.Time) bool {

@@ -128,7 +128,9 @@ func (c *comparer) end(old *record) *update {
 	awaitsMail := n.Block != "" && !old.Closed
 	vm, _ := c.view.VM(n.Service.VM)
 	switch {
-	case !hasService(c.view, n.Account, n.Service, c.now), !awaitsMail && age >= keepRecord:
+	case n.Facts.Type != abuse && !hasService(c.view, n.Account, n.Service, c.now): // a case returns with its reinstalled VM
+		return &update{}
+	case !awaitsMail && age >= keepRecord:
 		return &update{}
 	case vm != nil && vm.State == fsm.VMGone: // it may be deleted, so the mail waits for its return
 		return nil

@@ -91,3 +91,32 @@ func TestANewEndOfAPolicysBlockIsMailedOnlyIfAPersonSetIt(t *testing.T) {
 	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(b.now.Add(720 * time.Hour))})
 	b.want(0, "alice changed")
 }
+
+func TestAWaitingMailOutlastsAReinstallation(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.AddBlock{})
+	b.want(0, "alice started")
+	b.report("c1", "report_phishing", "user:ann")
+	b.want(0, "alice abuse")
+	b.Apply(fsm.ObserveVM{ID: "a1", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+	b.Apply(shared.Successions.Put("a1", shared.Succession{State: shared.Followed, VM: "a2"}, nil))
+	for _, m := range b.mails {
+		if why := Withheld(b.View(), m, b.now, b.now.Add(24*time.Hour)); why != "" {
+			t.Errorf("the mail %s is withheld: %s", m.Facts.Type, why)
+		}
+	}
+}
+
+func TestACaseIsNotMailedAgainAfterItsOwnerWasUnconfirmed(t *testing.T) {
+	b := newBed(t)
+	b.report("c1", "report_phishing", "user:ann")
+	b.want(0, "alice abuse")
+	vm, _ := b.View().VM("a1")
+	b.Apply(fsm.ObserveVM{ID: "a1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Reuse: &fsm.Reuse{Revision: vm.Revision}})
+	if vm, _ = b.View().VM("a1"); vm.ConfirmedOwner() != "" {
+		t.Fatal("the owner is still confirmed")
+	}
+	b.want(time.Minute, "")
+	b.Apply(fsm.DeclareVM{ID: "a1", Owner: "alice"})
+	b.want(time.Minute, "")
+}
