@@ -234,7 +234,9 @@ func TestAnAppIsAskedToEnd(t *testing.T) {
 		}
 	}
 	// From outside, this app looks like tini.
-	deaf, began := run(t, root, `while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" }), time.Now()
+	deaf := run(t, root, `echo ready; while :; do sleep 0.1; done`, func(o *container.Options) { o.Dir += "deaf" })
+	wait.Until(t, "the app has replaced the runtime's init, which a signal ends", func() bool { return deaf.output() == "ready" })
+	began := time.Now()
 	deaf.Stop(300 * time.Millisecond)
 	if took := time.Since(began); took < 300*time.Millisecond {
 		t.Errorf("an app without a signal handler was killed after %v", took)
