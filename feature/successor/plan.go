@@ -146,7 +146,8 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 }
 
 // liftOriginals returns the ops that lift the blocks on a replaced VM's id whose copies were lifted, when a new VM gets that id. Otherwise
-// they would cut off a customer whose next reinstallation gets the first id again. A VM that returns from a backup keeps them. vm may be nil.
+// they would cut off a customer whose next reinstallation gets the first id again. A VM that returns from a backup keeps them.
+// vm may be nil.
 func (p *planner) liftOriginals(vm *fsm.VM, f former) (ops []fsm.Op) {
 	if vm == nil || mayBeRestored(vm, f) {
 		return nil

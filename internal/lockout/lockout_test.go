@@ -19,9 +19,9 @@ func (terminal) Confirm(context.Context, string) error { return errors.New("no")
 
 func (terminal) Get(_ context.Context, path string, query url.Values, out any) error {
 	body := map[string]string{
-		"/v1/ca":       `{"authorities":[{"rotated_at":FEB}]}`,
-		"/v1/hosts":    `{"items":[{"id":"absent","heard":JAN},{"id":"present","heard":MAR}]}`,
-		"/v1/tokens":   `{"next":"+2","items":[{"name":"unused"},{"name":"updated","last_used":MAR,"rotated_at":FEB,"old_secrets":[{}]}]}`,
+		"/v1/ca":     `{"authorities":[{"rotated_at":FEB}]}`,
+		"/v1/hosts":  `{"items":[{"id":"absent","heard":JAN},{"id":"present","heard":MAR}]}`,
+		"/v1/tokens": `{"next":"+2","items":[{"name":"unused"},{"name":"updated","last_used":MAR,"rotated_at":FEB,"old_secrets":[{}]}]}`,
 		"/v1/tokens+2": `{"items":[{"name":"quiet","last_from":"192.0.2.8","last_used":JAN,"rotated_at":FEB,"old_secrets":[{}]},
 			{"name":"tried","last_from":"192.0.2.9","last_used":MAR,"rotated_at":FEB,"old_secrets":[{"last_from":"192.0.2.8"}]}]}`,
 	}[path+query.Get("cursor")]
