@@ -15,13 +15,13 @@ func TestAdviceNamesTheNextStepTowardsMailingCustomers(t *testing.T) {
 	f.Form()
 	want := func(when, code string) {
 		t.Helper()
-		var got string
+		var got []string
 		for _, a := range advice(f.View()) {
 			if strings.HasPrefix(a.Code, "no_customer_") {
-				got += a.Code
+				got = append(got, a.Code)
 			}
 		}
-		if got != code {
+		if strings.Join(got, " ") != code {
 			t.Errorf("%s, the advice is %q, want %q", when, got, code)
 		}
 	}
