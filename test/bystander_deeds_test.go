@@ -255,11 +255,23 @@ func suspend(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	return []string{g.Name}, func() { panel("unsuspend") }
 }
 
+// reinstall replaces a guest with one of the same name. If an earlier deed has left it a service, `successor follow` does not apply, and
+// that billing system no longer reports. Staff must then be asked.
 func reinstall(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	before := l.settingsOf(t, g)
+	type ofVM struct{ VM, State string }
+	var services, successors struct{ Items []ofVM }
+	l.api(t, http.MethodGet, "/v1/billing/services?limit=1000", nil, &services)
 	installed, err := l.Reinstall(t.Context(), g.VM)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if slices.ContainsFunc(services.Items, func(s ofVM) bool { return s.VM == g.VM }) {
+		l.Eventually(t, "staff are asked about the new VM", func() error {
+			l.api(t, http.MethodGet, "/v1/successors", nil, &successors)
+			return errorUnless(slices.Contains(successors.Items, ofVM{installed.VM, "asked"}), fmt.Sprint(successors.Items))
+		})
+		l.palisade(t, "successor", "accept", installed.VM)
 	}
 	l.Eventually(t, "the new VM has the settings of the old one", func() error {
 		if _, err := l.Clients["node-1"].VM(t.Context(), installed.VM); err != nil {
