@@ -191,6 +191,10 @@ func TestUnreadBodies(t *testing.T) {
 				}
 				defer conn.Close()
 				_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
+				// Otherwise the kernel's buffers can hold the whole body, and hide a server that does not read it.
+				if err := conn.(*net.TCPConn).SetWriteBuffer(128 << 10); err != nil {
+					t.Fatal(err)
+				}
 				if _, err := io.WriteString(conn, c.head+"Host: x\r\n"+coding+"\r\n\r\n"); err != nil {
 					t.Fatal(err)
 				}

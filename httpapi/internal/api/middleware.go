@@ -231,7 +231,12 @@ func drain(next http.Handler) http.Handler {
 		if b.ended || !b.begun && r.Header.Get("Expect") != "" { // a caller that waits for "100 Continue" sends no body
 			return
 		}
-		if http.NewResponseController(w).Flush() == nil {
+		response := http.NewResponseController(w)
+		if r.ContentLength < 0 { // since Go 1.27, net/http otherwise closes a chunked body when it sends the header
+			_ = response.EnableFullDuplex() // HTTP/1 always supports it
+			defer r.Body.Close()            // in this mode, net/http can't reuse a connection whose body ends after the handler
+		}
+		if response.Flush() == nil {
 			_, _ = io.CopyN(io.Discard, r.Body, maxUnread) // an error means that the caller went away, which does no harm
 		}
 	})
