@@ -191,7 +191,7 @@ func TestUnreadBodies(t *testing.T) {
 				}
 				defer conn.Close()
 				_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-				// Otherwise the kernel's buffers can hold the whole body, and hide a server that does not read it.
+				// With a small send buffer, the writes below succeed only if the server really reads the body.
 				if err := conn.(*net.TCPConn).SetWriteBuffer(128 << 10); err != nil {
 					t.Fatal(err)
 				}

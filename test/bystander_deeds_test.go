@@ -255,8 +255,8 @@ func suspend(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	return []string{g.Name}, func() { panel("unsuspend") }
 }
 
-// reinstall replaces a guest with one of the same name. If an earlier deed has left it a service, `successor follow` does not apply, and
-// that billing system no longer reports. Staff must then be asked.
+// reinstall replaces a guest with a new VM of the same name, which must get the old one's settings. `successor follow` transfers them only
+// for VMs without a billing service. If an earlier test step created such a service, the transfer is confirmed with `successor accept`.
 func reinstall(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	before := l.settingsOf(t, g)
 	type ofVM struct{ VM, State string }

@@ -232,9 +232,11 @@ func drain(next http.Handler) http.Handler {
 			return
 		}
 		response := http.NewResponseController(w)
-		if r.ContentLength < 0 { // since Go 1.27, net/http otherwise closes a chunked body when it sends the header
+		if r.ContentLength < 0 {
+			// Since Go 1.27, sending the response's header closes a chunked request body, unless the connection is in full-duplex mode.
+			// In that mode, the handler has to close the body itself.
 			_ = response.EnableFullDuplex() // HTTP/1 always supports it
-			defer r.Body.Close()            // in this mode, net/http can't reuse a connection whose body ends after the handler
+			defer r.Body.Close()
 		}
 		if response.Flush() == nil {
 			_, _ = io.CopyN(io.Discard, r.Body, maxUnread) // an error means that the caller went away, which does no harm
