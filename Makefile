@@ -13,7 +13,7 @@ export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 
-.PHONY: help go build build-race build-emulate stress package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-race build-emulate stress mutate package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,6 +74,9 @@ test-long: deps build ## the part of test-all that CI has no time for: booted De
 
 stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
+
+mutate: go ## list sampled conditions, changed since BASE or in PACKAGES, in which no quick test misses an operand (test/README.md has the options)
+	@test/mutate/run.sh
 
 release-check: test-long ## test-long, and what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
 	@test/run.sh release
