@@ -26,7 +26,7 @@ skipped=75
 smoke_tests='ABlockedGuestMigrates|KillingAgentsOpensNothing|AFailoverKeepsWrites'
 smoke_tests+='|ASpammerLosesItsMailPortsAndNothingElse|AGuestMovesToAnotherSubnet|AnAppRunsOnMachinesOfOthers'
 smoke_tests+='|DataOfEveryRelease|ExceptionsOfRelease06BecomeExemptions|EverySecurityPromiseNamesItsTests'
-smoke_tests+='|RoomsImportOnlyWhatTheyMay|ThirdPartyTypesStayWithTheirAdapter|TheSoakResumes'
+smoke_tests+='|TheSoakResumes'
 
 # CI leaves these slow tests to the tier long, to stay within its 90 minutes on a slow machine. Most need 45 s or more on two busy cores.
 long_tests='DebiansKernel|GeneratedGoClient|BlocksFollowTheContainersOfARealLXD|ManyNodesWithFeatures|OpenTabsAreQuiet'

@@ -22,6 +22,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
+const module = "github.com/palisade/palisade/"
+
 // nextBuild returns a build of the next release. It reads one more command format, and writes settings in it.
 func nextBuild(t *testing.T) string {
 	t.Helper()

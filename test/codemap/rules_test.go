@@ -1,0 +1,172 @@
+package codemap
+
+import (
+	"slices"
+	"strings"
+)
+
+// A rule forbids some imports between our packages. Files named *_test.go are exempt.
+type rule struct {
+	text, reason string
+	forbids      func(from, to pkg) bool
+	except       []exception
+}
+
+// An exception lets a folder, with its subfolders, import one package.
+type exception struct{ from, to string }
+
+var rules = []rule{
+	{
+		text:    "No layer imports a higher one",
+		reason:  "each layer can then be read and built without those above it, and no test helper gets into the product",
+		forbids: func(from, to pkg) bool { return to.layer < from.layer },
+		except:  []exception{{"internal/listfile", "feature/lists/forms"}}, // bulk blocks accept the same formats as lists
+	},
+	{
+		text:    "Features never import each other",
+		reason:  "they exchange data through the replicated state, so each can be changed or left out alone",
+		forbids: func(from, to pkg) bool { return differ(from.feature(), to.feature()) },
+	},
+	{
+		text:   "The agent, the API and the drivers import no subfolder of `feature`",
+		reason: "they must work with any set of features. Kinds of objects that they need are in `internal/objects/shared`",
+		forbids: func(from, to pkg) bool {
+			return from.isOf(agent, api, drivers) && to.partOf("feature") != ""
+		},
+	},
+	{
+		text:   "Only the agent and the commands import drivers",
+		reason: "the agent connects them. All other code gets small interfaces, which tests can replace",
+		forbids: func(from, to pkg) bool {
+			return to.isOf(drivers) && !from.isOf(tests, commands, agent) && from.folder != to.folder
+		},
+	},
+	{
+		text:    "The agent's parts don't import each other",
+		reason:  "they communicate through the replicated state, and through interfaces that package `agent` connects",
+		forbids: func(from, to pkg) bool { return differ(from.partOf("agent"), to.partOf("agent")) },
+		except:  []exception{{"agent/enforcing", "agent/drops"}, {"agent/enforcing", "agent/watchdog"}},
+	},
+	{
+		text:   "No resource of the API imports another",
+		reason: "each can then be changed alone. They share `api`, `lookup` and `receipts`",
+		forbids: func(from, to pkg) bool {
+			const parent = "httpapi/internal"
+			shared := slices.Contains([]string{"api", "lookup", "receipts"}, to.partOf(parent))
+			return !shared && differ(from.partOf(parent), to.partOf(parent))
+		},
+		except: []exception{{"httpapi/internal/blocks", "httpapi/internal/services"}}, // its logic for billing systems
+	},
+	{
+		text:   "The command line imports neither the replicated state nor the code that serves and enforces it",
+		reason: "it is a client of the API. Only `setup` is exempt, because it prepares a machine before the agent runs",
+		forbids: func(from, to pkg) bool {
+			if !from.isIn("cmd/palisade") || from.isIn("cmd/palisade/internal/setup") {
+				return false
+			}
+			return to.isOf(api) || to.isIn("fsm", "internal/objects", "cluster", "enforce")
+		},
+	},
+	{
+		text:   "App hosts, API clients and deployment import only their own layer, API clients and helpers",
+		reason: "they must work on machines without an agent, where there is no replicated state",
+		forbids: func(from, to pkg) bool {
+			return from.isOf(appHosts, clients, deployment) && !to.isOf(from.layer, clients, helpers)
+		},
+		except: []exception{{"feature/apps/host", "feature"}}, // its commands print through feature.Terminal
+	},
+	{
+		text:    "libvirt's hook imports only helpers",
+		reason:  "libvirt waits for it, so it must start quickly",
+		forbids: func(from, to pkg) bool { return from.isIn("cmd/libvirt-hook") && !to.isOf(helpers) },
+	},
+	{
+		text:   "`fsm`, `pki` and `cluster/quorum` import none of our other packages",
+		reason: "they do no I/O, and a change elsewhere must not alter their decisions",
+		forbids: func(from, to pkg) bool {
+			leaves := func(dir string) bool { return from.isIn(dir) && !to.isIn(dir) }
+			return leaves("fsm") || leaves("pki") || leaves("cluster/quorum")
+		},
+	},
+	{
+		text:    "`enforce` imports only the state layer",
+		reason:  "it computes without I/O, so that its tests need no kernel",
+		forbids: func(from, to pkg) bool { return from.folder == "enforce" && !to.isOf(state) },
+	},
+	{
+		text:   "Only the commands of apps import `feature/apps/internal/registry`",
+		reason: "images are pulled on the user's machine, so that the fleet never has a registry's password",
+		forbids: func(from, to pkg) bool {
+			const registry = "feature/apps/internal/registry"
+			return to.isIn(registry) && !from.isIn(registry, "feature/apps/internal/cli")
+		},
+	},
+	{
+		text:   "The internal parts of `enforce/nft`, `feature/apps`, `feature/move` and `feature/quota` import in one direction",
+		reason: "they can then be read one after the other. The `DESIGN.md` of each lists them",
+		forbids: func(from, to pkg) bool {
+			for parent, order := range partOrders {
+				if position := positionIn(order, from.partOf(parent)); position >= 0 {
+					return positionIn(order, to.partOf(parent)) > position
+				}
+			}
+			return false
+		},
+	},
+}
+
+// partOrders lists the parts of large folders in groups. No part imports one of a later group.
+var partOrders = map[string][]string{
+	"enforce/nft/internal": {"nfnetlink", "ruleset", "nftset", "nftrule", "conntrack xdp", "blocklayout listlayout featurelayout"},
+	"feature/apps/internal": {"state", "apitypes registry cli", "imagestore logstore", "live", "assign quota", "placement", "certs",
+		"metering", "vmlink"},
+	"feature/move/internal": {"ether retry", "state migrate", "topology", "protocol", "netdev", "linkrules", "cleanup",
+		"homeapi policystep"},
+	"feature/quota/internal": {"bill", "state", "archive ledger", "metering statements"},
+}
+
+// positionIn returns the index of the part's group, or -1.
+func positionIn(order []string, part string) int {
+	return slices.IndexFunc(order, func(group string) bool { return slices.Contains(strings.Fields(group), part) })
+}
+
+// differ reports whether there are two names, and they are not the same.
+func differ(a, b string) bool { return a != "" && b != "" && a != b }
+
+const (
+	adapterRule   = "Third-party types stay with their adapter"
+	adapterReason = "a library can then be upgraded or replaced in one place"
+)
+
+// adapters lists the only folders that may import each of these libraries.
+var adapters = map[string][]string{
+	"github.com/hashicorp/raft":          {"cluster", "internal/hclogslog", "test/bench"},
+	"github.com/hashicorp/memberlist":    {"cluster", "test/bench"},
+	"github.com/google/nftables":         {"enforce/nft", "test/bench", "test/rig", "cmd/palisade/internal/uninstall"},
+	"github.com/digitalocean/go-libvirt": {"inventory/libvirt"},
+	"libvirt.org/go/libvirtxml":          {"inventory/libvirt"},
+	"github.com/danielgtaylor/huma":      {"httpapi"},
+	"github.com/coder/websocket":         {"inventory/incus"},
+	"github.com/go-chi/chi":              {"httpapi"},
+	"github.com/coreos/go-oidc":          {"httpapi/login"},
+	"golang.org/x/oauth2":                {"httpapi/login", "feature/notify/internal/oauth"},
+	"github.com/alecthomas/kong":         {"cmd/palisade"},
+	"github.com/coreos/go-systemd":       {"agent", "feature/health"},
+	"github.com/vishvananda/netlink": {"agent", "deploy/fleet", "enforce/canary", "enforce/nft", "feature/apps/tunnel", "feature/move",
+		"feature/sense", "feature/quota", "internal/netdump", "feature/networks", "enforce/page", "cmd/palisade/internal/uninstall",
+		"feature/antispoof"},
+	"google.golang.org/protobuf":     {"fsm", "cluster"},
+	"github.com/gopacket/gopacket":   {"feature/sense/capture", "internal/testutil/replay"},
+	"filippo.io/age":                 {"backup"},
+	"github.com/go-sql-driver/mysql": {"feature/record"},
+	"github.com/wneessen/go-mail":    {"feature/notify/gateway/email"},
+	"github.com/linxGnu/gosmpp":      {"feature/notify/gateway/sms", "feature/notify/gateway/smsctest"},
+	"github.com/osrg/gobgp":          {"feature/upstream/speaker"},
+
+	"github.com/google/go-containerregistry": {"feature/apps/image", "feature/apps/internal/registry"},
+	"github.com/miekg/dns":                   {"feature/apps/domain", "feature/move", "internal/dnsupdate"},
+	"golang.org/x/crypto/acme":               {"feature/apps/domain"},
+	"github.com/moby/profiles":               {"feature/apps/container"},
+	"github.com/opencontainers":              {"feature/apps/container"},
+	"golang.zx2c4.com/wireguard":             {"feature/apps/tunnel"},
+}
