@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/palisade/palisade/fsm/internal/table"
 )
 
 func TestARetryHasOneEffectAndTheSameAnswer(t *testing.T) {
@@ -77,7 +79,7 @@ func TestResultsAreForgottenOldestFirst(t *testing.T) {
 			t.Errorf("%s: replayed is %t", c.key, r.Replayed)
 		}
 	}
-	if n := len(s.View().order); n != 3 || s.View().results.n != 3 {
+	if n := len(s.View().order); n != 3 || table.Len(&s.View().results) != 3 {
 		t.Errorf("%d results kept", n)
 	}
 }

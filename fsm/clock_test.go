@@ -3,6 +3,8 @@ package fsm
 import (
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/fsm/internal/table"
 )
 
 const clockError = 400 * 24 * time.Hour
@@ -77,7 +79,7 @@ func TestResetTime(t *testing.T) {
 				t.Errorf("a time is %s, want %s", got, l.time)
 			}
 		}
-		if v.access.sessions.n != 0 {
+		if table.Len(&v.access.sessions) != 0 {
 			t.Error("a session would last for 400 days")
 		}
 		if l.ok(t, ResetTime{}).Fleet.Revision != v.Index() {

@@ -26,8 +26,12 @@ func TestThePackageIsPure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	tables, err := fs.Glob(os.DirFS("."), "internal/table/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	checked := 0
-	for _, name := range names {
+	for _, name := range append(names, tables...) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

@@ -1,6 +1,10 @@
 package fsm
 
-import "time"
+import (
+	"time"
+
+	"github.com/palisade/palisade/fsm/internal/table"
+)
 
 // The records in this file are for snapshots and the state hash. They stand for objects that the state itself stores in another form.
 
@@ -42,11 +46,11 @@ func (s *state) header() *header {
 		Index: s.index, Time: s.Time(),
 		LastBlock: s.lastBlock, LastResult: s.lastResult, LastEvent: s.lastEvent, EventsAfter: s.eventsAfter,
 		LastAudit: s.audit.head.Seq, AuditHead: s.audit.head.Head, Settings: s.settings, Format: s.format,
-		Nodes: uint64(s.nodes.n), VMs: uint64(s.vms.n), Blocks: uint64(s.blocks.n), Guards: uint64(s.guards.n),
+		Nodes: count(&s.nodes), VMs: count(&s.vms), Blocks: count(&s.blocks), Guards: count(&s.guards),
 		Results: uint64(len(s.order)), Events: uint64(len(s.events)), Audits: uint64(s.audit.kept),
-		Accounts: uint64(s.accounts.n), Lists: uint64(s.lists.n), Uploads: uint64(s.uploads.n), JoinTokens: uint64(s.joinTokens.n),
-		Tokens: uint64(s.access.tokens.n), Users: uint64(s.access.users.n), Sessions: uint64(s.access.sessions.n),
-		Objects: uint64(s.objects.n), Exemptions: uint64(s.exemptions.byID.n),
+		Accounts: count(&s.accounts), Lists: count(&s.lists), Uploads: count(&s.uploads), JoinTokens: count(&s.joinTokens),
+		Tokens: count(&s.access.tokens), Users: count(&s.access.users), Sessions: count(&s.access.sessions),
+		Objects: count(&s.objects), Exemptions: count(&s.exemptions.byID),
 	}
 	if s.fleet != nil {
 		h.Fleets = 1
@@ -106,3 +110,5 @@ type uploadRecord struct {
 type listBlock struct {
 	Prefixes []byte `pb:"1"` // packed
 }
+
+func count[T any](t *table.Of[T]) uint64 { return uint64(table.Len(t)) }

@@ -11,6 +11,7 @@ import (
 	"io"
 
 	"github.com/palisade/palisade/fsm/internal/schema"
+	"github.com/palisade/palisade/fsm/internal/table"
 )
 
 // ErrSnapshot is wrapped by the error of Restore for damaged or incomplete data.
@@ -79,7 +80,7 @@ func (b *rebuild) run() error {
 			}
 		}
 	}
-	if len(a.order) > a.limits.results || len(a.events) > a.limits.events || a.over.n > a.limits.over {
+	if len(a.order) > a.limits.results || len(a.events) > a.limits.events || table.Len(&a.over) > a.limits.over {
 		return damaged("it has more records than the state ever keeps")
 	}
 	if err := b.checkAudit(); err != nil {

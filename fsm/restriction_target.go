@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+
+	"github.com/palisade/palisade/fsm/internal/table"
 )
 
 // standIn is the id of a VM that stands for an account or an address without VMs. No real VM can have it.
@@ -93,7 +95,7 @@ func combined(parts []Restriction) Restriction {
 
 // Planned returns the pending blocks on a target, on some VMs, on their accounts and on their single addresses, the earliest first.
 func (v *View) Planned(t Target, vms []*VM) (blocks []*Block) {
-	if v.pending.n == 0 {
+	if table.Len(&v.pending) == 0 {
 		return nil
 	}
 	asked, targets := t, map[Target]bool{t: true}

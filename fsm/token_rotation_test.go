@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/fsm/internal/table"
 )
 
 func TestRotationNeverExtendsASecret(t *testing.T) {
@@ -63,7 +65,7 @@ func TestOldSecretsStayInTheirToken(t *testing.T) {
 	}
 
 	log.ok(t, DeleteToken{Name: "shop"})
-	if s.View().access.tokenHashes.n != 0 || bytes.Contains(snapshot(t, s.View()), []byte("CANARY")) {
+	if table.Len(&s.View().access.tokenHashes) != 0 || bytes.Contains(snapshot(t, s.View()), []byte("CANARY")) {
 		t.Error("an old secret outlives its token")
 	}
 }

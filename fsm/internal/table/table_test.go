@@ -1,4 +1,4 @@
-package fsm
+package table
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 
 // frozenTable is a frozen table and the content that it must keep.
 type frozenTable struct {
-	table table[int]
+	table Of[int]
 	want  map[string]int
 }
 
@@ -25,22 +25,22 @@ func (f *frozenTable) check(t *testing.T) {
 		}
 		return list
 	}
-	if f.table.n != len(keys) || !slices.Equal(slices.Collect(f.table.all()), values(keys)) {
-		t.Fatalf("the table has %d objects, want %d; if the numbers are equal, the objects are wrong", f.table.n, len(keys))
+	if Len(&f.table) != len(keys) || !slices.Equal(slices.Collect(All(&f.table)), values(keys)) {
+		t.Fatalf("the table has %d objects, want %d; if the numbers are equal, the objects are wrong", Len(&f.table), len(keys))
 	}
-	if first, ok := f.table.first(); ok != (len(keys) > 0) || ok && first != f.want[keys[0]] {
+	if first, ok := First(&f.table); ok != (len(keys) > 0) || ok && first != f.want[keys[0]] {
 		t.Fatalf("first is %d, %t", first, ok)
 	}
 	for _, front := range []string{"", "2", "31", "39", "9", "x"} {
 		from, _ := slices.BinarySearch(keys, front)
-		if got := slices.Collect(f.table.from([]byte(front))); !slices.Equal(got, values(keys[from:])) {
+		if got := slices.Collect(From(&f.table, []byte(front))); !slices.Equal(got, values(keys[from:])) {
 			t.Fatalf("from %q: %d objects, want %d; if the numbers are equal, the objects are wrong", front, len(got), len(keys)-from)
 		}
 		under := slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return !bytes.HasPrefix([]byte(k), []byte(front)) })
-		if got := slices.Collect(f.table.under([]byte(front))); !slices.Equal(got, values(under)) {
+		if got := slices.Collect(Under(&f.table, []byte(front))); !slices.Equal(got, values(under)) {
 			t.Fatalf("under %q: %d objects, want %d; if the numbers are equal, the objects are wrong", front, len(got), len(under))
 		}
-		v, ok := f.table.get([]byte(front))
+		v, ok := Get(&f.table, []byte(front))
 		if want, held := f.want[front]; ok != held || v != want {
 			t.Fatalf("get %q: %d, %t, want %d, %t", front, v, ok, want, held)
 		}
@@ -53,15 +53,15 @@ func (f *frozenTable) change(r *rand.Rand, changes int) *frozenTable {
 	for range changes {
 		key := strconv.Itoa(r.IntN(2_000))
 		if r.IntN(5) < 2 {
-			g.table.remove([]byte(key))
+			Remove(&g.table, []byte(key))
 			delete(g.want, key)
 		} else {
 			v := r.Int()
-			g.table.put([]byte(key), v)
+			Put(&g.table, []byte(key), v)
 			g.want[key] = v
 		}
 	}
-	g.table.freeze()
+	g.table.Tree.Freeze()
 	return g
 }
 
@@ -70,7 +70,7 @@ func (f *frozenTable) change(r *rand.Rand, changes int) *frozenTable {
 func TestTableCopies(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	all := []*frozenTable{{want: map[string]int{}}}
-	all[0].table.clear()
+	all[0].table.Tree.Clear()
 	for range 60 {
 		from := all[max(0, len(all)-1-r.IntN(6))]
 		var two [2]*frozenTable
@@ -85,7 +85,7 @@ func TestTableCopies(t *testing.T) {
 	for _, f := range all {
 		f.check(t)
 	}
-	if n := all[len(all)-1].table.n; n < 100 {
+	if n := Len(&all[len(all)-1].table); n < 100 {
 		t.Fatalf("the last table has %d objects, which proves little", n)
 	}
 }
