@@ -31,7 +31,7 @@ func hides(tag string, scope Scope) bool {
 }
 
 // hideFields is a huma transformer that removes what the caller may not read.
-func (s *Shared) hideFields(ctx huma.Context, _ string, doc any) (any, error) {
+func hideFields(ctx huma.Context, _ string, doc any) (any, error) {
 	return ShownTo(CallerOf(ctx.Context()).Scope, doc), nil
 }
 

@@ -18,22 +18,20 @@ func (rt Route) Intercepted(by routeInterceptor) Route {
 	return rt
 }
 
-// handlerKey is the context key of the handler that an interceptor has chosen.
+// handlerKey is the context key of the handler that is to answer a request.
 type handlerKey struct{}
 
-// replaceable returns a handler that defers to the one that an interceptor has chosen.
-func replaceable[In, Out any](registered func(context.Context, *In) (*Out, error)) func(context.Context, *In) (*Out, error) {
-	return func(ctx context.Context, in *In) (*Out, error) {
-		if chosen := ctx.Value(handlerKey{}); chosen != nil {
-			return chosen.(func(context.Context, *In) (*Out, error))(ctx, in)
-		}
-		return registered(ctx, in)
-	}
+// callHandler is what huma calls for every route.
+func callHandler[In, Out any](ctx context.Context, in *In) (*Out, error) {
+	return ctx.Value(handlerKey{}).(func(context.Context, *In) (*Out, error))(ctx, in)
 }
 
+// intercept puts the route's handler into each request's context, or the handler that its interceptor chooses.
 func (rt Route) intercept(next http.HandlerFunc) http.HandlerFunc {
 	if rt.interceptor == nil {
-		return next
+		return func(w http.ResponseWriter, r *http.Request) {
+			next(w, r.WithContext(context.WithValue(r.Context(), handlerKey{}, rt.handler)))
+		}
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := rt.interceptor(r.Context(), rt.o, func(ctx context.Context, chosen Route) {

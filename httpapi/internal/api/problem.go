@@ -231,7 +231,7 @@ func writeProblem(w http.ResponseWriter, p *wire.Problem) {
 
 // rewriteErrors is a huma transformer that converts huma's own errors (decoding and validation) into problems with a code, without
 // repeating whole bodies.
-func (s *Shared) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
+func rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 	m, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil
@@ -252,7 +252,8 @@ func (s *Shared) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 	case http.StatusUnprocessableEntity:
 		return InvalidProblem(ctx.Operation(), m.Errors), nil
 	}
-	s.Log.Error("request failed", "operation", ctx.Operation().OperationID, "detail", m.Detail, "errors", m.Errors)
+	log := FleetOf(ctx.Context()).s.Log
+	log.Error("request failed", "operation", ctx.Operation().OperationID, "detail", m.Detail, "errors", m.Errors)
 	p := Refuse(wire.CodeInternal, "the request could not be answered")
 	p.Status = m.Status // chosen by huma
 	return p, nil
@@ -262,8 +263,7 @@ func (s *Shared) rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 func InvalidProblem(op *huma.Operation, errs []*huma.ErrorDetail) *wire.Problem {
 	const limit = 20
 	p := Refuse(wire.CodeInvalid, "the request is not valid")
-	rt, _ := op.Metadata[routeKey].(Route)
-	secret := rt.o.Secret
+	secret, _ := op.Metadata[secretKey].(bool)
 	var text []string
 	for _, e := range errs[:min(len(errs), limit)] {
 		f := wire.FieldError{Location: e.Location, Message: e.Message, Value: e.Value}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"reflect"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -78,7 +79,7 @@ func OperationOf(rt Route) (o Operation, long bool) { return rt.o, rt.stream }
 
 // Handle returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
 func Handle[In, Out any](o Operation, answer func(context.Context, *In) (*Out, error), options ...RouteOption) Route {
-	rt := Route{o: o, handler: answer, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, replaceable(answer)) }}
+	rt := Route{o: o, handler: answer, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, callHandler[In, Out]) }}
 	for _, set := range options {
 		set(&rt)
 	}
@@ -104,7 +105,8 @@ func EmptyParameters(rt *Route) { rt.mayLack = true }
 // StoresSetting names the kind of the objects that a route stores, see Route.SettingKind.
 func StoresSetting(kind string) RouteOption { return func(rt *Route) { rt.o.Setting = kind } }
 
-// Documented lets a route complete its operation before that is registered.
+// Documented lets a route complete its operation before that is registered. Servers share their operations (see catalog), so complete
+// runs only for the first server, and must change nothing but its arguments.
 func Documented(complete func(huma.Registry, *huma.Operation)) RouteOption {
 	return func(rt *Route) { rt.document = append(rt.document, complete) }
 }
@@ -131,12 +133,12 @@ func Takes(b Body) RouteOption {
 	})
 }
 
-// register adds the route to the router and to the OpenAPI document.
-func (rt Route) register(s *Shared, api huma.API) {
+// register adds the route to huma and to the OpenAPI document.
+func (rt Route) register(api huma.API, readTimeout time.Duration) {
 	o, schemas := rt.o, api.OpenAPI().Components.Schemas
 	op := huma.Operation{
 		Method: o.Method, Path: o.Path, OperationID: o.ID, Summary: o.Summary, DefaultStatus: cmp.Or(o.Status, http.StatusOK),
-		Metadata: map[string]any{routeKey: rt}, BodyReadTimeout: s.Opts.ReadTimeout,
+		Metadata: map[string]any{secretKey: o.Secret}, BodyReadTimeout: readTimeout,
 		MaxBodyBytes: cmp.Or(o.MaxBody, MaxBodyBytes) + 1, // huma refuses a body of exactly the limit
 	}
 	rt.describe(&op, schemas)

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-const routeKey = "route" // in huma.Operation.Metadata
+const secretKey = "secret" // has Operation.Secret in huma.Operation.Metadata
 
 // newCompression returns a wrapper of handlers that compresses large JSON answers if the caller accepts it. The first page of 2,900 VMs has
 // 630 KB, compressed 40 KB. It is only for reads, whose answers have no secrets. Nevertheless it randomizes their length, against the
@@ -29,14 +29,14 @@ func newCompression() (func(http.Handler) http.HandlerFunc, error) {
 }
 
 // humaConfig disables everything that huma serves by itself, so that only our table adds routes.
-func (s *Shared) humaConfig() huma.Config {
+func humaConfig(times TimeFields) huma.Config {
 	cfg := huma.DefaultConfig("Palisade", "v1")
 	cfg.OpenAPIPath, cfg.DocsPath, cfg.SchemasPath = "", "", ""
 	cfg.CreateHooks = nil
 	cfg.RejectUnknownQueryParameters = true
-	cfg.Transformers = []huma.Transformer{s.rewriteErrors, s.hideFields}
+	cfg.Transformers = []huma.Transformer{rewriteErrors, hideFields}
 	cfg.Formats = map[string]huma.Format{
-		"application/json":         {Marshal: s.marshal, Unmarshal: UnmarshalJSON},
+		"application/json":         {Marshal: times.marshal, Unmarshal: UnmarshalJSON},
 		"json":                     {Unmarshal: UnmarshalJSON}, // of application/merge-patch+json
 		"application/problem+json": {Marshal: MarshalJSON},
 	}
@@ -44,12 +44,12 @@ func (s *Shared) humaConfig() huma.Config {
 }
 
 // marshal writes one document with nine decimals in its times.
-func (s *Shared) marshal(w io.Writer, v any) error {
+func (f TimeFields) marshal(w io.Writer, v any) error {
 	var b bytes.Buffer
 	if err := MarshalJSON(&b, v); err != nil {
 		return err
 	}
-	_, err := w.Write(s.Times.Fill(b.Bytes()))
+	_, err := w.Write(f.Fill(b.Bytes()))
 	return err
 }
 
@@ -60,23 +60,20 @@ func MarshalJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// adapter adds huma's operations to the router, with authorization.
-type adapter struct {
+// mounter adds routes to the router, with authorization.
+type mounter struct {
 	s         *Shared
 	compress  func(http.Handler) http.HandlerFunc
 	customers *keyed // nil if no feature serves customers
 }
 
-// Handle implements huma.Adapter.
-func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
-	rt := op.Metadata[routeKey].(Route)
+func (m *mounter) mount(rt Route, op operation) {
 	path := op.Path
 	tail := strings.HasSuffix(path, "/{prefix}") // a prefix has a slash in it
 	if tail {
 		path = strings.TrimSuffix(path, "{prefix}") + "*"
 	}
-	h = withFieldAliases(op, h)
-	rm := a.s.Metrics.route(op.Path, op.Method, rt.stream)
+	rm := m.s.Metrics.route(op.Path, op.Method, rt.stream)
 	next := func(w http.ResponseWriter, r *http.Request) {
 		if limit := op.MaxBodyBytes - 1; r.ContentLength > limit { // before any of the body is read
 			writeProblem(w, Refuse(wire.CodeTooLarge, "the body has %d bytes, more than the %d bytes allowed; nothing was changed",
@@ -86,29 +83,26 @@ func (a *adapter) Handle(op *huma.Operation, h func(huma.Context)) {
 		if tail {
 			r.SetPathValue("prefix", chi.URLParam(r, "*"))
 		}
-		h(newContext(op, w, r))
+		op.handle(newContext(op.Operation, w, r))
 	}
 	next = rt.intercept(next)
 	if op.Method == http.MethodGet && !rt.stream {
-		next = a.compress(http.HandlerFunc(next))
+		next = m.compress(http.HandlerFunc(next))
 	}
-	handler := a.s.guarded(&rt, rm, next)
-	a.s.mux.MethodFunc(op.Method, path, handler)
+	handler := m.s.guarded(&rt, rm, next)
+	m.s.mux.MethodFunc(op.Method, path, handler)
 	if alias := pathAlias(path); alias != "" {
-		a.s.mux.MethodFunc(op.Method, alias, handler)
+		m.s.mux.MethodFunc(op.Method, alias, handler)
 	}
 	if rt.keyed != nil {
 		rt.keyed.mux.MethodFunc(op.Method, path, handler)
 	}
-	if rt.o.Customers && a.customers != nil {
+	if rt.o.Customers && m.customers != nil {
 		theirs := rt
-		theirs.keyed = a.customers
-		a.customers.mux.MethodFunc(op.Method, path, a.s.guarded(&theirs, rm, next))
+		theirs.keyed = m.customers
+		m.customers.mux.MethodFunc(op.Method, path, m.s.guarded(&theirs, rm, next))
 	}
 }
-
-// ServeHTTP implements huma.Adapter.
-func (a *adapter) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.s.mux.ServeHTTP(w, r) }
 
 // Mount adds the routes of all resources, and those of the features in the options. Call it once.
 func (s *Shared) Mount(routes []Route) error {
@@ -119,28 +113,25 @@ func (s *Shared) Mount(routes []Route) error {
 	if err != nil {
 		return fmt.Errorf("httpapi: %w", err)
 	}
-	router := &adapter{s: s, compress: compress}
+	router := &mounter{s: s, compress: compress}
 	if s.Opts.Customers != nil {
 		router.customers = s.newCustomers(s.Opts.Customers)
 		s.callers = append(s.callers, router.customers)
 	}
-	api := huma.NewAPI(s.humaConfig(), router)
-	for _, rt := range slices.Concat(s.Routes, s.Opts.Routes) {
-		rt.register(s, api)
-	}
+	all := slices.Concat(s.Routes, s.Opts.Routes)
 	for _, c := range s.Opts.Callers {
 		k, routes, err := s.newKeyed(c)
 		if err != nil {
 			return err
 		}
 		s.callers = append(s.callers, k)
-		for _, rt := range routes {
-			rt.register(s, api)
-		}
+		all = append(all, routes...)
 	}
-	describeDetails(api.OpenAPI().Components.Schemas, s.Opts.VMDetails)
-	s.Times = timeFieldsOf(api.OpenAPI().Components.Schemas)
-	s.openapi = document(api.OpenAPI())
+	catalog := catalogOf(all, &s.Opts)
+	s.Times, s.openapi = catalog.times, catalog.openapi
+	for i, rt := range all {
+		router.mount(rt, catalog.operations[i])
+	}
 	return nil
 }
 

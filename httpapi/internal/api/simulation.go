@@ -21,7 +21,7 @@ type Simulation struct {
 	shared     *Shared
 	routes     []Route
 	api        huma.API
-	registered simulatedRoutes
+	registered map[string]*SimulatedRoute // by id
 }
 
 // SimulatedRoute is a route of a Simulation.
@@ -31,28 +31,21 @@ type SimulatedRoute struct {
 	Secret bool // see Operation.Secret
 
 	shared    *Shared
-	operation *huma.Operation
-	handle    func(huma.Context)
+	route     Route
+	operation operation
 	aliases   map[string]string
 }
-
-// simulatedRoutes is a huma.Adapter that only collects handlers, by the ids of their routes.
-type simulatedRoutes map[string]*SimulatedRoute
-
-func (r simulatedRoutes) Handle(op *huma.Operation, h func(huma.Context)) {
-	r[op.OperationID] = &SimulatedRoute{operation: op, handle: withFieldAliases(op, h)}
-}
-
-func (simulatedRoutes) ServeHTTP(w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) }
 
 // Simulate returns a simulation with the routes of all features, and those that resources returns.
 func (s *Shared) Simulate(backend Backend, resources func(*Shared) []Route) *Simulation {
 	o := s.Opts
 	o.Backend, o.Registry = backend, nil
-	sim := &Simulation{shared: NewShared(o), registered: simulatedRoutes{}}
+	sim := &Simulation{shared: NewShared(o), registered: map[string]*SimulatedRoute{}}
 	sim.shared.Times, sim.shared.Tracker = s.Times, s.Tracker
 	sim.routes = slices.Concat(resources(sim.shared), o.Routes)
-	sim.api = huma.NewAPI(sim.shared.humaConfig(), sim.registered)
+	sim.api = huma.NewAPI(humaConfig(s.Times), collector(func(op operation) {
+		sim.registered[op.OperationID] = &SimulatedRoute{operation: op}
+	}))
 	return sim
 }
 
@@ -65,10 +58,10 @@ func (sim *Simulation) Route(id string) *SimulatedRoute {
 	if i < 0 {
 		return nil
 	}
-	sim.routes[i].register(sim.shared, sim.api)
+	sim.routes[i].register(sim.api, sim.shared.Opts.ReadTimeout)
 	allowShortPorts(sim.api.OpenAPI().Components.Schemas)
 	route := sim.registered[id]
-	route.shared, route.Secret = sim.shared, sim.routes[i].o.Secret
+	route.shared, route.route, route.Secret = sim.shared, sim.routes[i], sim.routes[i].o.Secret
 	if body := route.operation.RequestBody; body != nil && body.Content["application/json"] != nil {
 		ref := body.Content["application/json"].Schema.Ref
 		if schema := sim.api.OpenAPI().Components.Schemas.SchemaFromRef(ref); schema != nil {
@@ -88,7 +81,7 @@ type SimulatedRequest struct {
 
 // Call sends a request in the name of ctx's caller, and returns the route's refusal, if any.
 func (route *SimulatedRoute) Call(ctx context.Context, q SimulatedRequest) *wire.Problem {
-	rt := route.operation.Metadata[routeKey].(Route)
+	rt := route.route
 	if c := CallerOf(ctx); !rt.admits(c.Scope) {
 		return TooNarrow(c, "this", rt.admits)
 	}
@@ -97,7 +90,8 @@ func (route *SimulatedRoute) Call(ctx context.Context, q SimulatedRequest) *wire
 		return RefuseField("body", nil, "%s", err)
 	}
 	response := &bufferedResponse{header: http.Header{}}
-	rt.intercept(func(w http.ResponseWriter, r *http.Request) { route.handle(newContext(route.operation, w, r)) })(response, r)
+	op := route.operation
+	rt.intercept(func(w http.ResponseWriter, r *http.Request) { op.handle(newContext(op.Operation, w, r)) })(response, r)
 	if response.status < http.StatusBadRequest {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humachi"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/palisade/palisade/fsm"
@@ -46,7 +47,7 @@ type bulkInput struct {
 }
 
 func (s *Resource) bulkRoute() api.Route {
-	var decoder *bulkDecoder
+	const decoderKey = "decoder" // in huma.Operation.Metadata
 	describe := func(schemas huma.Registry, op *huma.Operation) {
 		result := schemas.Schema(reflect.TypeFor[wire.BulkResult](), true, "BulkResult")
 		op.Responses["200"] = &huma.Response{Description: "One BulkResult for each element",
@@ -54,7 +55,7 @@ func (s *Resource) bulkRoute() api.Route {
 		aborted := op.Responses["409"]
 		aborted.Description += "; with atomic=true as a BulkResult for each element"
 		aborted.Content[api.JSONLines] = &huma.MediaType{Schema: result}
-		decoder = newBulkDecoder(op, schemas)
+		op.Metadata[decoderKey] = newBulkDecoder(op, schemas)
 	}
 	body := func(schemas huma.Registry) *huma.RequestBody {
 		element := schemas.Schema(reflect.TypeFor[wire.BulkOp](), true, "BulkOp")
@@ -64,7 +65,10 @@ func (s *Resource) bulkRoute() api.Route {
 		if err := in.check(); err != nil {
 			return nil, err
 		}
-		return api.AnswerWith(func(w http.ResponseWriter, r *http.Request) { s.bulk(ctx, w, r, in, decoder) }), nil
+		return &api.Raw{Body: func(c huma.Context) {
+			r, w := humachi.Unwrap(c)
+			s.bulk(ctx, w, r, in, c.Operation().Metadata[decoderKey].(*bulkDecoder))
+		}}, nil
 	}
 	return api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: api.ScopeOperator,
 		Summary: "Add, lift and change thousands of blocks",
