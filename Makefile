@@ -1,6 +1,7 @@
 # Palisade. `make demo` and `make test` are all a newcomer needs; `make help` lists the rest, CONTRIBUTING.md explains it.
 
 export CGO_ENABLED ?= 0
+SHELL    := bash
 GO       ?= go
 VERSION  := $(shell deploy/version.sh)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
@@ -13,7 +14,7 @@ export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 
-.PHONY: help go build build-race build-emulate stress mutate package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-dev build-race build-emulate stress mutate package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -22,11 +23,15 @@ go:
 	@deploy/check-go.sh $(GO)
 
 build: go ## build bin/palisade (a static binary; needs only Go)
-	@mkdir -p $(BIN)
+	@[ ! -L $(BIN)/palisade ] || rm $(BIN)/palisade
 	@GOGC=400 deploy/compile.sh "$(BIN)/palisade (about 800 packages)" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade ./cmd/palisade
 
+# The demo and the tests share a build that compiles faster and runs slower, see test/goenv.sh.
+build-dev: go
+	@. test/goenv.sh && deploy/compile.sh "$(BIN)/dev/palisade (about 800 packages)" $(GO) build -v -ldflags '$(LDFLAGS)' -o $(BIN)/dev/palisade ./cmd/palisade
+
 build-race:
-	@CGO_ENABLED=1 deploy/compile.sh $(BIN)/palisade-race $(GO) build -v -race -trimpath -gcflags=all=-dwarf=false -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
+	@. test/goenv.sh && CGO_ENABLED=1 deploy/compile.sh $(BIN)/palisade-race $(GO) build -v -race -ldflags '$(LDFLAGS)' -o $(BIN)/palisade-race ./cmd/palisade
 
 build-emulate:
 	@deploy/compile.sh "the launcher of the emulated VM" $(GO) build -v -trimpath -gcflags=all=-dwarf=false -ldflags '-s -w' -o .cache/emulate ./deploy/demo/internal/emulate
@@ -60,19 +65,19 @@ test-changed: go ## the tests of make check, only for packages that changed sinc
 	@test/run.sh changed
 
 test: go ## the packages' quick tests, and real agents and packets for each part of the product, as far as this machine allows
-	@$(MAKE) --no-print-directory -j2 deps-quick build
+	@$(MAKE) --no-print-directory -j2 deps-quick build-dev
 	@test/run.sh test
 
 test-all: ## make test, and the rest: all fleets, QEMU, the browser, upgrades, linter, race detector, the Debian package
 	@PALISADE_TEST_STRICT=1 $(MAKE) --no-print-directory --keep-going -j1 test test-rest test-long
 
-test-rest: build # the tier installs its packages while it compiles
+test-rest: build-dev # the tier installs its packages while it compiles
 	@test/run.sh rest
 
 test-long: deps build ## the part of test-all that CI has no time for: booted Debian systems, emulated kernels, the longest fleets
 	@test/run.sh long
 
-stress: deps build ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
+stress: deps build-dev ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
 
 mutate: go ## list sampled conditions, changed since BASE or in PACKAGES, in which no quick test misses an operand (test/README.md has the options)

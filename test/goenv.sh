@@ -1,11 +1,15 @@
 # shellcheck shell=bash
-# The environment of the go command in the test suite. Source this file in your shell, and go test uses the packages that the suite has
-# compiled, and those of `make build` and of other checkouts.
+# The environment of the go command for the demo and the test suite. Source this file in your shell, and go test uses the packages that they
+# have compiled, also in other checkouts. Don't measure speed with it.
 #
-# Tests are linked without debug information, so the compiler need not write any: that saves a quarter of its time.
+# Tests are linked without debug information, so the compiler need not write any: that saves a quarter of its time. All packages but the
+# standard library are compiled without inlining, which saves a third of the rest.
 case ${GOFLAGS:-} in
 *toolexec*) ;; # sourced before
-*) export GOFLAGS="-trimpath -gcflags=all=-dwarf=false '-toolexec=\"$(realpath "$(dirname "${BASH_SOURCE[0]}")")/toolexec.sh\"' ${GOFLAGS:-}" ;;
+*)
+	GOFLAGS="'-toolexec=\"$(realpath "$(dirname "${BASH_SOURCE[0]}")")/toolexec.sh\"' ${GOFLAGS:-}"
+	export GOFLAGS="-trimpath '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false $GOFLAGS"
+	;;
 esac
 if [ "${GOTOOLCHAIN:-auto}" = auto ]; then # tools and earlier releases have their own go.mod, but must use the checkout's Go
 	GOTOOLCHAIN=$(go -C "$(dirname "${BASH_SOURCE[0]}")" env GOVERSION 2> /dev/null || echo local)
@@ -16,5 +20,3 @@ export GORACE=atexit_sleep_ms=0 # or each command with the race detector takes a
 
 # Programs that run only briefly are compiled without optimization, which halves the time. The standard library is in the cache already.
 unoptimized() { GOFLAGS="$GOFLAGS '-gcflags=all=-dwarf=false -N -l' -gcflags=std=-dwarf=false" "$@"; }
-# The same saving for an earlier release, whose agents must keep up with the others. Most of its dependencies are in the cache already.
-without_inlining() { GOFLAGS="$GOFLAGS '-gcflags=github.com/palisade/palisade/...=-dwarf=false -l'" "$@"; }

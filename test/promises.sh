@@ -43,14 +43,14 @@ moved_types() {
 		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")
 		[ -d "$source/$before" ] || continue
 		names=$(sed -nE "s/^type ([A-Z]\w*)(.* =)? ${now##*/}\..*/\1/p" "$public"/*.go | paste -sd'|')
-		(cd "$source" && without_inlining "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
+		(cd "$source" && "$apidiff" -allow-internal -w "$work/moved" "$module/$before")
 		"$apidiff" -allow-internal -incompatible "$work/moved" "$module/$now" | sed -E "s|$module/||g" |
 			sed -nE "/^- \w+: removed$/d; s#^- (\(?\*?($names)\b)#$public.\1#p"
 	done
 }
 
 go_names() { # apidiff leaves out packages below internal. fsm.Format, wire.Kinds and hostapi.Level grow by design
-	(cd "$source" && without_inlining "$apidiff" -m -w "$work/api" "$module")
+	(cd "$source" && "$apidiff" -m -w "$work/api" "$module")
 	"$apidiff" -m -incompatible "$work/api" "$module" 2> "$work/log" | sed -E "s|^- (package )?($module/\|\./)?||; s|$module/||g" |
 		sed -E '/^! second, different message for obj \w+ (test|cmd)[/.]/,+2d' |
 		sed -E '/^(test|cmd)[/.:]/d; /^(fsm\.Format|httpapi\/wire\.Kinds|feature\/apps\/hostapi\.Level): value changed/d' || { cat "$work/log" >&2; return 1; }

@@ -54,7 +54,10 @@ if uses_root; then
 fi
 
 . test/goenv.sh
-export PALISADE_BINARY=$PWD/bin/palisade
+case $tier in
+test | rest) export PALISADE_BINARY=$PWD/bin/dev/palisade ;;
+*) export PALISADE_BINARY=$PWD/bin/palisade ;; # optimized, as users get it
+esac
 echo "compiling the test runner"
 begin_report "$tier" || exit
 trap 'trap - TERM; kill 0' INT TERM

@@ -177,7 +177,7 @@ previous() { # LINES: builds the releases in these lines of test/previous, given
 	for commit in $(sed -n "$1" test/previous); do
 		binary=$PWD/.cache/palisade-$commit
 		[ -x "$binary" ] || { source=$(test/source-of.sh "$commit") &&
-			without_inlining deploy/compile.sh "the release ${commit:0:7}" \
+			deploy/compile.sh "the release ${commit:0:7}" \
 				go -C "$source" build -v -ldflags "-s -w -X main.version=${commit:0:7}" -o "$binary" ./cmd/palisade; } || return
 		PALISADE_PREVIOUS+=${PALISADE_PREVIOUS:+:}$binary
 	done

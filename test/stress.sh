@@ -40,7 +40,7 @@ else
 	[ -n "$tests" ] || { echo "stress: no test is new or changed"; exit 0; }
 fi
 
-export PALISADE_TEST_STRICT=1 PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/palisade}
+export PALISADE_TEST_STRICT=1 PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/dev/palisade}
 begin_report stress && mkdir "$results/programs" && touch "$results/passed" || exit
 trap 'trap - TERM; kill 0' INT TERM
 ! grep -q '^./test ' <<< "$tests" || previous 1p || exit

@@ -58,7 +58,7 @@ func goInstall(t *testing.T, dir string) {
 	downloaded := run(nil, "go", "env", "GOMODCACHE") + "/cache/download"
 	run([]string{
 		"GOMODCACHE=" + filepath.Join(dir, "modules"), "GOBIN=" + dir, "CGO_ENABLED=0", "GOWORK=off",
-		"GOFLAGS=-modcacherw -trimpath -gcflags=all=-dwarf=false", // as in test/goenv.sh, so the dependencies are compiled already
+		"GOFLAGS=-modcacherw -trimpath -gcflags=all=-dwarf=false", // as in make build, so the dependencies are compiled already
 		// Dependencies come from what this machine has downloaded and checked for the build, and otherwise from the usual proxy.
 		"GOPROXY=file://" + downloaded + "," + run(nil, "go", "env", "GOPROXY"), "GOSUMDB=off",
 		// Git fetches the module itself, from the new repository instead of the module's address. It may read only local files.

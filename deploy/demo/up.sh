@@ -5,7 +5,12 @@ bin=$1 dir=$2
 probe=internal/testutil/testenv/namespaces.sh
 if $probe || unshare --map-root-user $probe 2> /dev/null; then
 	deploy/install-deps.sh netns
-	make --no-print-directory build
+	if [ -f "$bin/palisade" ] && [ ! -L "$bin/palisade" ]; then # from make build, and it must stay optimized
+		make --no-print-directory build
+	else
+		make --no-print-directory build-dev
+		ln -sf dev/palisade "$bin/palisade"
+	fi
 	exec "$bin/palisade" demo up --sample --state "$dir"
 fi
 
@@ -16,5 +21,5 @@ if ! kernel=$(deploy/demo/kernel.sh); then
 	echo "was started with --privileged." >&2
 	exit 1
 fi
-make --no-print-directory build build-emulate
+make --no-print-directory build build-emulate # under emulation, the agents need the optimized build
 exec .cache/emulate up "$dir" "$kernel" "$bin/palisade"

@@ -42,8 +42,8 @@ func Build(ctx context.Context) (b Binaries, err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	build := func(out, pkg string) { // with the flags of make build, to use its cache, and because the binary must fit into a QEMU guest
-		argv := testenv.Online("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", out, pkg)
+	build := func(out, pkg string) { // stripped, because the binary must fit into a QEMU guest
+		argv := testenv.Online("go", "build", "-ldflags=-s -w", "-o", out, pkg)
 		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if text, berr := cmd.CombinedOutput(); berr != nil {
