@@ -73,6 +73,38 @@ func TestBadAddressesHoldUpNobodyAndAreNotStored(t *testing.T) {
 	}
 }
 
+func TestARetriedMailIsWithheldOnlyAfterANewerOne(t *testing.T) {
+	b, h := newBed(t), newHostedMail(t)
+	b.set("gateways/mail", h.channel(nil))
+	b.blockCustomers([]string{"good@example.com"}, 1)
+	b.queueMails()
+	s, id := b.sender("n1"), b.messages()[0].ID
+	mail, _ := kindCustomerMessage.Get(b.View(), id)
+	earlier, later := mail.Created.Add(-time.Second), mail.Created.Add(time.Second)
+	for _, c := range []struct {
+		name              string
+		other             Message
+		retried, withheld bool
+	}{
+		{"the customer has received a newer mail", Message{Recipient: "account c0", State: sent, Created: later}, true, true},
+		{"another customer has received one", Message{Recipient: "account c1", State: sent, Created: later}, true, false},
+		{"the newer mail has failed too", Message{Recipient: "account c0", State: failed, Created: later}, true, false},
+		{"the received mail is older", Message{Recipient: "account c0", State: sent, Created: earlier}, true, false},
+		{"nobody has asked for a retry", Message{Recipient: "account c0", State: sent, Created: later}, false, false},
+	} {
+		mail.After = time.Time{}
+		if c.retried {
+			mail.After = later
+		}
+		b.Apply(kindCustomerMessage.Put(id, mail, nil))
+		b.Apply(kindMessage.Put("other", c.other, nil))
+		_, err := s.deliverToCustomer(t.Context(), id, true)
+		if (err != nil) != c.withheld || err != nil && !strings.Contains(err.Error(), "newer mail") {
+			t.Errorf("%s: the error is %v, want withheld: %t", c.name, err, c.withheld)
+		}
+	}
+}
+
 func TestABacklogOfMailsIsReported(t *testing.T) {
 	const accounts = 2*customerLanes + 1
 	b, h := newBed(t), newHostedMail(t)
