@@ -128,6 +128,38 @@ func TestTheLifeOfABlock(t *testing.T) {
 	}
 }
 
+func TestOnlyChangesWithAMailAreCollectedFirst(t *testing.T) {
+	b := newBed(t)
+	b.want(0, "")
+	b.block(fsm.AddBlock{Target: fsm.Target{VM: "a1"}})
+	b.block(fsm.AddBlock{Target: fsm.Target{VM: "b1"}, MailCustomer: "no"})
+	plan := b.planner.Plan(b.View(), b.now)
+	if len(plan.Ops) != 1 || len(plan.Mails) != 0 || !plan.More {
+		t.Errorf("at once, the plan is %+v, want only the record of bob's block, and another round", plan)
+	}
+	if plan = b.planner.Plan(b.View(), b.now.Add(collectTime)); len(plan.Mails) != 1 {
+		t.Errorf("after %s, the plan is %+v, want alice's mail", collectTime, plan)
+	}
+}
+
+func TestALogEntryHasTheMailsOfALimitedNumberOfAccounts(t *testing.T) {
+	b := newBed(t)
+	b.want(0, "")
+	for i := range maxUpdates + 1 {
+		id := fmt.Sprint("c", i)
+		b.Apply(shared.Incidents.Put(id, incident.Incident{Owner: id, Kind: incident.QuotaNear, Began: b.now}, nil))
+	}
+	for round, want := range []int{0, maxUpdates, 1} {
+		plan := b.planner.Plan(b.View(), b.now.Add(time.Duration(round)*collectTime))
+		if len(plan.Mails) != want {
+			t.Fatalf("round %d has %d mails, want %d", round, len(plan.Mails), want)
+		}
+		for _, op := range plan.Ops {
+			b.Apply(op)
+		}
+	}
+}
+
 func TestWhatIsNotMailed(t *testing.T) {
 	onAll := closeSMTP("")
 	onAll.Target.AllVMs, onAll.Force = true, true
