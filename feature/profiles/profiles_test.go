@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/recovery"
 )
@@ -179,4 +180,19 @@ func TestAFirstNoteKeepsAColleagues(t *testing.T) {
 	f := newFixture(t, fsm.Format)
 	f.call(`staff PUT /v1/accounts/42 "0"`, `{"note":"first"}`, `"note":"first"`)
 	f.call(`root PUT /v1/accounts/42 "0"`, `{"note":"second"}`, `"status":412`)
+}
+
+func TestAFailedBatchNamesItsCause(t *testing.T) {
+	f := newFixture(t, fsm.Format)
+	f.set("staff", `{"account":"41","name":"Foo"},{"account":"42","name":"Bar"}`, `"changed":2`)
+	f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { // as if a colleague had just changed the second profile
+		if batch, ok := op.(fsm.Batch); ok {
+			second := batch.Ops[1].(fsm.PutObject)
+			second.IfRevision--
+			batch.Ops[1] = second
+		}
+		return op, nil, nil
+	}
+	f.set("staff", `{"account":"41","name":"Baz"},{"account":"42","name":"Quux"}`, `"code":"`+string(wire.CodeRevision)+`"`)
+	f.want("41", "Foo/")
 }
