@@ -11,9 +11,15 @@ case ${GOFLAGS:-} in
 	export GOFLAGS="-trimpath '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false $GOFLAGS"
 	;;
 esac
-if [ "${GOTOOLCHAIN:-auto}" = auto ]; then # tools and earlier releases have their own go.mod, but must use the checkout's Go
-	GOTOOLCHAIN=$(go -C "$(dirname "${BASH_SOURCE[0]}")" env GOVERSION 2> /dev/null || echo local)
-	export GOTOOLCHAIN=${GOTOOLCHAIN%% *}
+# Use the Go that builds releases, even if this machine is set to "local": bugs can depend on it. GOTOOLCHAIN=go1.26.8 chooses another one.
+# Tools and earlier releases have their own go.mod, but get the same Go.
+if [[ ${GOTOOLCHAIN:-} != go* ]]; then
+	GOTOOLCHAIN=$(sed -n 's/^toolchain //p' "$(dirname "${BASH_SOURCE[0]}")/../go.mod")
+	export GOTOOLCHAIN
+	if ! go version > /dev/null 2>&1; then
+		echo "$GOTOOLCHAIN can't be downloaded, so the installed Go is used" >&2
+		GOTOOLCHAIN=local
+	fi
 fi
 export CGO_ENABLED=0
 export GORACE=atexit_sleep_ms=0 # or each command with the race detector takes a second longer

@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container: # the suite installs Debian's packages, and makes namespaces and overlay mounts
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --cgroupns=host
       volumes: [/tmp, /var/tmp, "/lib/modules:/lib/modules"]
     steps:
