@@ -1,3 +1,5 @@
+//test:race the agent starts and stops all loops of a node
+
 package agent
 
 import (

@@ -117,6 +117,8 @@ func damageable(t *testing.T) (*fleet, uint64) {
 
 // TestSlowDamagedStoreIsSetAside: whatever is damaged in a node's store, the node rejoins by itself and keeps the old store. It does not
 // vote before it has all entries that it may have acknowledged.
+//
+//test:norace it would take too long with the race detector
 func TestSlowDamagedStoreIsSetAside(t *testing.T) {
 	t.Parallel()
 	f, index := damageable(t)
@@ -169,6 +171,8 @@ func TestSlowDamagedStoreIsSetAside(t *testing.T) {
 
 // TestSlowMajorityOfDamagedStores: two of three nodes lose their stores at once. No new fleet is formed, and no node leads without the
 // acknowledged writes.
+//
+//test:norace it would take too long with the race detector
 func TestSlowMajorityOfDamagedStores(t *testing.T) {
 	t.Parallel()
 	f, index := damageable(t)

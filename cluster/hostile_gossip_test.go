@@ -174,6 +174,8 @@ func expectNoReplyToPlaintext(t *testing.T, to string) {
 
 // TestSlowStrangersAtTheGossipPort: a sender without the gossip key changes nothing. The node reads little from each such sender, and
 // serves only a few at a time.
+//
+//test:norace it sends floods
 func TestSlowStrangersAtTheGossipPort(t *testing.T) {
 	f := realFleet(t, 3, steady).start().ready()
 	_, to := f.addressOf(f.nodes[1])
@@ -264,6 +266,8 @@ func hint(t *testing.T, vm string) []byte {
 
 // TestSlowStolenGossipKey: with the key, a stranger can lie for a while about which nodes are alive and where VMs are, since both are only
 // hints. The memory of the process stays within the limits of this test, and no stranger becomes a member.
+//
+//test:norace it sends floods
 func TestSlowStolenGossipKey(t *testing.T) {
 	f := realFleet(t, 3, steady).start().ready()
 	_, to := f.addressOf(f.nodes[1])

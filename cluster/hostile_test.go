@@ -141,6 +141,8 @@ func (f *fleet) addressOf(n *node) (peer, gossip string) {
 func quick(_ string, o *Options) { o.Timing.Handshake = time.Second }
 
 // TestSlowStrangersAtThePeerPort: connections without a certificate get nothing, however many they are and whatever they send.
+//
+//test:norace it sends floods
 func TestSlowStrangersAtThePeerPort(t *testing.T) {
 	f := realFleet(t, 3, quick, steady).start().ready()
 	to, _ := f.addressOf(f.leader())
@@ -322,6 +324,8 @@ func (f *fleet) stolen(t *testing.T, to, proto string) *tls.Conn {
 }
 
 // TestSlowStolenNode: somebody with all keys of a member can send anything to its fleet, and the fleet keeps working.
+//
+//test:norace it sends floods
 func TestSlowStolenNode(t *testing.T) {
 	f := realFleet(t, 3, quick, steady).start().ready()
 	t.Run("nonsense", f.nonsense)

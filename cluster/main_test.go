@@ -1,3 +1,6 @@
+//test:race raft, gossip and calls run at the same time
+//test:race-slow the slow tests are about that, too
+
 package cluster
 
 import (

@@ -276,6 +276,7 @@ func TestGossipNoticesDeathAndSpreadsSightings(t *testing.T) {
 	}
 }
 
+//test:norace it would take too long with the race detector
 func TestDamagedStoreIsNamed(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 1, func(_ string, o *Options) {

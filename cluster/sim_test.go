@@ -75,6 +75,8 @@ type figures struct {
 //
 // The environment variable PALISADE_SIMULATE has the numbers of peers to simulate instead, separated by commas. PALISADE_FIGURES has the
 // name of a file for the results, as JSON. The benchmark simulates a thousand peers, whose states take 11 GB in one process.
+//
+//test:norace so many peers would take minutes
 func TestSlowManyPeers(t *testing.T) {
 	sizes := []int{30}
 	if s := os.Getenv("PALISADE_SIMULATE"); s != "" {
@@ -91,6 +93,8 @@ func TestSlowManyPeers(t *testing.T) {
 }
 
 // TestSlowHundredPeers is TestSlowManyPeers with one more level of the tree.
+//
+//test:norace so many peers would take minutes
 func TestSlowHundredPeers(t *testing.T) { manyPeers(t, []int{100}) }
 
 func manyPeers(t *testing.T, sizes []int) {

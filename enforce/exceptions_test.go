@@ -134,9 +134,12 @@ func (m *unblockModel) check(vm int) {
 	}
 }
 
+//test:norace it would take too long with the race detector
 func TestUnblockingAgainstModel(t *testing.T) { checkUnblocking(t, fsm.Format) }
 
 // A fleet uses the exceptions of 0.6 until its upgrade is final.
+//
+//test:norace it would take too long with the race detector
 func TestUnblockingWithoutExemptionsAgainstModel(t *testing.T) {
 	checkUnblocking(t, lastFormatWithoutExemptions)
 }

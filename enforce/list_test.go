@@ -72,6 +72,7 @@ func slowElements(v *fsm.View, l Local) map[ListElement]bool {
 	return all
 }
 
+//test:norace it would take too long with the race detector
 func TestListsAgainstModel(t *testing.T) {
 	address := rapid.Custom(func(t *rapid.T) netip.Prefix {
 		if rapid.IntRange(0, 3).Draw(t, "family") == 0 {

@@ -68,6 +68,8 @@ func (f *crowd) blocked(n int) time.Duration {
 }
 
 // TestAChangeCostsTheSameBesideTenThousandGuests compares the medians of one run.
+//
+//test:norace it would take too long with the race detector
 func TestAChangeCostsTheSameBesideTenThousandGuests(t *testing.T) {
 	few, many := newCrowd(t, 100), newCrowd(t, 10_000)
 	for what, change := range map[string]func(*crowd, int) time.Duration{"a tap": (*crowd).tapMoves, "a block": (*crowd).blocked} {

@@ -70,6 +70,8 @@ func audited(tb fataler, v *View) []auditRecord {
 
 // TestTheAuditTellsEverything applies random commands, and compares the audit with the events and refusals. Each event and each refusal
 // must have a record, and "before" in a record must equal "after" in the previous record about the same object.
+//
+//test:norace it would take too long with the race detector
 func TestTheAuditTellsEverything(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		wide := limits{results: 6, items: 24, over: 3, events: 1 << 20, audits: 1 << 20}

@@ -59,6 +59,8 @@ func (m *model) objectOp(op Op) Result {
 }
 
 // TestObjectsAreBounded checks the limit that keeps a faulty feature from filling the memory of all nodes.
+//
+//test:norace it would take too long with the race detector
 func TestObjectsAreBounded(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)

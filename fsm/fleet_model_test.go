@@ -408,6 +408,8 @@ func (m *fleetModel) rotate(op Op) Code {
 
 // TestTheFleetAgainstItsModel applies random ops on identity and membership to a store, to one that is restored
 // from snapshots on the way, and to the model.
+//
+//test:norace it would take too long with the race detector
 func TestTheFleetAgainstItsModel(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		lived, restored := NewStore(), NewStore()

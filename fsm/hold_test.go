@@ -365,6 +365,8 @@ func TestImpactNamesWhatElseHolds(t *testing.T) {
 
 // TestManyBlocksOnAList: the VMs on a list are counted once for all blocks of a batch. They are counted again after an op of the batch that
 // can change their number or the limits.
+//
+//test:norace it would take too long with the race detector
 func TestManyBlocksOnAList(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)

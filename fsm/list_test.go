@@ -167,6 +167,7 @@ func TestAListIsDescribed(t *testing.T) {
 	log.refused(t, BeginList{Upload: "u", Name: "onemore"}, CodeConflict, "name")
 }
 
+//test:norace it would take too long with the race detector
 func TestListsAreBounded(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
@@ -190,6 +191,8 @@ func TestListsAreBounded(t *testing.T) {
 }
 
 // TestListsAgainstModel: stores that applied the log, and one that was restored in between, have the same lists as a simple model.
+//
+//test:norace it would take too long with the race detector
 func TestListsAgainstModel(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		a, b := NewStore(), NewStore()

@@ -101,6 +101,7 @@ func same(t *rapid.T, what string, got PrefixSet, want slowSet) {
 	}
 }
 
+//test:norace it would take too long with the race detector
 func TestPrefixSetIsASet(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		draw := func(name string, limit int) []netip.Prefix {
@@ -205,6 +206,8 @@ func TestPatchSharesBlocks(t *testing.T) {
 
 // TestPrefixSetBuilderCopiesNothing: a million prefixes are collected without copying earlier ones, because the garbage collector, and with
 // it the whole process, would wait for the end of a large copy.
+//
+//test:norace it would take too long with the race detector
 func TestPrefixSetBuilderCopiesNothing(t *testing.T) {
 	const entries = 1_000_000
 	var b PrefixSetBuilder
@@ -223,6 +226,8 @@ func TestPrefixSetBuilderCopiesNothing(t *testing.T) {
 }
 
 // TestPrefixSetBoundsBlocks: blocks have a maximum size even if no entry would begin a new one.
+//
+//test:norace it would take too long with the race detector
 func TestPrefixSetBoundsBlocks(t *testing.T) {
 	var b PrefixSetBuilder
 	for i := uint32(0); b.v4.n < 5000; i++ {
@@ -250,6 +255,7 @@ func TestPrefixSetBoundsBlocks(t *testing.T) {
 	}
 }
 
+//test:norace it would take too long with the race detector
 func TestPrefixSetIsSmall(t *testing.T) {
 	const n = 1_000_000
 	var before, after runtime.MemStats

@@ -15,6 +15,8 @@ import (
 
 // Commands of an older format leave nothing in the state, and so in snapshots, that builds of that format can't read. Otherwise a node
 // could not return to such a build.
+//
+//test:norace it would take too long with the race detector
 func TestOldCommandsMakeNothingNew(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		format := rapid.Uint32Range(1, Format-1).Draw(t, "format")

@@ -1,3 +1,5 @@
+//test:race requests and event streams run at the same time
+
 package httpapi
 
 import (

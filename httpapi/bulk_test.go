@@ -365,6 +365,8 @@ func TestBulkBadRequests(t *testing.T) {
 }
 
 // A request with too many elements is refused, and none of them takes effect.
+//
+//test:norace it would take too long with the race detector
 func TestBulkOfTooManyElements(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)

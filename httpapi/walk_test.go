@@ -193,6 +193,8 @@ func walkSample(rt route) request {
 
 // TestEveryRouteWithEveryCredential sends a request to each route with each credential, valid or not, on a leader and on a follower. A
 // refused request must not write anything, and no answer may repeat the token.
+//
+//test:norace it would take too long with the race detector
 func TestEveryRouteWithEveryCredential(t *testing.T) {
 	table := mayUse()
 	known := map[string]bool{}

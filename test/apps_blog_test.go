@@ -138,6 +138,7 @@ func (b blog) run(t *testing.T) {
 	}
 }
 
+//test:long it runs real servers over slow links
 func TestSlowABlogAndItsDatabaseRunOverHomeLines(t *testing.T) {
 	t.Parallel()
 	server := func(port, script string) v1.Image {

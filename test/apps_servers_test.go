@@ -87,6 +87,8 @@ func debianImage(t *testing.T, name string, command []string, more map[string]st
 
 // TestSlowRealServersRunAsApps runs Debian's nginx and gunicorn. gunicorn gets an upload that it is slow to read, and a request that takes
 // longer than its timeout.
+//
+//test:long it builds and runs images of real servers
 func TestSlowRealServersRunAsApps(t *testing.T) {
 	t.Parallel()
 	l := newAppsLab(t)

@@ -12,6 +12,8 @@ import (
 const slowWorker = `trap "echo finishing" TERM; echo working on $QUEUE; while :; do /bin/busybox sleep 999 & wait; done`
 
 // TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
+//
+//test:long its fleet runs too long for CI
 func TestSlowWorkersAndTasks(t *testing.T) {
 	t.Parallel()
 	l := newAppsLab(t)

@@ -55,6 +55,8 @@ func (l *lab) lendWith(t *testing.T, flags []string, names ...string) (machines 
 
 // TestAnAppRunsOnMachinesOfOthers: a front and two machines behind routers join with the output of "host invite". "app run" returns an
 // address that answers until the account is blocked. Then the machines leave.
+//
+//test:smoke an app, with real containers
 func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 	l := newAppsLab(t)
 	palisade := func(args ...string) string { return l.palisade(t, args...) }

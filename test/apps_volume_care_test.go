@@ -79,6 +79,7 @@ func (a dataApp) start(args ...string) <-chan error {
 	return done
 }
 
+//test:long its fleet runs too long for CI
 func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	t.Parallel()
 	l := newAppsLab(t)
@@ -144,6 +145,8 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 }
 
 // TestSlowAVolumeOnAHostOfTheLastRelease: the app's process is from before the upgrade of its host, and must be replaced at an update.
+//
+//test:upgrade it runs the last release
 func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	release := releases(t)[0]

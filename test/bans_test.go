@@ -204,6 +204,7 @@ func TestSlowFail2banBansOnAllNodes(t *testing.T) {
 	b.flows.Lossless(b.from[neverBanned])
 }
 
+//test:long its fleet runs too long for CI
 func TestSlowCrowdSecBansOnAllNodes(t *testing.T) {
 	t.Parallel()
 	b := newBanBed(t, "crowdsec")

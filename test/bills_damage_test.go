@@ -17,6 +17,8 @@ import (
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,
 // it damages the ledgers of two nodes. The bills must always have what the receiver has counted.
+//
+//test:upgrade it runs the last release
 func TestBillsSurviveADowngradeAndDamage(t *testing.T) {
 	t.Parallel()
 	old := releases(t)[0]

@@ -37,6 +37,8 @@ type billedFleet struct {
 
 // TestSlowBillsOutliveTheirNodes sends known amounts while nodes are killed, retired, lost for good and restored. After each fault, every
 // bill must have what the receiver has counted, and every abuse report must be there once.
+//
+//test:long its fleet runs too long for CI
 func TestSlowBillsOutliveTheirNodes(t *testing.T) {
 	t.Parallel()
 	t.Logf("-bills-seed=%d", *billsSeed)

@@ -29,6 +29,8 @@ type tenant struct {
 
 // TestSlowWhatCutsAVM makes VMs appear, disappear, move and exchange their addresses under random blocks. After each step it compares what
 // the API says about each VM with the result of a ping from outside.
+//
+//test:long it sends packets for many combinations of blocks
 func TestSlowWhatCutsAVM(t *testing.T) {
 	t.Parallel()
 	const steps = 24

@@ -29,6 +29,7 @@ func distantLab(t *testing.T, nodes int, roundTrip time.Duration) *lab {
 	return l
 }
 
+//test:long every step waits for a slow link
 func TestSlowAFleetWithADistantVoter(t *testing.T) {
 	t.Parallel()
 	l := distantLab(t, 3, 300*time.Millisecond)

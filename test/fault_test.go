@@ -105,6 +105,8 @@ func (l *lab) start(t *testing.T, nodes ...string) {
 }
 
 // TestKillingAgentsOpensNothing kills one agent, the leader, and all of them.
+//
+//test:smoke blocks must outlive their agents
 func TestKillingAgentsOpensNothing(t *testing.T) {
 	tests := map[string]func(l *lab) []string{
 		"the agent where the guest runs": func(*lab) []string { return []string{"node-1"} },
@@ -134,6 +136,8 @@ func TestKillingAgentsOpensNothing(t *testing.T) {
 
 // TestAFailoverKeepsWrites kills the leader while blocks are written. Every write must be acknowledged and kept, and none may take effect
 // twice.
+//
+//test:smoke real agents lose their leader
 func TestAFailoverKeepsWrites(t *testing.T) {
 	l := sharedLab(t)
 	node, leader := l.follower(t)

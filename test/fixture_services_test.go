@@ -23,6 +23,8 @@ import (
 )
 
 // TestStuckServicesOfRelease08Recover repeats billing's last report on that release's data. fixtures/make.sh has each VM's story.
+//
+//test:upgrade it opens the data of earlier releases
 func TestStuckServicesOfRelease08Recover(t *testing.T) {
 	var release releaseAnswers
 	readFixtureJSON(t, "fixtures/0.8/want-answers.json", &release)

@@ -43,6 +43,8 @@ import (
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead
 // to exactly the same state, the audit must be complete and match the state, and the ruleset for the next boot must be readable.
+//
+//test:smoke it needs no fleet
 func TestDataOfEveryRelease(t *testing.T) {
 	wants, err := filepath.Glob("fixtures/*/want.json")
 	if err != nil || len(wants) == 0 {
@@ -89,6 +91,8 @@ func TestDataOfEveryRelease(t *testing.T) {
 
 // TestAnswersOfEveryRelease serves the data directory and the backup of a release through this build's API, and expects the answers that
 // the release gave. The state hash can't show that features still understand their objects and files.
+//
+//test:upgrade it opens the data of earlier releases
 func TestAnswersOfEveryRelease(t *testing.T) {
 	files, err := filepath.Glob("fixtures/*/want-answers.json")
 	if err != nil || len(files) == 0 {
@@ -131,6 +135,8 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 }
 
 // TestExceptionsOfRelease06BecomeExemptions finishes the upgrade of a data directory that has every earlier form.
+//
+//test:smoke it needs no fleet
 func TestExceptionsOfRelease06BecomeExemptions(t *testing.T) {
 	store, _ := openFixtureData(t, "fixtures/0.6")
 	before := store.View()

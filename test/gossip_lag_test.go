@@ -14,6 +14,8 @@ import (
 )
 
 // After a restart or a partition, gossip briefly reports a working node as dead. The test blocks the gossip port to keep it that way.
+//
+//test:long its fleet runs too long for CI
 func TestSlowANodeThatGossipConsidersDeadConfirmsItsBlocks(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{})

@@ -242,6 +242,7 @@ func upgradeWithMacvtap(t *testing.T, old string) {
 	}
 }
 
+//test:upgrade it runs the last release
 func TestAnUpgradeFromTheLastReleaseWithAGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
 	upgradeWithMacvtap(t, releases(t)[0])

@@ -13,6 +13,8 @@ import (
 
 // TestABlockedGuestMigrates moves a blocked guest between all nodes, under a flood in both directions. No packet passes on any node at any
 // time.
+//
+//test:smoke a block that follows its VM is the main promise
 func TestABlockedGuestMigrates(t *testing.T) {
 	l := sharedLab(t)
 	f := l.Flows(t)

@@ -9,6 +9,8 @@ import (
 )
 
 // TestSlowAFirewallBreaksLinks closes the port of links on one node at a time, while the nodes still reach each other.
+//
+//test:long its fleet runs too long for CI
 func TestSlowAFirewallBreaksLinks(t *testing.T) {
 	t.Parallel()
 	const home, far, problem = "node-1", "node-2", "vm_not_connected"

@@ -21,6 +21,8 @@ var moves = flag.Int("moves", 18, "number of moves in TestSlowAStormOfMovesBetwe
 
 // TestSlowAStormOfMovesBetweenSubnets moves guest1, and guest2, which is blocked, between subnets. In every third move, agents are killed
 // or guest1's home node fails. No connection of guest1 may break, and no packet may reach or leave guest2.
+//
+//test:long it makes many moves, with faults
 func TestSlowAStormOfMovesBetweenSubnets(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1})

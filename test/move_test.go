@@ -15,6 +15,8 @@ import (
 
 // TestAGuestMovesToAnotherSubnet moves guest1 between two subnets and within each, while clients use it, its home node fails, and it is
 // blocked.
+//
+//test:smoke a move, with real packets
 func TestAGuestMovesToAnotherSubnet(t *testing.T) {
 	l := newLab(t, fleet.Options{Nodes: 4, Segments: 2, GuestsPerNode: 1, RoutedGuests: 1, Unmanaged: true})
 	// These hosts are on another node of the home segment, in the other segment, and on the home node.

@@ -51,6 +51,8 @@ func (l *lab) unanswered(t *testing.T, node string) error {
 
 // TestASpammerLosesItsMailPortsAndNothingElse: a policy answers mass mailing with a block. It must be in force on all nodes, cut off only
 // mail, and stay in force when the guest migrates.
+//
+//test:smoke detection and response, with real packets
 func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
 	l := sharedLab(t)
 	f := l.Flows(t)
@@ -167,6 +169,8 @@ func (l *lab) floods(t *testing.T, guest, to string) (stop func()) {
 
 // TestSlowAFloodIsAnsweredAndEasesOff floods a guest. The policy's limit must come into force on all nodes, end by itself after the flood,
 // and cost no other guest a packet.
+//
+//test:long it waits for a policy's steps in real time
 func TestSlowAFloodIsAnsweredAndEasesOff(t *testing.T) {
 	l := sharedLab(t)
 	f := l.Flows(t)

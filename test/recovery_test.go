@@ -225,6 +225,8 @@ func TestSlowDrillDamagedStore(t *testing.T) {
 }
 
 // TestSlowDrillEndedCertificate: certificates of this fleet are valid for seconds, and a node is away for longer.
+//
+//test:long its fleet runs too long for CI
 func TestSlowDrillEndedCertificate(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)

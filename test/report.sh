@@ -5,6 +5,8 @@ begin_report() { # NAME: sets $results to an empty directory for the output of t
 	results=$PWD/.cache/test-$1
 	rm -rf "$results" && mkdir -p "$results" && touch "$results/failures" || return
 	gotestsum=$(unoptimized go -C test/tools tool -n gotestsum) || return
+	selecttests=$results/selecttests
+	go build -o "$selecttests" ./test/selecttests || return
 	export PALISADE_EVIDENCE=$PWD/.cache/evidence/$1-$(date +%Y%m%d-%H%M%S)
 	(while kill -0 $$ && read -r line < /proc/pressure/cpu; do
 		echo "$(date +%T) $line"
@@ -107,6 +109,13 @@ left_out() { # prints how many tests were skipped because this machine lacks som
 		}'
 }
 
+not_started() { # prints the tests that stages have selected, but that have no result because PALISADE_TEST_DEADLINE has passed
+	[ -e "$results/selected" ] && [ "$EPOCHSECONDS" -ge "$PALISADE_TEST_DEADLINE" ] || return 0
+	cat "$results"/*.json 2> /dev/null |
+		sed -nE "s#.*\"Action\":\"(pass|fail)\",\"Package\":\"$(go list -m)([^\"]*)\",\"Test\":\"([^\"/]*)\".*#.\2 \3#p" | sort -u |
+		comm -13 - <(sort -u "$results/selected")
+}
+
 end_report() { # if anything has failed: prints the reasons, and keeps the output beside the tests' evidence
 	local result
 	grep -ls FAILED "$results"/*.result | while read -r result; do
@@ -115,6 +124,6 @@ end_report() { # if anything has failed: prints the reasons, and keeps the outpu
 	done >> "$results/failures"
 	[ -s "$results/failures" ] || return 0
 	echo "the evidence is in $PALISADE_EVIDENCE" >> "$results/failures"
-	mkdir -p "$PALISADE_EVIDENCE" && find "$results" -maxdepth 1 -type f -exec cp -t "$PALISADE_EVIDENCE" {} +
+	mkdir -p "$PALISADE_EVIDENCE" && find "$results" -maxdepth 1 -type f ! -name selecttests -exec cp -t "$PALISADE_EVIDENCE" {} +
 	cat "$results/failures"
 }

@@ -48,6 +48,7 @@ func TestEveryRestrictionKeepsItsPromises(t *testing.T) {
 	)
 }
 
+//test:long it plays every fault with every restriction
 func TestSlowEveryRestrictionKeepsItsPromises(t *testing.T) {
 	t.Parallel()
 	b := newRestrictionBed(t, fleet.Options{Nodes: 1})
@@ -63,6 +64,7 @@ func TestSlowEveryRestrictionKeepsItsPromises(t *testing.T) {
 	)
 }
 
+//test:upgrade it runs the last release
 func TestEveryRestrictionSurvivesAnUpgradeAndBack(t *testing.T) {
 	t.Parallel()
 	testenv.NeedRoot(t)

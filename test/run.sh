@@ -113,6 +113,7 @@ count() { cat "$results"/*.result | grep -c "^$1"; }
 echo "the tier $tier took $SECONDS s"
 echo "$(count passed) passed, $(count FAILED) failed, $(count SKIPPED) skipped"
 [ "$tier" != test ] || left_out
+not_started > "$results/not-started"
 for name in "${queue[@]}"; do
 	[ -e "$results/$name.result" ] || { echo "test: the stage $name was killed" >&2; exit 1; }
 done

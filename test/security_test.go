@@ -10,6 +10,8 @@ import (
 )
 
 // TestEverySecurityPromiseNamesItsTests fails for a promise in SECURITY.md that names no test, or one that does not exist.
+//
+//test:smoke it needs no fleet
 func TestEverySecurityPromiseNamesItsTests(t *testing.T) {
 	read := func(path string) string {
 		data, err := os.ReadFile(path)

@@ -62,6 +62,7 @@ func (j *stepJournal) add(t *testing.T, step int, name string, passed bool, took
 	}
 }
 
+//test:smoke it needs no fleet
 func TestTheSoakResumes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal")
 	opens := func(given, wantSeed uint64, wantStep int) *stepJournal {

@@ -6,37 +6,23 @@ declare -A tiers=(
 	[check]="format vet rootless"
 	[changed]="changed"
 	[test]="smoke kernel system unit format"
-	[rest]="race storm fleet slow_fleet slow_parallel browser slow_browser networks qemu slow_kernel rigs"
+	[rest]="race storm upgrade fleet slow_fleet slow_parallel browser slow_browser networks qemu slow_kernel rigs"
 	[long]="long_fleet package slow_platforms slow_qemu long_others"
-	[release]="release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu release_promises fuzz"
+	[release]="release_race release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu release_promises fuzz"
 	[platforms]="platforms"
 	[soak]="soak"
 	[storms]="moves"
 )
-tiers[rest]+=" lint slow web promises next_format generated workflow vuln"
+tiers[rest]+=" lint promises slow web next_format generated workflow vuln"
+tiers[release]+=" oldest_go"
 # The tests of these stages wait for slots in the machine's pool (internal/testutil/testenv), so the stages themselves start at once.
 pooled="fleet qemu browser kernel slow_fleet slow_parallel slow_browser networks package slow_qemu slow_kernel release_upgrade moves"
-pooled+=" slow_platforms smoke rigs release_qemu long_fleet long_others"
+pooled+=" slow_platforms smoke rigs release_qemu long_fleet long_others upgrade"
 # These stages have the machine for themselves, and come first in their tiers. Clusters and agents with the race detector would starve beside
 # other fleets, and so would a fleet of 32 agents beside the compiler.
-alone="emulated race storm release_fleet release_soak platforms soak"
+alone="emulated race storm release_race release_fleet release_soak platforms soak"
 skipped=75
 
-# Of the tests in ./test, make test runs these: real agents and packets for each part of the product, and those that need no fleet.
-smoke_tests='ABlockedGuestMigrates|KillingAgentsOpensNothing|AFailoverKeepsWrites'
-smoke_tests+='|ASpammerLosesItsMailPortsAndNothingElse|AGuestMovesToAnotherSubnet|AnAppRunsOnMachinesOfOthers'
-smoke_tests+='|DataOfEveryRelease|ExceptionsOfRelease06BecomeExemptions|EverySecurityPromiseNamesItsTests'
-smoke_tests+='|TheSoakResumes'
-
-# CI leaves these slow tests to the tier long, to stay within its 90 minutes on a slow machine. Most need 45 s or more on two busy cores.
-long_tests='DebiansKernel|GeneratedGoClient|BlocksFollowTheContainersOfARealLXD|ManyNodesWithFeatures|OpenTabsAreQuiet'
-long_tests+='|WhatCutsAVM|EveryRestrictionKeepsItsPromises|AFloodIsAnsweredAndEasesOff|CrowdSecBansOnAllNodes'
-long_tests+='|AFleetWithADistantVoter|VotersAndNonVoters|ANodeThatGossipConsidersDeadConfirmsItsBlocks|DrillEndedCertificate'
-long_tests+='|AFirewallBreaksLinks|AStormOfMovesBetweenSubnets|BillsOutliveTheirNodes'
-long_tests+='|ABlogAndItsDatabaseRunOverHomeLines|AVolumeIsLookedAfter|WorkersAndTasks|RealServersRunAsApps'
-long="^TestSlow($long_tests)\$"
-
-# Otherwise, the beginning of a test's name says its tier.
 # The timeout is only for tests that hang. It is long, because it includes the wait for slots.
 isolated() {
 	if [ -n "${PALISADE_TEST_STRICT:-}" ]; then
@@ -45,10 +31,17 @@ isolated() {
 		gotest -run=. -count=1 -timeout=2h "$@"
 	fi
 }
-quick() { isolated -skip='^Test(Slow|Release)' "$@"; }
-all_slow() { isolated -run=^TestSlow "$@"; }
-slower() { all_slow -skip="$long" "$@"; }
-for_release() { isolated -run=^TestRelease "$@"; }
+tagged() { # 'FILTER' 'PACKAGES' FLAG...: runs the tests that have the filter's tags, such as 'slow -long'. test/README.md lists the tags
+	local selection
+	selection=$("$selecttests" -half="${half:-0}" -- "$1" $2) || return
+	[ -n "$selection" ] || { echo "no test in $2 has the tags '$1'"; return 1; }
+	if [ -n "${PALISADE_TEST_DEADLINE:-}" ]; then
+		"$selecttests" -half="${half:-0}" -list -- "$1" $2 >> "$results/selected" # see not_started
+		[ "$EPOCHSECONDS" -lt "$PALISADE_TEST_DEADLINE" ] || return $skipped
+	fi
+	mapfile -t selection <<< "$selection"
+	isolated "${@:3}" "${selection[@]}"
+}
 by_pool=-parallel=100 # the pool limits how many tests run, not go test
 
 fleet="./test ./test/soak/..."
@@ -69,40 +62,6 @@ impure() {
 }
 pure() { without_fleet | grep -vxF "$(impure)"; }
 
-# The race detector runs on every package, except for these reasons:
-not_raced="./test/... ./deploy/... ./cmd/... ./billing/..."      # they mostly drive other programs. The storm's agents have the detector
-not_raced+=" ./enforce/nft"                                      # minutes of packets through the kernel. agent/enforcing runs its code
-not_raced+=" ./internal/testutil/probe"                          # it sends floods for other tests
-concurrent() { # DIRECTORY: fails if neither the code nor the tests use goroutines, locks, loops or servers
-	grep -qE '^\s*go |\.Go\(|\bchan\b|"(sync|sync/atomic|testing/synctest|net/http/httptest)"|/(reconcile|featuretest)"' "$1"/*.go
-}
-raced() {
-	local dir
-	for dir in $(having Test ./... | grep -vxF "$(go list -f '{{.Dir}}' $not_raced)"); do
-		! concurrent "$dir" || echo "$dir"
-	done
-}
-# Tests that never run with the race detector: they have one goroutine but would take minutes, send floods, or run under emulation.
-without_race='ManyPeers|DamagedStore|^TestPlan|ThousandGuests|TooManyElements|EveryRouteWithEveryCredential|DebiansKernel|WithVLANs'
-without_race+='|AnUpgradeFinishesByItself|OrdinaryTrafficIsNoIncident|ManyNodesWithFeatures'
-without_race+='|AgainstModel|AgainstItsModel|^TestPrefixSet|OldCommandsMakeNothingNew|^Test(Objects|Lists)AreBounded|TheAuditTellsEverything'
-without_race+='|ManyBlocksOnAList|AYearWithoutAnAdmin|ACrashAfterEveryWrite|ACrashDuringTheRepair'
-without_race+='|AlwaysMatchTheirExemptions|AnUpgradeToExemptions|AsLongAsTheyWereTold|StrangersAtThe|SlowStolen|HundredPeers'
-# These run their own program in a container, which has no C library for the race detector.
-without_race+='|HearsWhyAnAppDoesNotRun|AnsweredByAContainerOnAnother|NoRequestIsLostWhenABackFails|AHostThatIsCutOffStopsItsApps'
-# Slow tests run once, and without the race detector. But those of these packages are about concurrency, so they run with it.
-slow_with_race() { slow_tests cluster agent/trail feature/record | grep -vE "$without_race"; }
-
-slow_tests() { find "$@" -maxdepth 1 -name '*_test.go' -exec grep -ho '^func TestSlow\w*' {} + | cut -c6-; } # DIRECTORY...
-any_of() { echo "^($(paste -sd '|'))\$"; } # turns lines with names of tests into a pattern for go test
-having() { # PREFIX PACKAGE...: prints the packages that have a test with this prefix. To link the tests of the others would take minutes
-	local prefix=$1 dir
-	shift
-	for dir in $(go list -f '{{.Dir}}' "$@"); do
-		! grep -qs "^func $prefix" "$dir"/*_test.go || echo "$dir"
-	done
-}
-
 # A whole tier compiles what its tests need before the first one starts, so that no fleet competes with the compiler.
 compile() {
 	case $tier in
@@ -113,7 +72,7 @@ compile() {
 		deploy/install-deps.sh test &
 		installer=$!
 		compile_tests "the tests" ./... && previous 1p && wait $installer && # the race detector needs gcc
-			race_agent && CGO_ENABLED=1 compile_tests "the tests with the race detector" -race $(raced)
+			race_agent && CGO_ENABLED=1 compile_tests "the tests with the race detector" -race $("$selecttests" race ./... | tail -n +2)
 		;;
 	release) previous p && deploy/compile.sh "the next format" go list -v -export -tags nextformat ./cmd/palisade ;;
 	soak | storms) race_agent ;;
@@ -139,7 +98,7 @@ changed() { # those of rootless that a change since BASE can affect
 unit() { gotest -skip='^Test(Slow|Release)' -timeout=20m $(pure); } # Go's cache has the results of packages that did not change
 next_format() { gotest -tags nextformat -run 'Format|Readable|FinishedUpgrade' ./fsm; } # in a build that knows one more format
 system() { # their results depend on the kernel and on other programs, so they are never taken from the cache
-	quick -p 3 $(impure) || return # many of these tests wait, so more packages run than there are cores
+	tagged quick "$(impure)" -p 3 || return # many of these tests wait, so more packages run than there are cores
 	[ "$(nproc)" -gt 1 ] || { echo "this machine has one core: how packets are spread over cores was not tested"; return $skipped; }
 }
 in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which other stages compile meanwhile. It fails if it changes a file
@@ -150,13 +109,7 @@ in_copy() { # NAME COMMAND...: runs a command in a copy of the checkout, which o
 }
 generated() { in_copy generated go generate ./...; } # checks that the committed generated files match their sources
 
-smoke() {
-	local name
-	for name in ${smoke_tests//|/ }; do
-		grep -q "^func Test$name(" test/*_test.go || { echo "test/stages.sh names Test$name, which does not exist"; return 1; }
-	done
-	isolated $by_pool -run "^Test($smoke_tests)\$" ./test
-}
+smoke() { tagged smoke ./test $by_pool; }
 emulated() { # make test adds this stage where it can't have namespaces: real packets against a block, on Debian's kernel
 	local tree
 	command -v qemu-system-x86_64 > /dev/null ||
@@ -165,11 +118,12 @@ emulated() { # make test adds this stage where it can't have namespaces: real pa
 	make -s --no-print-directory build-emulate &&
 		gotest -exec "'$PWD/.cache/emulate' test '$tree'" -count=1 -timeout=20m -run '^TestEveryPath$' ./enforce/nft
 }
-fleet() { previous 1p && isolated $by_pool -skip "^Test(Slow|Release)|^Test($smoke_tests)\$" $fleet; }
-rigs() { quick -p 1 $rigs; }
-kernel() { quick -p 1 $kernel; }
-qemu() { quick $qemu; }
-browser() { quick -p 1 $browser; }
+fleet() { tagged 'quick -smoke -upgrade' "$fleet" $by_pool; }
+upgrade() { previous 1p && PALISADE_TEST_DEADLINE= tagged upgrade ./test $by_pool; }
+rigs() { tagged quick "$rigs" -p 1; }
+kernel() { tagged quick "$kernel" -p 1; }
+qemu() { tagged quick $qemu; }
+browser() { tagged quick "$browser" -p 1; }
 
 previous() { # LINES: builds the releases in these lines of test/previous, given as for sed -n, for the tests of upgrades
 	local commit binary source
@@ -191,10 +145,8 @@ node_modules() { # installs what builds and tests the page, once for all stages 
 web() { # checks the source of the page, and that the committed types and build match it
 	node_modules && in_copy web sh -c 'cp -al "$0/web/ui/node_modules" web/ui && cd web/ui && nice npm run check && nice npm run build' "$PWD"
 }
-race() {
-	CGO_ENABLED=1 isolated -race -p 3 -skip "^TestRelease|$without_race|$(slow_tests $(raced) | grep -vxF "$(slow_with_race)" | any_of)" $(raced)
-}
-slow() { slower -p 3 -skip "$long|$(slow_with_race | any_of)" $(having TestSlow $(without_fleet) ./test/isolation); }
+race() { CGO_ENABLED=1 tagged race ./... -race -p 3; }
+slow() { tagged 'slow -long -race' "$(without_fleet) ./test/isolation" -p 3; }
 fuzz() { nice test/fuzz.sh 2000x; }
 workflow() { unoptimized go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
@@ -207,46 +159,41 @@ promises_of() { # LINES of test/previous
 	done
 	return $code
 }
-package() { all_slow $debian; }
-slow_platforms() { all_slow -p 1 $(having TestSlow $platforms); }
+package() { tagged slow $debian; }
+slow_platforms() { tagged slow $platforms -p 1; }
 platforms() { isolated -p 1 $platforms; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
-slow_fleet() { previous 1p && slower ./test -skip "$long|$(slow_parallel_tests)"; }
-slow_parallel() { previous 1p && slower $by_pool ./test -run "$(slow_parallel_tests)"; }
-slow_parallel_tests() {
-	grep -h -A1 '^func TestSlow' test/*_test.go | grep -B1 't\.Parallel()' | grep -o 'TestSlow\w*' | any_of
-}
-storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race slower ./test/soak; }
-slow_kernel() { slower -p 1 $(having TestSlow $kernel ./test/matrix); }
-networks() { isolated $by_pool -skip=^TestRelease $networks; }
-slow_qemu() { all_slow $qemu; }
+slow_fleet() { tagged 'slow -long -upgrade -parallel' ./test; }
+slow_parallel() { tagged 'slow -long -upgrade parallel' ./test $by_pool; }
+storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race tagged slow ./test/soak; }
+slow_kernel() { tagged 'slow -long' "$kernel ./test/matrix" -p 1; }
+networks() { tagged -release $networks $by_pool; }
+slow_qemu() { tagged slow $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code
 	node_modules || return
-	browser_half 1 &
+	half=1 tagged 'slow -long' ./test/browser &
 	other=$!
-	browser_half 2
+	half=2 tagged 'slow -long' ./test/browser
 	code=$?
-	slower ./test/chromium || code=1
+	tagged slow ./test/chromium || code=$?
 	wait $other && return $code
 }
-browser_half() { # 1 or 2
-	slower ./test/browser -run "^($(grep -ho '^func TestSlow\w*' test/browser/*_test.go | cut -c6- | sed -n "$1~2p" | paste -sd '|'))\$"
-}
 
-long_fleet() {
-	local name
-	for name in ${long_tests//|/ }; do
-		git grep -q "^func TestSlow$name(" || { echo "test/stages.sh names TestSlow$name, which does not exist"; return 1; }
-	done
-	previous 1p && isolated $by_pool -run="$long" ./test
-}
+long_fleet() { tagged long ./test $by_pool; }
 long_others() { # the other stages of this tier run all slow tests of their packages
-	node_modules && isolated -p 1 -run="$long" $(git grep -lE "^func TestSlow($long_tests)\(" -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' |
-		sort -u | grep -vx ./test)
+	node_modules && tagged long "$(go list ./... | grep -vxF "$(go list ./test $qemu $debian $platforms)")" -p 1
 }
 
-release_build() { for_release $(having TestRelease $(without_fleet) $debian); }
+for_release() { isolated -run=^TestRelease "$@"; }
+release_race() { # the quick tests that CI runs only without the race detector
+	local others="./test/... ./deploy/... ./cmd/... ./billing/..." # they mostly drive other programs. The storm's agents have the detector
+	others+=" ./enforce/nft"                                       # minutes of packets through the kernel. agent/enforcing runs its code
+	others+=" ./internal/testutil/probe"                           # it sends floods for other tests
+	CGO_ENABLED=1 tagged 'quick -race -norace' "$(go list ./... | grep -vxF "$(go list $others)")" -race -p 3
+}
+oldest_go() { GOTOOLCHAIN=go$(sed -n 's/^go //p' go.mod) nice go build ./...; }
+release_build() { tagged release "$(without_fleet) $debian"; }
 release_qemu() { for_release -p 1 $qemu $networks ./test/matrix; } # emulated guests and kernels
 release_demo() { for_release ./test/readme; }
 release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }

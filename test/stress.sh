@@ -42,6 +42,7 @@ fi
 
 export PALISADE_TEST_STRICT=1 PALISADE_BINARY=${PALISADE_BINARY:-$PWD/bin/dev/palisade}
 begin_report stress && mkdir "$results/programs" && touch "$results/passed" || exit
+without_race=$("$selecttests" -list norace ./...) || exit
 trap 'trap - TERM; kill 0' INT TERM
 ! grep -q '^./test ' <<< "$tests" || previous 1p || exit
 ! grep -q '^./test/browser ' <<< "$tests" || node_modules > /dev/null || exit
@@ -57,7 +58,7 @@ in_time() { # COMMAND...: runs the command until the time is over
 
 run_once() { # PACKAGE TEST ROUND
 	local race=-race cgo=1 isolate=$PWD/internal/testutil/testenv/isolate.sh log=$results/${1//[.\/]/}-$2-$3.txt program
-	[[ ! $2 =~ $without_race ]] || race='' cgo=0
+	! grep -qxF "$1 $2" <<< "$without_race" || race='' cgo=0
 	program=$results/programs/${1//\//-}$race
 	{
 		CGO_ENABLED=$cgo in_time flock "$program.lock" sh -c '[ -e "$0" ] || go test -c -vet=off -ldflags="-s -w" -o "$0" "$@"' "$program" $race "$1" &&

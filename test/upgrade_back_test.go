@@ -37,6 +37,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, old string)) {
 	}
 }
 
+//test:upgrade it runs the last release
 func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	upgradeAndBack(t, releases(t)[0])

@@ -27,6 +27,7 @@ func oldSettings() [][2]string {
 	}
 }
 
+//test:upgrade it runs the last release
 func TestSettingsOfTheLastReleaseSurviveAnUpgradeAndTheWayBack(t *testing.T) {
 	t.Parallel()
 	settingsSurvive(t, releases(t)[0])

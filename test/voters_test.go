@@ -31,6 +31,8 @@ type crew struct {
 
 // TestSlowVotersAndNonVoters: three of five nodes vote. The others receive the log as a stream, accept writes, give receipts, and enforce
 // from their own disk without a network. One of them replaces a dead voter.
+//
+//test:long its fleet runs too long for CI
 func TestSlowVotersAndNonVoters(t *testing.T) {
 	t.Parallel()
 	c := &crew{lab: newLab(t, fleet.Options{Nodes: 5, GuestsPerNode: 1, Unmanaged: true, LogLevel: "debug"})}

@@ -1,3 +1,5 @@
+//test:race one loop follows the state while others wait for receipts
+
 package enforcing
 
 import (

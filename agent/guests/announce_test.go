@@ -1,3 +1,5 @@
+//test:race drivers, hooks and the state change VMs at the same time
+
 package guests
 
 import (

@@ -61,6 +61,8 @@ func (k *timedKernel) held(tap string) (time.Time, bool) {
 
 // TestSlowANodeWithAThousandGuests checks that every new tap gets into the kernel of a node with a thousand guests, with 100,000 VMs and
 // 10,000 blocks in the state. test/bench/node.go runs it and reports the logged times that begin with "figure:".
+//
+//test:norace it would take too long with the race detector
 func TestSlowANodeWithAThousandGuests(t *testing.T) {
 	b := newBench(t)
 	ns := nstest.New(t)

@@ -57,6 +57,8 @@ type year struct {
 }
 
 // TestAYearWithoutAnAdmin: nobody answers questions, and ids and addresses are reused as soon as they are free.
+//
+//test:norace it would take too long with the race detector
 func TestAYearWithoutAnAdmin(t *testing.T) {
 	for _, owners := range []string{fromPlatform, fromBilling, fromNowhere} {
 		for seed := range *yearSeeds {

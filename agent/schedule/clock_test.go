@@ -1,3 +1,5 @@
+//test:race timers compete with changes of the state
+
 package schedule
 
 import (

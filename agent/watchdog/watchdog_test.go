@@ -1,3 +1,5 @@
+//test:race checks run beside the parts that they watch
+
 package watchdog
 
 import (

@@ -1,3 +1,5 @@
+//test:race memberlist calls back from its own goroutines
+
 package gossip
 
 import (

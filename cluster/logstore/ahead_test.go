@@ -1,3 +1,5 @@
+//test:race raft and the watchdog share the store
+
 package logstore
 
 import (

@@ -15,6 +15,8 @@ import (
 
 // TestSlowACrashAfterEveryWrite: after a kill or a power cut at any point, the store opens with everything that it has acknowledged. The
 // interrupted step has happened completely or not at all, and the log accepts further entries.
+//
+//test:norace it would take too long with the race detector
 func TestSlowACrashAfterEveryWrite(t *testing.T) {
 	if name := os.Getenv("CRASH_WORKLOAD"); name != "" {
 		runWorkload(t, name, os.Getenv("CRASH_DIR"))
@@ -29,6 +31,8 @@ func TestSlowACrashAfterEveryWrite(t *testing.T) {
 }
 
 // TestSlowACrashDuringTheRepair: the process is killed at each point of a rotation, and the next one crashes at each point of its start.
+//
+//test:norace it would take too long with the race detector
 func TestSlowACrashDuringTheRepair(t *testing.T) {
 	for kill, finished := 1, false; !finished && !t.Failed(); kill++ {
 		dir := t.TempDir()

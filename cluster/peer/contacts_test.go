@@ -1,3 +1,5 @@
+//test:race calls share connections
+
 package peer
 
 import (

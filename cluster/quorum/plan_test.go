@@ -94,6 +94,7 @@ func voting(all []Candidate) []Candidate {
 	return selected(all, func(c Candidate) bool { return c.Role == Voter })
 }
 
+//test:norace it would take too long with the race detector
 func TestPlanEndsWellFromAnywhere(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		zones := rapid.SampledFrom([][]string{{""}, {"a", "b", "c"}, {"a", "b"}, {"a", "b", "c", "d", "e", "f"}}).Draw(t, "zones")
@@ -167,6 +168,7 @@ func TestPlanEndsWellFromAnywhere(t *testing.T) {
 	})
 }
 
+//test:norace it would take too long with the race detector
 func TestPlanGrowsAndReplaces(t *testing.T) {
 	all := []Candidate{{ID: "a", Role: Voter, Leader: true, Alive: true, Current: true}}
 	expect := func(want int, kind Kind, id string) {

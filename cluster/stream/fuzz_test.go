@@ -1,3 +1,5 @@
+//test:race the log is streamed while it grows
+
 package stream
 
 import (

@@ -1,3 +1,5 @@
+//test:race raft calls the transport from many goroutines
+
 package transport
 
 import (

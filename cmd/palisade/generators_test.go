@@ -36,6 +36,8 @@ func copyFiles(t *testing.T, to string, files ...string) {
 }
 
 // TestSlowGeneratedGoClient: the client that oapi-codegen generates from the OpenAPI document compiles.
+//
+//test:long it downloads and builds a code generator
 func TestSlowGeneratedGoClient(t *testing.T) {
 	const module = "../../test/openapi"
 	dir := t.TempDir()

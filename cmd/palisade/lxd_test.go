@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
+//test:long it downloads and starts LXD
 func TestSlowBlocksFollowTheContainersOfARealLXD(t *testing.T) {
 	testenv.NeedRoot(t)
 	n := lxdNode{t}

@@ -35,6 +35,8 @@ func (c *countedContext) Err() error {
 
 // TestSlowListsAgainstModel changes lists, blocks and protected prefixes, restarts processes and interrupts them. Then it compares the sets
 // that the rules use with what must be dropped.
+//
+//test:norace it would take too long with the race detector
 func TestSlowListsAgainstModel(t *testing.T) {
 	n := newNetNS(t)
 	address := rapid.Custom(func(t *rapid.T) netip.Prefix {

@@ -8,6 +8,9 @@ import (
 
 // TestSlowDebiansKernel runs tests of this package with the kernel of Debian 12, in a virtual machine: one of each kind of block, with
 // packets.
+//
+//test:long it boots a kernel under emulation
+//test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce" +
 		"|TestMacvtap|TestDevicesPartial|TestTagged|TestLimitOnCard|TestCopiedLaterIndex)$/^[^u]" // without the subtest "userspace switch"

@@ -37,6 +37,8 @@ func summed(packet []byte) []byte {
 
 // TestSlowAPacketCostsTheSameBesideAThousandGuests alternately sends frames of an unblocked guest beside 1, 100 and 1,000 blocked ones. The
 // best of many parts counts, because other programs can only make a part slower.
+//
+//test:norace it would take too long with the race detector
 func TestSlowAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
 	host, from, _ := benchBridge(t)
 	k := adopted(t, host)

@@ -7,6 +7,8 @@ import (
 )
 
 // TestReleaseDebiansKernel runs the tests that need a kernel with that of Debian 12, in a virtual machine.
+//
+//test:norace it runs under emulation
 func TestReleaseDebiansKernel(t *testing.T) {
 	const tests = "^(TestKernel|TestFramesReachTheSegment|TestALinkCarriesItsSegmentAndNothingElse|TestPacketsOfLinksDoNotEnterALink" +
 		"|TestLargeSegmentsPassInFragments|TestARoutedVMKeepsItsGateway|TestASecondAddressLeadsToTheVM)$"

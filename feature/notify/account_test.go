@@ -1,3 +1,5 @@
+//test:race notifications are sent in parallel
+
 package notify
 
 import (

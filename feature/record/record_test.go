@@ -1,3 +1,6 @@
+//test:race several writers share a database
+//test:race-slow the slow tests are about that, too
+
 package record
 
 import (

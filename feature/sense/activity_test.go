@@ -1,3 +1,5 @@
+//test:race sampling, detection and the API share counters
+
 package sense
 
 import (

@@ -194,6 +194,8 @@ func defaults() (all []detect.Rule, ceilings []float64) {
 
 // TestSlowOrdinaryTrafficIsNoIncident simulates ten minutes of each shape, from a VM of which nothing is known and from one that was quiet
 // until then.
+//
+//test:norace it would take too long with the race detector
 func TestSlowOrdinaryTrafficIsNoIncident(t *testing.T) {
 	all, ceilings := defaults()
 	for name, shape := range ordinary() {

@@ -44,6 +44,9 @@ type figures struct {
 //
 // The environment variable PALISADE_SIMULATE has the numbers of nodes to simulate instead, separated by commas, the smallest first. The
 // invoice then has traffic on all days of its month. A thousand nodes take over 10 minutes of CPU and about 14 GB.
+//
+//test:long it simulates a large fleet
+//test:norace so many peers would take minutes
 func TestSlowManyNodesWithFeatures(t *testing.T) {
 	sizes, billedDays := "10,30", 2
 	if s := os.Getenv("PALISADE_SIMULATE"); s != "" {

@@ -79,6 +79,8 @@ func TestFinish(t *testing.T) {
 
 // TestAnUpgradeFinishesByItself: once all nodes have had the new version for a week, or for the time that is set. A node that goes back
 // starts the time anew.
+//
+//test:norace it would take too long with the race detector
 func TestAnUpgradeFinishesByItself(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {

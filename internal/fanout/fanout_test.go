@@ -1,3 +1,5 @@
+//test:race nodes are asked in parallel
+
 package fanout
 
 import (

@@ -1,3 +1,5 @@
+//test:race files are replicated while they are written
+
 package filestore
 
 import (

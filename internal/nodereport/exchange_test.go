@@ -1,3 +1,5 @@
+//test:race reports arrive while the leader reads them
+
 package nodereport
 
 import (

@@ -1,3 +1,5 @@
+//test:race triggers wake loops from any goroutine
+
 package reconcile
 
 import (

@@ -1,3 +1,5 @@
+//test:race one loop enforces while others wait for receipts
+
 package restrict_test
 
 import (

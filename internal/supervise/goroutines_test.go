@@ -1,3 +1,5 @@
+//test:race it watches goroutines
+
 package supervise
 
 import (

@@ -1,3 +1,5 @@
+//test:race events arrive while domains are listed
+
 package libvirt
 
 import (

@@ -38,6 +38,8 @@ func countRequests(tabs []*tab, step func()) []map[string]int {
 }
 
 // TestSlowOpenTabsAreQuiet walks all views. At rest, a view only polls. Bans cause no request, except on their own view.
+//
+//test:long it watches idle tabs in real time
 func TestSlowOpenTabsAreQuiet(t *testing.T) {
 	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 1})
 	callAPI(t, l, "PUT", "/v1/users/admin", map[string]string{"scope": "admin", "password": password})

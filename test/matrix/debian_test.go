@@ -19,6 +19,8 @@ import (
 const kernelSwitchFile = "testdata/kernel-datapath.txt"
 
 // TestReleaseDebiansKernel measures Open vSwitch's kernel datapath, which the kernels of many test machines lack.
+//
+//test:norace it runs under emulation
 func TestReleaseDebiansKernel(t *testing.T) {
 	if nstest.InDebian() {
 		// Open vSwitch 3.1 counts no CPUs in the first 10 s after a boot, and then passes no packet. The VM's clock skips this pause.

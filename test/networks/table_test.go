@@ -47,6 +47,8 @@ func TestSlowNetworksWithoutVLANs(t *testing.T) {
 }
 
 // TestReleaseNetworksWithVLANs runs in Debian's kernel, because the kernels of many test machines have no VLANs.
+//
+//test:norace it runs under emulation
 func TestReleaseNetworksWithVLANs(t *testing.T) {
 	t.Parallel()
 	if !nstest.InDebian() {

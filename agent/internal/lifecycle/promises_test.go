@@ -31,6 +31,8 @@ import (
 
 // TestSlowCustomersAreExemptForAsLongAsTheyWereTold drives the API, the sync, policies and the leader's loops in virtual time. After each
 // step, a VM must be blocked for exactly those causes that it has and for which nobody has promised otherwise.
+//
+//test:norace it would take too long with the race detector
 func TestSlowCustomersAreExemptForAsLongAsTheyWereTold(t *testing.T) {
 	kept, expired := map[string]int{}, map[string]int{}
 	for seed := range uint64(8) {

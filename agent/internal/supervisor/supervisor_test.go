@@ -1,3 +1,5 @@
+//test:race features are restarted while requests use them
+
 package supervisor
 
 import (

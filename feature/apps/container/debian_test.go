@@ -7,6 +7,9 @@ import (
 )
 
 // TestSlowDebiansKernel runs tests of containers as on an ordinary machine with Debian 12: with cgroup version 2, and with crun or runc.
+//
+//test:long it boots a kernel under emulation
+//test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	for runtime, tests := range map[string]string{
 		"crun": "^(TestAnAppRunsWithoutRightsOverItsHost|TestLimitsHold|TestAnAppHasTheDefaultsOfDocker|TestAnAppThatDoesNotStartSaysWhy|TestAnAppIsAskedToEnd|TestACommandRunsInALiveContainer)$",

@@ -1,3 +1,5 @@
+//test:race requests are served while the routes change
+
 package front_test
 
 import (

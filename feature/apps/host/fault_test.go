@@ -79,6 +79,8 @@ func unitOf(t *testing.T, dir string) int {
 
 // TestSlowNoRequestIsLostWhenABackFails kills the process of the front, and then, while visitors come, cuts off one of two backs and kills
 // its process.
+//
+//test:norace its program runs in a container, which has no C library for the race detector
 func TestSlowNoRequestIsLostWhenABackFails(t *testing.T) {
 	frontNS := nstest.New(t)
 	frontNS.IP("link set lo up")

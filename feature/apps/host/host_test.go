@@ -1,3 +1,5 @@
+//test:race the host follows its assignments while it reports
+
 package host_test
 
 import (
@@ -230,6 +232,7 @@ func assignment(id string, image hostapi.Image) hostapi.Back {
 	}
 }
 
+//test:norace its program runs in a container, which has no C library for the race detector
 func TestSlowTheFleetHearsWhyAnAppDoesNotRun(t *testing.T) {
 	ns := nstest.New(t)
 	ns.IP("link set lo up")
@@ -320,6 +323,7 @@ func run(t *testing.T, front *machine, backs ...*machine) time.Time {
 
 const site = "http://198.51.100.10:8080/"
 
+//test:norace its program runs in a container, which has no C library for the race detector
 func TestSlowAVisitorIsAnsweredByAContainerOnAnotherMachine(t *testing.T) {
 	frontNS, backNS := nstest.New(t), nstest.New(t)
 	frontNS.IP("link add pub type veth peer name wire netns " + backNS.Name)

@@ -14,6 +14,8 @@ import (
 
 // TestSlowAHostThatIsCutOffStopsItsAppsAfterLong: the app goes on while the fleet is silent, ends after the stated time, and comes back
 // with the fleet. Once the fleet does not know the host any more, the host deletes its apps and keys.
+//
+//test:norace its program runs in a container, which has no C library for the race detector
 func TestSlowAHostThatIsCutOffStopsItsAppsAfterLong(t *testing.T) {
 	const silent = 20 * time.Second
 	t.Setenv("PATIENCE", "3000000000 20000000000") // Refused and Silent

@@ -1,3 +1,5 @@
+//test:race containers start and stop at the same time
+
 package place
 
 import (

@@ -43,6 +43,9 @@ func hasWireGuard(t *testing.T) bool {
 }
 
 // TestSlowDebiansKernel runs the tests of tunnels with the kernel of Debian 12, which has WireGuard, in a virtual machine.
+//
+//test:long it boots a kernel under emulation
+//test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	out := nstest.Debian{Modules: []string{"tun"}}.Run(t, "^(TestAContainerReachesOnlyItsTunnel|TestATunnelOutlastsChanges)$")
 	for _, ends := range []string{"kernel-kernel", "kernel-program", "program-kernel"} {

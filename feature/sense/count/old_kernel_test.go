@@ -8,6 +8,9 @@ import (
 
 // TestSlowDebiansKernel boots the kernel of Debian 12 in a virtual machine. It has no TCX, its verifier refuses programs that newer ones
 // take, and its sockets have less room for a filter.
+//
+//test:long it boots a kernel under emulation
+//test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	if !nstest.InDebian() {
 		vm := nstest.Debian{Modules: []string{"veth", "bridge"}, Programs: []string{"tc"}}

@@ -1,3 +1,5 @@
+//test:race copies share their trees
+
 package table
 
 import (

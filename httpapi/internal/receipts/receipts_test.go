@@ -1,3 +1,5 @@
+//test:race many requests wait for the same answers
+
 package receipts
 
 import (

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/internal/testutil/tier"
 )
 
 // Slots is the share of the machine that a test needs.
@@ -80,6 +82,7 @@ func (p *pool) take(t testing.TB, cost Slots) {
 		t.Fatal(err)
 	}
 	t.Attr("queued", fmt.Sprintf("%.1f", time.Since(begin).Seconds())) // test/run.sh subtracts it from the test's time
+	tier.SkipIfLate(t)
 }
 
 // acquire returns n locked files, or fewer and an error. Only the first in the queue collects slots, so cheap tests can't starve costly

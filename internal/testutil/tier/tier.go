@@ -17,6 +17,7 @@ const costly = "^Test(Slow|Release)"
 func init() { //nolint:gochecknoinits // it must run before the flags are parsed, also in packages without a TestMain
 	if testing.Testing() {
 		os.Args = withoutCostly(os.Args)
+		readDeadline()
 	}
 }
 
@@ -55,14 +56,19 @@ func withoutCostly(args []string) []string {
 	if !runsTests || wanted {
 		return args
 	}
+	return skipping(args, costly)
+}
+
+// skipping adds a pattern to -test.skip.
+func skipping(args []string, pattern string) []string {
 	args = slices.Clone(args)
 	switch i := find(args, "-test.skip"); {
 	case i < 0:
-		return slices.Insert(args, 1, "-test.skip="+costly)
+		return slices.Insert(args, 1, "-test.skip="+pattern)
 	case args[i] == "-test.skip=":
-		args[i] += costly
+		args[i] += pattern
 	case args[i] != "-test.skip": // go test always joins a flag and its value
-		args[i] += "|" + costly
+		args[i] += "|" + pattern
 	}
 	return args
 }

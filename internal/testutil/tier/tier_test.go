@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 const childVariable = "PALISADE_TEST_TIER_CHILD"
@@ -19,6 +20,16 @@ func TestMain(m *testing.M) {
 	var examples []testing.InternalTest
 	for _, name := range []string{"Quick", "Slow", "Release"} {
 		examples = append(examples, testing.InternalTest{Name: "Test" + name, F: func(*testing.T) { fmt.Print(name, " ") }})
+	}
+	if os.Getenv(childVariable) == "late" { // the deadline passes during the last example
+		examples = append(examples, testing.InternalTest{Name: "TestLate", F: func(t *testing.T) {
+			SkipIfLate(t)
+			fmt.Printf("inherited=%q ", os.Getenv(deadlineVariable))
+			deadline = time.Unix(1, 0)
+			t.Run("subtest", func(t *testing.T) { SkipIfLate(t); fmt.Print("subtest ") })
+			SkipIfLate(t)
+			fmt.Print("end ")
+		}})
 	}
 	testing.Main(regexp.MatchString, examples, nil, nil)
 }
@@ -39,6 +50,17 @@ func TestCostlyTestsRunOnlyOnRequest(t *testing.T) {
 		cmd.Env = append(os.Environ(), childVariable+"=1", "PALISADE_TEST_STRICT="+c.strict)
 		if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), c.want+"PASS") {
 			t.Errorf("%+v: %q, %v", c, out, err)
+		}
+	}
+}
+
+func TestNoTestStartsAfterTheDeadline(t *testing.T) {
+	const untilLate = `Quick Slow Release inherited="" subtest `
+	for value, want := range map[string]string{"": untilLate, "99999999999": untilLate, "1": ""} {
+		cmd := exec.Command(os.Args[0], "-test.count=1")
+		cmd.Env = append(os.Environ(), childVariable+"=late", "PALISADE_TEST_STRICT=1", deadlineVariable+"="+value)
+		if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), want+"PASS") {
+			t.Errorf("with the deadline %q: %q, %v", value, out, err)
 		}
 	}
 }
