@@ -237,7 +237,7 @@ func (s *sender) mark(ctx context.Context, op fsm.PutObject) {
 		case err == nil && res.Err == nil:
 			s.release(op.ID)
 			return
-		case err == nil && res.Err.Code == fsm.CodeRevision && s.changed(op):
+		case s.changed(op):
 			// The previous attempt wrote the outcome, but its answer was lost. Or events were added to the message while it was being sent: then it
 			// is sent again with all of them.
 			s.release(op.ID)
@@ -252,9 +252,10 @@ func (s *sender) mark(ctx context.Context, op fsm.PutObject) {
 	}
 }
 
+// marked reports whether a message no longer waits, because it was sent, given up or deleted.
 func (s *sender) marked(id string) bool {
-	m, known := kindMessage.Get(s.node.View(), id)
-	return !known || m.State != waiting
+	m, _ := kindMessage.Get(s.node.View(), id)
+	return m.State != waiting
 }
 
 // changed reports whether somebody has changed or deleted a message since it was read for op.
