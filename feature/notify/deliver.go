@@ -69,12 +69,17 @@ type gatewayChoice struct {
 	first   bool   // messages to this recipient have not failed before
 }
 
+// hurries reports whether a slow mail server gets less time, because this is the first attempt and another gateway can take the message.
+func (c gatewayChoice) hurries(view *fsm.View) bool {
+	return c.first && c.only == "" && several(view, c.channel)
+}
+
 // sendThroughGateways tries gateways in the order of their names until one takes the message. If there are several, a slow mail server
 // delays the first attempt only briefly.
 func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message, choice gatewayChoice) (delivery, error) {
 	view, result := s.node.View(), delivery{subject: letter.Subject}
 	var failures []error
-	hurry := choice.first && choice.only == "" && several(view, choice.channel)
+	hurry := choice.hurries(view)
 	refused, reaction, after := true, gateway.GiveUp, giveUp
 	for o, g := range kindSealedGateway.All(view) {
 		if g.channel() != choice.channel || choice.only != "" && o.ID != choice.only {
