@@ -102,6 +102,9 @@ func (b *bed) tell(who string, events ...string) {
 	b.set("rules/"+who, Rule{Events: events, Recipients: []string{who}})
 }
 
+// anotherDay returns a day of the week that is neither today nor tomorrow.
+func (b *bed) anotherDay() string { return b.now.AddDate(0, 0, 3).Format("Mon") }
+
 const testSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
 // hook adds a recipient whose webhook gets some events.

@@ -56,6 +56,60 @@ func TestAFewEventsAreToldAtOnce(t *testing.T) {
 	}
 }
 
+func TestTheDeciderWaitsForAPauseButNotForLong(t *testing.T) {
+	b := newBed(t)
+	b.tell("ann", "incident")
+	l := b.leader()
+	l.run(time.Second)
+	b.attack(0, 1)
+	l.run(time.Second)
+	b.want("")
+	l.run(decideEvery) // a second after the event
+	b.want("ann waiting 1")
+	for i := range 6 { // the last one comes 2.5 s after the first
+		b.want("ann waiting 1")
+		b.attack(1+i, 1)
+		l.run(decideEvery)
+	}
+	b.want("ann waiting 1, ann waiting 6")
+}
+
+func TestWithoutMessagesTheProgressIsRarelyWritten(t *testing.T) {
+	b := newBed(t)
+	b.tell("ann", "block_set")
+	l := b.leader()
+	l.run(time.Second)
+	writes := func(after time.Duration) uint64 {
+		before := b.View().Index()
+		b.now = b.now.Add(after)
+		l.run(3 * time.Second)
+		return b.View().Index() - before
+	}
+	b.attack(0, 1)
+	if n := writes(0); n != 0 {
+		t.Errorf("%d writes just after an event that no rule selects, want none", n)
+	}
+	if n := writes(saveEvery); n != 1 {
+		t.Errorf("%d writes %s after that event, want 1", n, saveEvery)
+	}
+	if n := writes(saveEvery); n != 0 {
+		t.Errorf("%d writes without events, want none", n)
+	}
+}
+
+func TestEachRecipientOfTheOpenRulesIsToldOnce(t *testing.T) {
+	b := newBed(t)
+	b.tell("ann", "incident")
+	b.tell("bob", "incident")
+	b.set("rules/bob", Rule{Events: []string{"incident"}, Recipients: []string{"bob"}, Days: b.anotherDay()})
+	b.Apply(kindRule.Put("all", Rule{Events: []string{"incident"}, Recipients: []string{"deleted", "ann"}}, nil))
+	l := b.leader()
+	l.run(time.Second)
+	b.attack(0, 1)
+	l.run(2 * time.Second)
+	b.want("ann waiting 1")
+}
+
 // While an incident grows, it is written into the state again and again. People are told only of its beginning and its end.
 func TestAGrowingIncidentIsToldOnce(t *testing.T) {
 	b := newBed(t)

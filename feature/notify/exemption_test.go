@@ -134,6 +134,55 @@ func TestAPauseIsOneFact(t *testing.T) {
 	b.expect("exemptions exemption_ended")
 }
 
+// In each case block b1 is lifted, either by the exemption or beside it. Ann's rule names both events.
+func TestOnlyTheEndOfItsOwnBlockReplacesTheStartOfAnExemption(t *testing.T) {
+	alice, db := fsm.Target{Account: "alice"}, fsm.Target{VM: "db"}
+	network := func(p string) fsm.Target { return fsm.Target{Prefix: netip.MustParsePrefix(p)} }
+	const one, both = blockLifted, blockLifted + " " + exemptionGranted
+	for name, c := range map[string]struct {
+		blocked, exempt fsm.Target
+		reason, want    string
+	}{
+		"the same VM":         {onlyWeb, onlyWeb, fsm.ReasonUnpaid, one},
+		"a VM of the account": {onlyWeb, alice, fsm.ReasonUnpaid, one},
+		"the same network":    {network("192.0.2.0/30"), network("192.0.2.0/30"), fsm.ReasonUnpaid, one},
+		"another VM":          {db, onlyWeb, fsm.ReasonUnpaid, both},
+		"another account":     {fsm.Target{Account: "bob"}, alice, fsm.ReasonUnpaid, both},
+		"another network":     {network("192.0.2.4/30"), network("192.0.2.0/30"), fsm.ReasonUnpaid, both},
+		"another reason":      {onlyWeb, onlyWeb, fsm.ReasonAbuse, both},
+	} {
+		b := newExemptionBed(t)
+		b.tell("ann", blockLifted, exemptionGranted)
+		b.Apply(fsm.AddBlock{Target: c.blocked, Reason: c.reason, Force: true})
+		ops := []fsm.Op{fsm.GrantExemption{Subject: c.exempt, From: fsm.Cause{Reason: fsm.ReasonUnpaid}, Duration: 3 * oneDay}}
+		if c.want == both {
+			ops = append(ops, fsm.LiftBlock{ID: "b1"})
+		}
+		b.Apply(fsm.Batch{Ops: ops})
+		b.term.run(3 * time.Second)
+		var got []string
+		for _, m := range b.messages() {
+			for _, e := range m.Events {
+				if m.Recipient == "ann" {
+					got = append(got, e.Type)
+				}
+			}
+		}
+		slices.Sort(got)
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestARuleOutsideItsDaysHidesNoExemption(t *testing.T) {
+	b := newExemptionBed(t)
+	weekly := Rule{Events: []string{blockLifted}, Recipients: []string{"deleted", "exemptions"}, Days: b.anotherDay()}
+	b.Apply(kindRule.Put("weekly", weekly, nil))
+	b.unblock(aliceUnpaid)
+	b.expect("alice block_lifted", "blocks block_lifted", "exemptions exemption_granted")
+}
+
 func TestANewEndOfAnExemptionIsAnnounced(t *testing.T) {
 	b := newExemptionBed(t)
 	e := b.unblock(aliceUnpaid, onlyWeb)

@@ -51,9 +51,18 @@ func TestTheHeartbeatEndsWithTheLeader(t *testing.T) {
 	beat(3, "404")
 	set("ping/secret")
 	beat(3, "has no URL")
+	for _, wrong := range []string{"https:///ping/secret", "ftp://" + watchdog.Listener.Addr().String(), watchdog.URL + "/secret%"} {
+		set(wrong)
+		beat(3, "has no URL")
+	}
+	encrypted := httptest.NewTLSServer(watchdog.Config.Handler)
+	defer encrypted.Close()
+	status = http.StatusOK
+	set(encrypted.URL + "/ping/secret")
+	beat(4, "")
 	watchdog.Close()
 	set(watchdog.URL + "/ping/secret")
-	beat(3, "does not answer")
+	beat(4, "does not answer")
 }
 
 // TestAWatchdogOnTheNodeIsNamedByItsAddress only checks an address, and sends nothing.

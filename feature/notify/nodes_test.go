@@ -83,6 +83,15 @@ func TestADrainedNodeWakesNobody(t *testing.T) {
 	b.want("ann waiting 1")
 }
 
+// The decider reads the state before the nodes' answers, so these can be from a node that has joined in between.
+func TestANodeThatHasJustJoinedIsNotDrained(t *testing.T) {
+	b := newBed(t)
+	nodes := condition{"n9": {heard: true, problems: []fsm.Problem{{Code: "disk_full"}}}}
+	if got := nodes.problems(b.View(), b.now); len(got) != 1 || got[0].Node != "n9" {
+		t.Errorf("got %+v, want the problem of n9", got)
+	}
+}
+
 // While a node does not answer, its last known problems stay. After a while, its silence is a problem, too.
 func TestASilentNodeIsAProblem(t *testing.T) {
 	state := nodeCondition{heard: true, problems: []fsm.Problem{{Code: "disk_full"}, {Code: codePeersSilent}}, silent: time.Unix(1000, 0)}
@@ -169,6 +178,9 @@ func TestTheStateIsToldEachHour(t *testing.T) {
 	s := b.messages()[0].Events[0].State
 	if busy := (FleetState{Busiest: "n1", Load: 43, Cores: 2}); !busy.overloaded() {
 		t.Error("a load of 43 on two cores is within the norm")
+	}
+	if unknown := (condition{}).state(b.View(), b.now); !unknown.Normal {
+		t.Errorf("a fleet whose load is unknown counts as overloaded: %+v", unknown)
 	}
 	if s == nil || s.Busiest != "n1" || s.Load != 3 || s.Cores != 4 || s.Nodes != 1 || !s.Normal {
 		t.Errorf("the state is %+v", s)

@@ -204,6 +204,48 @@ func TestAfterADeadLeaderAMessageKeepsItsID(t *testing.T) {
 	}
 }
 
+// The sender works through a list of due messages, which can become outdated meanwhile.
+func TestAMessageThatNoLongerWaitsIsSkipped(t *testing.T) {
+	b, r := newBed(t), newReceiver(t)
+	b.hook("billing", r.URL, "incident")
+	b.wait("billing", time.Now(), "1-shop", "2-shop", "3-shop", "4-shop")
+	r.gate = make(chan struct{})
+	s := b.sender("n1")
+	s.start(t.Context(), time.Now())
+	<-r.entered
+	b.Apply(kindMessage.Put("2-shop", Message{Recipient: "billing", State: sent}, nil)) // by the previous leader
+	b.Apply(kindMessage.Delete("3-shop", 0))
+	close(r.gate)
+	s.work.Wait()
+	if got := strings.Join(r.got(), " "); got != "1-shop 4-shop" {
+		t.Errorf("it got %q, want neither the sent message nor the deleted one, and the one after them", got)
+	}
+}
+
+// An outcome that is not in the state keeps the message from being sent again. Once the message has changed, it can't be written any more.
+func TestAnUnwrittenOutcomeIsKeptUntilItsMessageChanges(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile fsm.Op
+		kept      bool
+	}{
+		"unchanged": {kindMessage.Put("2-web", Message{State: waiting}, nil), true},
+		"written":   {kindMessage.Put("1-shop", Message{State: sent}, nil), false},
+		"deleted":   {kindMessage.Delete("1-shop", 0), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBed(t)
+			b.wait("billing", time.Now(), "1-shop")
+			s, m := newSender(b.node, nil), b.messages()[0]
+			b.Apply(c.meanwhile)
+			b.Set(func() { b.FailWith = func(fsm.Command) error { return errors.New("no leader") } })
+			s.finish(t.Context(), m, Message{State: sent})
+			if _, kept := s.handled[m.ID]; kept != c.kept {
+				t.Errorf("%s: the outcome is kept: %t, want %t", name, kept, c.kept)
+			}
+		})
+	}
+}
+
 // A dead server delays only its own messages.
 func TestASlowServerHoldsUpNobodyElse(t *testing.T) {
 	b, slow, fast := newBed(t), newReceiver(t), newReceiver(t)
@@ -348,6 +390,19 @@ func TestWhetherAnotherGatewayCanTakeAMessage(t *testing.T) {
 	b.set("gateways/b", Gateway{URL: "smtps://mail.example.com", From: "a@example.com"})
 	if !several(b.View(), gateway.Email) || several(b.View(), gateway.SMS) {
 		t.Error("the second mail server is not seen")
+	}
+	for name, c := range map[string]struct {
+		choice gatewayChoice
+		want   bool
+	}{
+		"the first attempt":          {gatewayChoice{channel: gateway.Email, first: true}, true},
+		"a retry":                    {gatewayChoice{channel: gateway.Email}, false},
+		"a mail for only one server": {gatewayChoice{channel: gateway.Email, only: "a", first: true}, false},
+		"a channel with one gateway": {gatewayChoice{channel: gateway.SMS, first: true}, false},
+	} {
+		if got := c.choice.hurries(b.View()); got != c.want {
+			t.Errorf("%s has the short timeout: %t, want %t", name, got, c.want)
+		}
 	}
 }
 
