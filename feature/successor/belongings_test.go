@@ -10,6 +10,8 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func prefixes(texts ...string) (all []netip.Prefix) {
@@ -117,4 +119,37 @@ func TestAPrivateAddressMakesNoSuccessor(t *testing.T) {
 			t.Errorf("another customer's new VM belongs to %s", owner)
 		}
 	})
+}
+
+func TestOnlyTwoKnownOwnersCanDiffer(t *testing.T) {
+	for _, c := range []struct {
+		a, b fsm.VM
+		want bool
+	}{
+		{fsm.VM{Owner: "ann"}, fsm.VM{Owner: "bob"}, true},
+		{fsm.VM{LastOwner: "ann"}, fsm.VM{Owner: "bob"}, true},
+		{fsm.VM{Owner: "ann"}, fsm.VM{Owner: "ann"}, false},
+		{fsm.VM{}, fsm.VM{Owner: "bob"}, false},
+	} {
+		if otherCustomer(&c.a, &c.b) != c.want || otherCustomer(&c.b, &c.a) != c.want {
+			t.Errorf("the owners %q (before: %q) and %q: want %t in both orders", c.a.Owner, c.a.LastOwner, c.b.Owner, c.want)
+		}
+	}
+}
+
+// The archive also keeps objects that are not settings. A policy's name may have gone to another customer meanwhile.
+func TestOnlySettingsWithAFreeNameReturnFromTheArchive(t *testing.T) {
+	state := fsmtest.New(t)
+	state.Apply(fsm.PutObject{Kind: "ceilings", ID: "vm:pve-100", Data: `{"mail":7}`})
+	state.Apply(fsm.PutObject{Kind: "policy", ID: "taken", Data: `{"vm":"pve-100"}`})
+	archived := &fsm.VM{ID: "pve-100:1", Settings: []fsm.Object{
+		{Kind: "ceilings", ID: "vm:pve-100"}, {Kind: "policy", ID: "taken"}, {Kind: "policy", ID: "free"}, {Kind: shared.LinkName, ID: "tunnel"},
+	}}
+	var got []string
+	for _, o := range newBelongings(state.View(), nil).settings(archived) {
+		got = append(got, o.Kind+" "+o.ID)
+	}
+	if want := []string{"ceilings vm:pve-100", "policy free"}; !slices.Equal(got, want) {
+		t.Errorf("the settings are %q, want %q", got, want)
+	}
 }

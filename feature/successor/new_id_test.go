@@ -104,3 +104,25 @@ func TestWhenABlockFollowsToAnotherID(t *testing.T) {
 		})
 	}
 }
+
+func TestStaffAreAskedOnlyIfBothVMsRunAfterAnHour(t *testing.T) {
+	for name, c := range map[string]struct {
+		target fsm.Phase
+		after  time.Duration
+		want   string
+	}{
+		"a slow migration":       {fsm.PhaseIncoming, remembered + time.Minute, stateFollows},
+		"the end of a migration": {fsm.PhaseRunning, time.Minute, stateFollows},
+		"two VMs":                {fsm.PhaseRunning, remembered + time.Minute, stateAsked},
+	} {
+		withBlockedSource(t, func(b *bed) {
+			b.report("new", "f1", fsm.PhaseIncoming)
+			b.report("new", "f1", c.target)
+			time.Sleep(c.after)
+			synctest.Wait()
+			if f, _ := kindFormer.Get(b.View(), "old"); f.State != c.want {
+				t.Errorf("%s: the record is %+v, want the state %q", name, f, c.want)
+			}
+		})
+	}
+}

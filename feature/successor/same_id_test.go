@@ -38,3 +38,18 @@ func TestAReusedAddressAloneRaisesNoQuestion(t *testing.T) {
 		}
 	})
 }
+
+func TestADecisionAboutADeletedVMWithAReusedIDIsAboutItsSuccessor(t *testing.T) {
+	run(t, func(b *bed) {
+		b.see("pve-100", "web", 1, "192.0.2.1")
+		old := b.Apply(fsm.DeclareVM{ID: "pve-100", Owner: "ann"}).VM
+		b.block("token:staff", fsm.AddBlock{Target: fsm.Target{VM: old.ID}, Reason: fsm.ReasonAbuse})
+		b.Apply(fsm.ObserveVM{ID: old.ID, Name: "web", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Reuse: &fsm.Reuse{Revision: old.Revision}})
+		b.remove(old.ID)
+		b.see("pve-101", "web", 2, "192.0.2.2")
+		b.call("POST", "/v1/successors/pve-100/accept", "", 200)
+		if got := b.blocked("pve-101"); got != "abuse by token:staff" {
+			b.t.Errorf("%q blocks the successor", got)
+		}
+	})
+}
