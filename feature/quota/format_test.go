@@ -8,6 +8,7 @@ import (
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]string{
 		"500GB": "500 GB", "1.5 TB": "1.5 TB", "1TiB": "1.09 TB", "30mB": "30 MB", "1000GB": "1 TB", "500": "", "5Gb": "", "1,5TB": "", "0GB": "",
+		"100PB": "100 PB", "101PB": "",
 	} {
 		var s size
 		if err := s.UnmarshalText([]byte(text)); (err != nil) != (want == "") || err == nil && s.String() != want {

@@ -100,3 +100,20 @@ func TestTheNextVMWithAnIDStartsWithoutTraffic(t *testing.T) {
 		}
 	}
 }
+
+func TestALineNeverHasTheNameOfTheNextCustomersVM(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		h.destroy("web")
+		h.reuse("web", "")
+		h.send("web", 2)
+		h.sell("web", "bob")
+		h.Apply(fsm.ObserveVM{ID: "web", Name: "bobs-shop", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
+		h.wantInvoice("2027-03", "/web 03-01..04-01 2 of 0+0", "ann/web 03-01..03-25 30 of 20+0")
+		for _, l := range h.invoice("2027-03") {
+			if l.Name == "bobs-shop" {
+				h.t.Errorf("the line of %q has the name of bob's VM", l.Account)
+			}
+		}
+	})
+}

@@ -77,6 +77,52 @@ func TestSlowSamplesReproduceAStatement(t *testing.T) {
 	}
 }
 
+func TestAFileOfSamplesIsForOneCustomer(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		const target = samplesPath + ".csv?month=2027-04&vm=web"
+		h.goTo("2027-04-01") // the period has few samples yet
+		h.overQuota("web", "ann")
+		h.destroy("web")
+		h.reuse("web", "")
+		h.send("web", 7)
+		if file := string(h.call(http.MethodGet, target, nil)); !strings.Contains(file, "\nann,web,") || !strings.Contains(file, "\n,web,") {
+			h.t.Errorf("want the account's line and the one without an account: %.200s", file)
+		}
+		h.sell("web", "bob")
+		h.setQuota("vm:web", state.QuotaTerms{Bytes: 20})
+		h.idle()
+		if w := h.request(http.MethodGet, target, nil); !strings.Contains(w.Body.String(), "several accounts") {
+			h.t.Errorf("with lines of two accounts: %d %.200s", w.Code, w.Body)
+		}
+	})
+}
+
+func TestASampleIsIncompleteInAGapOrIfTheSumIsTooLow(t *testing.T) {
+	slot := func(n time.Duration) time.Time {
+		return time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC).Add(n * ledger.SlotTime)
+	}
+	gaps := []bill.TrafficGap{{Start: slot(1), End: slot(2)}}
+	sum := ledger.Series{In: []uint64{1, 1, 1}, Out: []uint64{2, 2, 2}}
+	for name, c := range map[string]struct {
+		line bill.Figures
+		want []string
+	}{
+		"nothing is missing":  {bill.Figures{In: 3, Out: 6}, []string{"false", "false", "false"}},
+		"a gap":               {bill.Figures{In: 3, Out: 6, Gaps: gaps}, []string{"false", "true", "false"}},
+		"incoming is too low": {bill.Figures{In: 4, Out: 6}, []string{"true", "true", "true"}},
+		"outgoing is too low": {bill.Figures{In: 3, Out: 7}, []string{"true", "true", "true"}},
+	} {
+		c.line.Start, c.line.End = slot(0), slot(3)
+		var got []string
+		for _, row := range sampleRows(&statements.InvoiceLine{Figures: c.line}, sum, slot(3)) {
+			got = append(got, row[len(row)-1])
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: the column incomplete has %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestMonthlyUsageFollowsAReinstallation(t *testing.T) {
 	withHoster(t, fsm.Format, func(h *hoster) {
 		h.overQuota("web", "ann")

@@ -116,6 +116,11 @@ func TestASellerKeepsTheirOwnPlan(t *testing.T) {
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 900, Day: 10})
 		h.send("web", 7)
 		h.wantInvoice("2027-03", marchOfWeb, "bob/web 03-10..04-10 7 of 900+0")
+		h.Apply(fsm.ObserveVM{ID: "web", Name: "bobs-shop", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1})
+		h.idle()
+		if lines := h.invoice("2027-03"); lines[0].Name != "web" || lines[1].Name != "bobs-shop" {
+			h.t.Errorf("only the buyer's line may have the new name: the seller's has %q, and the buyer's %q", lines[0].Name, lines[1].Name)
+		}
 	})
 }
 
@@ -272,6 +277,80 @@ func TestAGapMarksEachPeriodAndOwner(t *testing.T) {
 			if got := strings.Count(string(h.call(http.MethodGet, target, nil)), "a power cut"); got != want {
 				h.t.Errorf("%s names the gap %d times, want %d", target, got, want)
 			}
+		}
+	})
+}
+
+func TestAStatementLacksARecordedGapUnlessItShowsAllOfIt(t *testing.T) {
+	gap := func(vm string, start, end int64) bill.TrafficGap {
+		return bill.TrafficGap{VM: vm, Start: time.Unix(start, 0), End: time.Unix(end, 0), Recorded: true}
+	}
+	for name, c := range map[string]struct {
+		shown bill.TrafficGap
+		lacks bool
+	}{
+		"the same gap":     {gap("web", 10, 20), false},
+		"a gap of all VMs": {gap("", 0, 30), false},
+		"another VM's gap": {gap("db", 10, 20), true},
+		"a later start":    {gap("web", 11, 20), true},
+		"an earlier end":   {gap("web", 10, 19), true},
+	} {
+		statement := bill.Figures{Gaps: []bill.TrafficGap{c.shown}}
+		if got := statement.LacksGap(gap("web", 10, 20)); got != c.lacks {
+			t.Errorf("the statement shows %s: LacksGap is %t", name, got)
+		}
+	}
+}
+
+func TestAnUncountedVMIsOnTheInvoiceOnlyIfTheFleetCounts(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		nics := []fsm.NIC{{MAC: fsm.MAC{2, 1}, Network: fsm.NetworkUserspace}}
+		h.Apply(fsm.ObserveVM{ID: "web", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
+		h.sell("web", "ann")
+		h.wantInvoice("2027-03")
+		h.create("db", "bob")
+		h.setQuota("vm:db", state.QuotaTerms{Bytes: 20})
+		h.wantInvoice("2027-03", "ann/ 03-01..04-01 0 of 0+0", "bob/db 03-01..04-01 0 of 20+0")
+		lines := h.invoice("2027-03")
+		if !strings.Contains(strings.Join(lines[0].Incomplete, "; "), "VM web is not counted") || len(lines[1].Incomplete) > 0 {
+			h.t.Errorf("the invoice has %s", state.Encoded(lines))
+		}
+	})
+}
+
+// watcherAfterLoss returns a watcher whose next result is the present state with fsm.ErrCompacted. Its store has gone back by one entry,
+// which is quicker than filling the change feed.
+func (h *hoster) watcherAfterLoss() *fsm.Watcher {
+	var snapshot bytes.Buffer
+	h.must(h.View().WriteSnapshot(&snapshot))
+	h.Apply(fsm.DeclareVM{ID: "later"})
+	store, err := h.View().Clone()
+	h.must(err)
+	w := store.Watch(0)
+	_, _, err = w.Next(h.t.Context())
+	h.must(errors.Join(err, store.Restore(&snapshot)))
+	return w
+}
+
+func TestAQuotaIsRecordedEvenIfTheChangeFeedHasLostIt(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		h.overQuota("web", "ann")
+		h.resign()
+		before := h.View().Index()
+		h.create("db", "bob")
+		h.setQuota("vm:db", state.QuotaTerms{Bytes: 50})
+		lossy := h.watcherAfterLoss()
+		recorder := &state.Recorder{Node: h.leader.recorder.Node, Tenancy: h.leader.recorder.Tenancy}
+		recorder.Node.Watch = func(from uint64) *fsm.Watcher {
+			if from <= before {
+				return lossy
+			}
+			return h.Watch(from)
+		}
+		h.resign = h.background(recorder.Run)
+		h.idle()
+		if j := state.ReadJournal(h.View(), "vm:db"); len(j.Contracts) != 1 || j.Contracts[0].Owner != "bob" {
+			h.t.Errorf("the journal has %s", state.Encoded(j.Entries))
 		}
 	})
 }
