@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -45,5 +46,30 @@ func TestLiftingManyBansResumesAndTakesEffectOnce(t *testing.T) {
 			t.Errorf("%d bans were lifted and %d are active, want %d and %d", len(got.Blocks), active, total, newer)
 		}
 		f.Apply(nextBan())
+	}
+}
+
+func TestALiftOfBansListsUpTo100OtherActiveBlocks(t *testing.T) {
+	f := newFleet(t)
+	s, address := newServer(t, f), netip.MustParseAddr("198.18.0.0")
+	next := func() fsm.Target {
+		address = address.Next()
+		return fsm.Target{Prefix: netip.PrefixFrom(address, 32)}
+	}
+	f.Apply(fsm.AddBlock{Target: next(), Reason: fsm.ReasonAttack, Note: bans.Note("sshd")})
+	f.Apply(fsm.AddBlock{Target: next(), Reason: fsm.ReasonMaintenance, StartsAt: time.Now().Add(time.Hour)})
+	var batch fsm.Batch
+	for range 101 {
+		batch.Ops = append(batch.Ops, fsm.AddBlock{Target: next(), Reason: fsm.ReasonAbuse})
+	}
+	f.Apply(batch)
+	got := decode[wire.LiftedBans](t, s.do(t, request{method: "DELETE", path: "/v1/bans?within=198.18.0.0/16"}), http.StatusOK)
+	if len(got.Remaining) != 100 {
+		t.Errorf("%d blocks are listed", len(got.Remaining))
+	}
+	for _, b := range got.Remaining {
+		if b.Reason != fsm.ReasonAbuse {
+			t.Errorf("a lifted ban or a scheduled block is listed: %+v", b)
+		}
 	}
 }

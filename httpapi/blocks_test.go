@@ -268,6 +268,11 @@ func TestIdempotency(t *testing.T) {
 	if p.Code != wire.CodeKeyUsed || p.Errors[0].Location != "header.Idempotency-Key" {
 		t.Errorf("got %+v", p)
 	}
+	waiting := add
+	waiting.path = "/v1/blocks?wait=enforced&timeout=10s"
+	if b := decode[wire.Block](t, s.do(t, waiting), 201); nodes(b.Receipts) != "n1 n2" {
+		t.Errorf("the replay of an unchanged block lacks receipts: %+v", b)
+	}
 	// The block is lifted; a late retry of the first request must not claim that it is in force.
 	s.do(t, request{method: "DELETE", path: "/v1/blocks/b1"})
 	add.path += "?wait=enforced&timeout=200ms"

@@ -346,6 +346,9 @@ func TestBulkDryRun(t *testing.T) {
 	if f.View().Hash() != hash {
 		t.Error("a dry run changed the state")
 	}
+	if got, _ = bulk(t, s, "", body, 200); got[0].Impact != nil {
+		t.Errorf("only a dry run has an impact, but a write has %+v", got[0].Impact)
+	}
 }
 
 func TestBulkBadRequests(t *testing.T) {

@@ -44,6 +44,20 @@ func TestAllFormsOfExemptionsAreInOneList(t *testing.T) {
 	}
 }
 
+func TestABlockListsOnlyTheExemptionsThatSpareAVMFromIt(t *testing.T) {
+	d := helpDesk{newSyncing(t)}
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid})
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonAbuse})
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-2"}, Reason: fsm.ReasonUnpaid})
+	d.f.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "vm-1"}, From: fsm.Cause{Reason: fsm.ReasonUnpaid}, Duration: time.Hour})
+	for block, want := range map[string]int{"b1": 1, "b2": 0, "b3": 0} {
+		page := decode[wire.Page[wire.Exemption]](d, d.exemptions(http.MethodGet, "?block="+block, ""), http.StatusOK)
+		if len(page.Items) != want {
+			t.Errorf("%s has the exemptions %+v, want %d", block, page.Items, want)
+		}
+	}
+}
+
 func TestTheOperatorsLimitHoldsHoweverTheyExtend(t *testing.T) {
 	const grant = `{"subject":{"account":"alice"},"reason":"unpaid","duration":%q}`
 	d := newHelpDesk(t)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
@@ -134,6 +135,21 @@ func TestSyncRefusesALineWithTwoMeanings(t *testing.T) {
 	}
 }
 
+func TestANameLikeAHeaderIsRefusedOnlyInTheFirstLineAndOnlyIfItIsNew(t *testing.T) {
+	s := newSyncing(t)
+	s.rename("vm-1", "server")
+	if r := s.put("", "server", "mail"); r.Refused != 1 {
+		t.Errorf("in the first line: %+v", r)
+	}
+	s.want("vm-2")
+	for _, lines := range [][]string{{"mail", "server"}, {"server", "mail"}} {
+		if r := s.put("", lines...); r.Refused != 0 {
+			t.Errorf("%q: %+v", lines, r)
+		}
+		s.want("vm-1 vm-2")
+	}
+}
+
 func TestSyncRefusesAVMOfAnotherOwner(t *testing.T) {
 	s := newSyncing(t)
 	s.f.RunVM("vm-5", "web", "n1", "198.51.100.5")
@@ -218,14 +234,19 @@ func TestSyncRemembersManyLines(t *testing.T) {
 }
 
 func TestSyncNamesAVMThatIsNotCutOff(t *testing.T) {
-	f := newFleet(t, "n2")
-	f.RunVM("vm-1", "web", "n2", "198.51.100.1")
-	f.Set(func() { f.Peers["n2"].Open = "its interface is on a network that this node can't enforce" })
-	s := &syncing{t, f, newServer(t, f)}
-	for range 2 { // also if the block is kept
-		r := decode[wire.SyncResult](t, s.send(202, "wait=enforced&timeout=100ms", "web"), 202)
-		if len(r.NotCutOff) != 1 || r.NotCutOff[0].VM != "vm-1" {
-			t.Errorf("%+v", r)
-		}
+	for _, line := range []string{"web", "alice"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFleet(t, "n2")
+			f.RunVM("vm-1", "web", "n2", "198.51.100.1")
+			f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "alice"})
+			f.Set(func() { f.Peers["n2"].Open = "its interface is on a network that this node can't enforce" })
+			s := &syncing{t, f, newServer(t, f)}
+			for range 2 { // also if the block is kept
+				r := decode[wire.SyncResult](t, s.send(202, "wait=enforced&timeout=100ms", line), 202)
+				if len(r.NotCutOff) != 1 || r.NotCutOff[0].VM != "vm-1" {
+					t.Errorf("%s: %+v", line, r)
+				}
+			}
+		})
 	}
 }

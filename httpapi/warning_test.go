@@ -39,6 +39,17 @@ func TestWarningsHaveCodes(t *testing.T) {
 	}
 }
 
+// Only a block that cuts an account off stops its apps.
+func TestABlockOnAnAccountWithOnlyAppsWarnsUnlessItCutsThemOff(t *testing.T) {
+	apps := &Services{Kind: "app", Of: func(string) []wire.AccountService { return []wire.AccountService{{Kind: "app", Name: "shop"}} }}
+	s := newServer(t, newFleet(t), func(o *Options) { o.Services = []*Services{apps} })
+	for kind, want := range map[string]wire.WarningCode{`"drop"`: "", `"limit","rate":{"bits_per_second":10000000}`: wire.WarnNoVM} {
+		if b := add(t, s, `{"target":{"account":"acct-42"},"kind":`+kind+`}`); b.WarningCode != want {
+			t.Errorf("%s: the warning is %q (%s), want %q", kind, b.WarningCode, b.Warning, want)
+		}
+	}
+}
+
 // The field cause says in all routes that a VM does not exist. The codes still differ, as in earlier releases.
 func TestUnknownVMHasOneCause(t *testing.T) {
 	s := newServer(t, newFleet(t))
