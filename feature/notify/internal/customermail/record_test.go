@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
@@ -90,6 +92,124 @@ func TestANewEndOfAPolicysBlockIsMailedOnlyIfAPersonSetIt(t *testing.T) {
 	b.want(0, "")
 	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(b.now.Add(720 * time.Hour))})
 	b.want(0, "alice changed")
+
+	op.Target.VM = "b1"
+	id = b.block(op)
+	b.want(0, "bob started")
+	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(time.Time)})
+	b.want(0, "bob changed")
+}
+
+func TestOnlyTheEndOfAPolicysBlockWaits(t *testing.T) {
+	fixed := func(vm string, at time.Duration) func(*bed) {
+		return func(b *bed) {
+			b.Apply(customers.KindFixed.Put("c1", customers.Fixed{Account: "alice", VM: vm, At: b.now.Add(at)}, nil))
+		}
+	}
+	for name, c := range map[string]struct {
+		liftedBy string
+		before   func(*bed)
+		waits    bool
+	}{
+		"lifted by a person":     {"user:ann", func(*bed) {}, false},
+		"fixed":                  {"policy:spam", fixed("a1", time.Minute), false},
+		"fixed before the block": {"policy:spam", fixed("a1", -time.Hour), true},
+		"another VM is fixed":    {"policy:spam", fixed("a2", time.Minute), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t)
+			id := b.block(closeSMTP("mail"))
+			b.want(0, "alice started")
+			c.before(b)
+			b.as(c.liftedBy, fsm.LiftBlock{ID: id})
+			if c.waits {
+				b.want(0, "")
+				b.want(flapWait, "alice lifted")
+			} else {
+				b.want(0, "alice lifted")
+			}
+		})
+	}
+	b := newBed(t)
+	id := b.blockForQuota("a1")
+	b.want(0, "alice started")
+	b.lift(id)
+	b.want(0, "alice lifted")
+}
+
+func TestTheEndOfABlockThatKeepsReturningWaitsLonger(t *testing.T) {
+	for actor, waits := range map[string][]time.Duration{"policy:spam": {flapWait, repeatWait}, "token:script": {0, 0, repeatWait}} {
+		t.Run(actor, func(t *testing.T) {
+			b := newBed(t)
+			for _, wait := range waits {
+				id := b.as(actor, fsm.AddBlock{Target: fsm.Target{VM: "a1"}}).Block.ID
+				b.want(0, "alice started")
+				b.lift(id)
+				if wait > 0 {
+					b.want(0, "")
+					b.want(wait-time.Minute, "")
+				}
+				b.want(time.Minute, "alice lifted")
+			}
+		})
+	}
+}
+
+func TestTheEndOfAnAbsentVMsBlockIsMailedWhenItReturns(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{})
+	b.want(0, "alice started")
+	b.remove("a1")
+	b.lift(id)
+	b.want(time.Minute, "")
+	b.RunVM("a1", "a1", "n1", "192.0.2.1")
+	b.want(0, "alice lifted")
+}
+
+func TestTheNextPlannedBlockIsNotCalledAPause(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{})
+	b.want(0, "alice started")
+	b.block(fsm.AddBlock{StartsAt: b.now.Add(72 * time.Hour)})
+	b.want(0, "")
+	b.lift(id)
+	b.want(0, "alice planned")
+}
+
+func TestAnOpenCaseIsMailedAgainOnlyForItsFirstDeadline(t *testing.T) {
+	b := newBed(t)
+	b.report("c1", "report_phishing", "user:ann")
+	b.want(0, "alice abuse")
+	for _, mails := range []string{"alice abuse", ""} {
+		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+		b.want(time.Hour, mails)
+	}
+
+	b = newBed(t)
+	b.report("c1", "report_phishing", "user:ann")
+	b.block(fsm.AddBlock{Incident: "report_phishing"})
+	b.want(0, "alice started")
+	b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+	b.want(0, "") // the VM is restricted already
+}
+
+func TestTheHourAfterARestoreIsQuietOnlyForWhatMayBeKnown(t *testing.T) {
+	b := newBed(t)
+	old := b.block(fsm.AddBlock{Target: fsm.Target{VM: "b1"}})
+	b.want(0, "bob started")
+	b.Apply(fsm.BeginEpoch{Fleet: apitest.FleetID, Epoch: 2, How: fsm.EpochRestored, Node: "n1"})
+	b.want(5*time.Minute, "")
+	copied := b.block(fsm.AddBlock{Original: "b77"})
+	b.blockForQuota("a2")
+	b.fillVolume("blog")
+	b.want(0, "")
+	b.as("user:ann", fsm.PatchBlock{ID: copied, EndsAt: new(b.now.Add(72 * time.Hour))})
+	b.want(0, "")
+	b.report("c1", "report_phishing", "user:ann")
+	b.want(0, "alice abuse")
+	b.want(restoreQuiet, "")
+	b.lift(old)
+	b.want(0, "bob lifted")
 }
 
 func TestAWaitingMailOutlastsAReinstallation(t *testing.T) {
@@ -98,7 +218,7 @@ func TestAWaitingMailOutlastsAReinstallation(t *testing.T) {
 	b.want(0, "alice started")
 	b.report("c1", "report_phishing", "user:ann")
 	b.want(0, "alice abuse")
-	b.Apply(fsm.ObserveVM{ID: "a1", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+	b.remove("a1")
 	b.Apply(shared.Successions.Put("a1", shared.Succession{State: shared.Followed, VM: "a2"}, nil))
 	for _, m := range b.mails {
 		if why := Withheld(b.View(), m, b.now, b.now.Add(24*time.Hour)); why != "" {
