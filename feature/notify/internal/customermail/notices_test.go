@@ -158,7 +158,7 @@ func TestAnExceptionIsAPauseOnlyIfTheBlockReturns(t *testing.T) {
 	}{
 		"the block outlasts it": {48 * time.Hour, time.Hour, "alice paused"},
 		"it outlasts the block": {time.Hour, 48 * time.Hour, "alice lifted"},
-		"it has no end":         {0, 0, "alice lifted"},
+		"it has no end":         {48 * time.Hour, 0, "alice lifted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t)
@@ -167,5 +167,80 @@ func TestAnExceptionIsAPauseOnlyIfTheBlockReturns(t *testing.T) {
 			b.as("user:ann", fsm.Unblock{ID: id, Duration: c.exception, Only: []fsm.Target{{VM: "a1"}}})
 			b.want(0, c.want)
 		})
+	}
+}
+
+func TestAVMThatIsLeftOutOfABlockedNetworkIsNotRestricted(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/29")}, Duration: 48 * time.Hour, Force: true})
+	b.want(0, "alice started, bob started")
+	b.as("user:ann", fsm.Unblock{ID: id, Only: []fsm.Target{{VM: "b1"}}})
+	b.want(0, "bob lifted")
+}
+
+func TestStepsThatOnlyFilterOrMoveAreNotMailed(t *testing.T) {
+	b := newBed(t)
+	steps := `[{"kind":"upstream","parameter":"udp/53"},{"kind":"move"}]`
+	b.Apply(fsm.PutObject{Kind: shared.AnswerName, ID: "i1", Data: `{"vm":"b1","kind":"udp_flood","in_force":` + steps + `}`})
+	b.want(0, "")
+}
+
+func TestEachCauseOfAutomaticBlocksHasItsOwnMail(t *testing.T) {
+	b := newBed(t)
+	for _, kind := range []string{"udp_flood", "mail", "scan"} {
+		b.block(fsm.AddBlock{Incident: kind})
+		b.want(0, "alice started")
+	}
+	b.blockForQuota("a1")
+	b.want(0, "alice started")
+}
+
+func TestOfTwoEqualBlocksTheLaterEndIsMailed(t *testing.T) {
+	for _, c := range []struct{ first, second, want time.Duration }{ // 0 is no end
+		{time.Hour, 48 * time.Hour, 48 * time.Hour},
+		{48 * time.Hour, time.Hour, 48 * time.Hour},
+		{0, time.Hour, 0},
+		{time.Hour, 0, 0},
+	} {
+		b := newBed(t)
+		b.block(fsm.AddBlock{Duration: c.first})
+		b.block(fsm.AddBlock{Duration: c.second})
+		b.want(0, "alice started")
+		ends, got := b.mails[0].Facts.Ends, time.Duration(0)
+		if !ends.IsZero() {
+			got = ends.Sub(b.now).Round(time.Hour)
+		}
+		if got != c.want {
+			t.Errorf("blocks for %s and %s are said to last %s, want %s", c.first, c.second, got, c.want)
+		}
+	}
+}
+
+func TestAMailSaysWhatWasMeasuredAndWhoHasDecided(t *testing.T) {
+	for name, c := range map[string]struct {
+		owner, acceptedBy string
+		amount            float64
+	}{
+		"automatic":                  {"alice", "", 500},
+		"accepted by staff":          {"alice", "user:ann", 500},
+		"the case of a former owner": {"carol", "", 0},
+	} {
+		b := newBed(t)
+		i := incident.Incident{VM: "a1", Owner: c.owner, Kind: "report_mail", Peak: 500, Case: &incident.Case{Check: incident.Confirmed}}
+		b.Apply(shared.Incidents.Put("c1", i, nil))
+		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", By: c.acceptedBy, Blocks: []string{b.block(closeSMTP(i.Kind))}}, nil))
+		b.want(0, "alice started")
+		if f := b.mails[0].Facts; f.Amount != c.amount || f.Approved != (c.acceptedBy != "") || f.Ongoing {
+			t.Errorf("%s: %+v, want the amount %.0f", name, f, c.amount)
+		}
+	}
+}
+
+func TestStaffsBlockOnAnAddressHasItsReason(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.1/32")}, Reason: fsm.ReasonAbuse})
+	b.want(0, "alice started")
+	if f := b.mails[0].Facts; f.Reason != fsm.ReasonAbuse || f.Automatic || f.Approved {
+		t.Errorf("got %+v, want the reason, and nothing about a policy", f)
 	}
 }

@@ -240,3 +240,87 @@ func TestACaseIsNotMailedAgainAfterItsOwnerWasUnconfirmed(t *testing.T) {
 	b.Apply(fsm.DeclareVM{ID: "a1", Owner: "alice"})
 	b.want(time.Minute, "")
 }
+
+func TestAPolicyMovesTheEndOfItsBlockWithoutAMail(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{Incident: "mail", Duration: time.Hour})
+	b.want(0, "alice started")
+	end := b.now.Add(2 * time.Hour).Truncate(time.Second)
+	b.as("policy:spam", fsm.PatchBlock{ID: id, EndsAt: &end})
+	b.want(0, "")
+	b.Apply(shared.Answers.Put("i1", shared.Answer{VM: "a1", Until: end, Blocks: []string{id}}, nil))
+	b.want(0, "")
+}
+
+func TestABlockThatReplacesAMutedOneIsMailed(t *testing.T) {
+	b := newBed(t)
+	id := b.block(fsm.AddBlock{MailCustomer: "no"})
+	b.want(0, "")
+	b.lift(id)
+	b.block(fsm.AddBlock{})
+	b.want(0, "alice started")
+}
+
+func TestAnEndIsStillMailedAfterADayWithoutARound(t *testing.T) {
+	b := newBed(t)
+	id := b.block(closeSMTP("mail"))
+	b.want(0, "alice started")
+	b.lift(id)
+	b.want(0, "")
+	b.want(keepRecord, "alice lifted")
+}
+
+func TestADeletedVMLeavesNoRecordAndNoMail(t *testing.T) {
+	for _, forgotten := range []bool{false, true} {
+		b := newBed(t)
+		id := b.block(fsm.AddBlock{})
+		b.want(0, "alice started")
+		b.remove("a1")
+		b.lift(id)
+		if forgotten {
+			b.Apply(fsm.ForgetVM{ID: "a1"})
+		}
+		b.want(fsm.DefaultForgetVMsAfter+time.Hour, "")
+		if n := kindRecord.Count(b.View()); n != 0 || Withheld(b.View(), b.mails[0], b.now, b.now) == "" {
+			t.Errorf("forgotten is %t: %d records are left, or the waiting mail is not withheld", forgotten, n)
+		}
+	}
+}
+
+func TestTheMailAboutAnEndSaysWhetherAnotherRestrictionApplies(t *testing.T) {
+	onAll := func(port uint16) fsm.AddBlock {
+		op := closeSMTP("")
+		op.Target.AllVMs, op.Force, op.Ports[0].First, op.Ports[0].Last = true, true, port, port
+		return op
+	}
+	abuse, later := fsm.AddBlock{Reason: fsm.ReasonAbuse}, fsm.AddBlock{StartsAt: time.Now().Add(72 * time.Hour)}
+	for name, c := range map[string]struct {
+		ending, other fsm.AddBlock
+		pause         time.Duration
+		mail          string
+		want          bool
+	}{
+		"lifted":                         {fsm.AddBlock{}, abuse, 0, lifted, true},
+		"paused":                         {fsm.AddBlock{}, abuse, time.Hour, paused, true},
+		"canceled":                       {later, abuse, 0, canceled, true},
+		"its port is closed for all":     {closeSMTP(""), onAll(25), 0, lifted, true},
+		"another port is closed for all": {closeSMTP(""), onAll(445), 0, lifted, false},
+		"it was not about ports":         {fsm.AddBlock{}, onAll(25), 0, lifted, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t)
+			id := b.block(c.ending)
+			b.block(c.other)
+			b.wait(0)
+			b.as("user:ann", fsm.Unblock{ID: id, Duration: c.pause})
+			b.want(0, "alice "+c.mail)
+			f := b.mails[len(b.mails)-1].Facts
+			if f.Others != c.want {
+				t.Errorf("others apply: %t, want %t", f.Others, c.want)
+			}
+			if c.mail != paused && len(f.Effects) > 0 {
+				t.Errorf("the mail describes the restriction that is over: %+v", f)
+			}
+		})
+	}
+}
