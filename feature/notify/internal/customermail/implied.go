@@ -18,9 +18,12 @@ func impliedBlocks(view *fsm.View) map[string][]*fsm.Block {
 		}
 		for _, e := range b.Exceptions() {
 			returns := !e.EndsAt.IsZero() && (b.EndsAt.IsZero() || b.EndsAt.After(e.EndsAt))
-			if returns && b.State == fsm.BlockActive && b.Target.Account != "" {
+			if returns && b.Target.Account != "" {
 				later := *b
-				later.State, later.StartsAt = fsm.BlockPending, e.EndsAt
+				later.State = fsm.BlockPending
+				if e.EndsAt.After(b.StartsAt) { // a planned block may start only after the exception
+					later.StartsAt = e.EndsAt
+				}
 				byVM[e.Target.VM] = append(byVM[e.Target.VM], &later)
 			}
 		}

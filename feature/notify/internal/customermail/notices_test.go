@@ -170,6 +170,20 @@ func TestAnExceptionIsAPauseOnlyIfTheBlockReturns(t *testing.T) {
 	}
 }
 
+func TestAnExceptionWithAnEndDoesNotCancelAPlannedBlock(t *testing.T) {
+	for exception, mails := range map[time.Duration]string{time.Hour: "", 168 * time.Hour: "alice rescheduled"} {
+		b := newBed(t)
+		id := b.block(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, StartsAt: b.now.Add(72 * time.Hour)})
+		b.want(0, "alice planned")
+		b.as("user:ann", fsm.Unblock{ID: id, Duration: exception, Only: []fsm.Target{{VM: "a1"}}})
+		b.want(0, mails)
+		if exception > 72*time.Hour {
+			b.fire(id)
+			b.want(0, "alice started") // only a2
+		}
+	}
+}
+
 func TestAVMThatIsLeftOutOfABlockedNetworkIsNotRestricted(t *testing.T) {
 	b := newBed(t)
 	id := b.block(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/29")}, Duration: 48 * time.Hour, Force: true})
