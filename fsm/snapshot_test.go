@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -145,6 +146,50 @@ func TestRestoreReadsLittle(t *testing.T) {
 	}
 	if err := NewStore().Restore(&b); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "at most") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// These streams end before their hashes, so only the check of the record itself can name the damage.
+func TestImpossibleRecordsAreRefusedAtOnce(t *testing.T) {
+	const contradiction, tooManyItems, wrongList = "contradicts itself", "more items than is possible", "twice, without a name, or too many"
+	oneResult := &header{Version: 1, LastResult: 1, Results: 1}
+	result := func(items uint32) record {
+		return &resultRecord{Seq: 1, Fingerprint: [32]byte{1}, Outcome: &Result{}, Items: items}
+	}
+	nested := &itemRecord{Seq: 1, Outcome: &Result{}, Items: 1}
+	list := func(name string) record { return &List{Name: name, Hash: PrefixSet{}.Hash()} }
+	manyLists := []record{&header{Version: 1, Lists: MaxLists + 1}}
+	for i := range MaxLists + 1 {
+		manyLists = append(manyLists, list("list"+strconv.Itoa(i)))
+	}
+	for name, c := range map[string]struct {
+		records []record
+		want    string
+	}{
+		"no version":                  {[]record{&header{Index: 1}}, contradiction},
+		"more results than ever made": {[]record{&header{Version: 1, Results: 1}}, contradiction},
+		"more events than ever made":  {[]record{&header{Version: 1, Events: 1}}, contradiction},
+		"more blocks than ever made":  {[]record{&header{Version: 1, Blocks: 1}}, contradiction},
+		"more audits than ever made":  {[]record{&header{Version: 1, Audits: 1}}, contradiction},
+		"events after a future index": {[]record{&header{Version: 1, EventsAfter: 1}}, contradiction},
+		"more items than a batch has": {[]record{oneResult, result(MaxBatchOps + 1)}, tooManyItems},
+		"three levels of items":       {[]record{oneResult, result(1), nested, nested}, tooManyItems},
+		"a list without a name":       {[]record{&header{Version: 1, Lists: 1}, list("")}, wrongList},
+		"a list twice":                {[]record{&header{Version: 1, Lists: 2}, list("feed"), list("feed")}, wrongList},
+		"more lists than a state has": {manyLists, wrongList},
+	} {
+		var b bytes.Buffer
+		w := newRecordWriter(&b)
+		w.write([]byte(snapshotMagic))
+		for _, r := range c.records {
+			w.record(r)
+		}
+		if err := w.w.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		if err := NewStore().Restore(&b); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
 	}
 }
 
