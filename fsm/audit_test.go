@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/netip"
 	"os"
 	"slices"
@@ -317,7 +318,7 @@ func TestTheStateKeepsTheNewestOfTheAudit(t *testing.T) {
 		for seq, want := range map[uint64]struct {
 			n        int
 			complete bool
-		}{0: {3, false}, 6: {3, false}, 7: {3, true}, 9: {1, true}, 10: {0, true}, 99: {0, true}} {
+		}{0: {3, false}, 6: {3, false}, 7: {3, true}, 9: {1, true}, 10: {0, true}, 99: {0, true}, math.MaxUint64: {0, true}} {
 			all, complete := v.AuditSince(seq)
 			lines := slices.Collect(all)
 			if len(lines) != want.n || complete != want.complete {

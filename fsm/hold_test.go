@@ -211,6 +211,7 @@ func TestKindsNeedTheirParameters(t *testing.T) {
 	for field, ops := range map[string][]AddBlock{
 		"rate": {
 			{Kind: Limit}, {Kind: Limit, Rate: Rate{Bits: 1e6, Packets: 5}}, {Kind: Limit, Rate: Rate{Bits: 10}},
+			{Kind: Limit, Rate: Rate{Bits: MaxRateBits + 1}}, {Kind: Limit, Rate: Rate{Packets: MaxRatePackets + 1}},
 			{Kind: Drop, Rate: Rate{Bits: 1e6}}, {Kind: Gate, Rate: Rate{Bits: 1e6}}, {Kind: Gate, Rate: Rate{Packets: MaxGateRate + 1}},
 		},
 		"ports": {{Kind: Ports}, {Kind: Reject, Ports: []PortRange{{6, 25, 25}}}, {Kind: Gate, Ports: []PortRange{{6, 25, 25}}}},
@@ -234,6 +235,7 @@ func TestKindsNeedTheirParameters(t *testing.T) {
 	for _, op := range []AddBlock{
 		{Kind: Limit, Rate: Rate{Packets: 1}}, {Kind: Ports, Ports: []PortRange{{6, 25, 25}, {58, 0, 0}}, Direction: Out},
 		{Kind: Gate}, {Kind: Gate, Rate: Rate{Packets: 200}}, {Kind: Reject},
+		{Kind: Limit, Rate: Rate{Bits: MinRateBits}}, {Kind: Limit, Rate: Rate{Bits: MaxRateBits}},
 		{Kind: Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")},
 	} {
 		op.Target = on

@@ -86,6 +86,11 @@ func TestPhasesOfMigrations(t *testing.T) {
 			{"n2", PhaseIncoming, 2, MigrationArmed, "migrating armed n1>n2 vm.migrating"},
 			{"n2", PhaseGone, 2, "", "stopped aborted n1>n2 vm.migration"},
 		},
+		"live, and stopped at the destination": {
+			{"n1", PhaseRunning, 1, "", "running none vm.observed"},
+			{"n2", PhaseIncoming, 2, MigrationArmed, "migrating armed n1>n2 vm.migrating"},
+			{"n2", PhaseStopped, 2, "", "running aborted n1>n2 vm.migration"},
+		},
 		"from outside": {
 			{"n2", PhaseIncoming, 1, MigrationArmed, "migrating armed >n2 vm.migrating"},
 			{"n2", PhaseGone, 1, "", "declared aborted >n2 vm.migration"},
@@ -131,5 +136,23 @@ func TestPhasesOfMigrations(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestMigrationsAreComparedByValue(t *testing.T) {
+	live := Migration{Phase: MigrationLive, From: "n1", To: "n2"}
+	for _, c := range []struct {
+		a, b *Migration
+		same bool
+	}{
+		{nil, nil, true},
+		{&live, new(live), true},
+		{&live, &Migration{Phase: MigrationSettled, From: "n1", To: "n2"}, false},
+		{&live, nil, false},
+		{nil, &live, false},
+	} {
+		if got := sameMigration(c.a, c.b); got != c.same {
+			t.Errorf("%+v and %+v are the same: %t, want %t", c.a, c.b, got, c.same)
+		}
 	}
 }

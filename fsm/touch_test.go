@@ -22,3 +22,13 @@ func TestAVMWithARouted48CanBeBlockedWithoutForce(t *testing.T) {
 	log.ok(t, declare("2001:db8:f022::/48"))
 	log.refused(t, onVM("vm1"), CodeTooMany, "target")
 }
+
+func TestLinkLocalAndNestedAddressesDoNotCountTowardTheLimit(t *testing.T) {
+	log := newLog(NewStore())
+	log.ok(t, DeclareVM{ID: "local", Addresses: []netip.Prefix{prefix("fe80::/16")}})
+	log.ok(t, onVM("local"))
+	log.ok(t, DeclareVM{ID: "nested", Addresses: []netip.Prefix{prefix("198.18.0.0/16"), prefix("198.18.0.7/32")}})
+	log.ok(t, onVM("nested"))
+	log.ok(t, DeclareVM{ID: "beside", Addresses: []netip.Prefix{prefix("198.19.0.0/16"), prefix("192.0.2.7/32")}})
+	log.refused(t, onVM("beside"), CodeTooMany, "target")
+}

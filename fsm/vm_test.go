@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestWhereAVMIs applies reports of VMs as they come in practice, also in the wrong order and repeated.
@@ -142,6 +143,31 @@ func TestDeclarationAndObservationKeepEachOther(t *testing.T) {
 	op.Name = "seen"
 	if vm = log.ok(t, op).VM; vm.Name != "seen" {
 		t.Errorf("the name that the node reported was not stored; the VM has the name %q", vm.Name)
+	}
+}
+
+func TestADeclarationKeepsOnlyTheFieldsThatItIsToldToKeep(t *testing.T) {
+	type kept struct{ owner, addresses, doNotBlock bool }
+	for name, c := range map[string]struct {
+		op   DeclareVM
+		want kept
+	}{
+		"no flag":        {DeclareVM{}, kept{}},
+		"KeepOwner":      {DeclareVM{KeepOwner: true}, kept{owner: true}},
+		"KeepAddresses":  {DeclareVM{KeepAddresses: true}, kept{addresses: true}},
+		"KeepDoNotBlock": {DeclareVM{KeepDoNotBlock: true}, kept{doNotBlock: true}},
+		"OwnerOnly":      {DeclareVM{OwnerOnly: true}, kept{addresses: true, doNotBlock: true}},
+	} {
+		log := newLog(NewStore())
+		first := declare("web", "ann", 1)
+		first.DoNotBlockUntil = log.time.Add(time.Hour)
+		log.ok(t, first)
+		c.op.ID, c.op.Owner, c.op.SameCustomer = "web", "anne", true
+		vm := log.ok(t, c.op).VM
+		got := kept{vm.Owner == "ann", slices.Equal(vm.Declared, first.Addresses), vm.DoNotBlockUntil.Equal(first.DoNotBlockUntil)}
+		if got != c.want {
+			t.Errorf("%s: kept %+v, want %+v", name, got, c.want)
+		}
 	}
 }
 
