@@ -323,6 +323,24 @@ func TestTreatments(t *testing.T) {
 	}
 }
 
+func TestOnlyADropAppliesToBothDirectionsAtOnce(t *testing.T) {
+	for kind, valid := range map[fsm.Kind]bool{fsm.Drop: true, fsm.Reject: false, fsm.Redirect: false, fsm.Limit: false, fsm.Ports: false} {
+		terms := Terms{Kind: kind, Direction: fsm.Both, Hold: "b1", Rate: fsm.Rate{Packets: 5}, Ports: []fsm.PortRange{{Protocol: 6}}}
+		if got := terms.known(); got != valid {
+			t.Errorf("%s in both directions is valid: %t, want %t", kind, got, valid)
+		}
+	}
+}
+
+func TestADeltaHasOnlyElementsThatComeOrGo(t *testing.T) {
+	stays, comes, goes, absent := Element{Tap: "stays"}, Element{Tap: "comes"}, Element{Tap: "goes"}, Element{Tap: "absent"}
+	c := &Compiler{view: fsm.NewStore().View(), refs: map[Element]int{stays: 1, comes: 1}}
+	d := c.delta(map[Element]bool{stays: true, comes: false, goes: true, absent: false})
+	if !slices.Equal(d.Add, []Element{comes}) || !slices.Equal(d.Remove, []Element{goes}) {
+		t.Errorf("adds %v and removes %v", d.Add, d.Remove)
+	}
+}
+
 // TestResetDiffers checks that Reset, after a gap in the feed, returns the difference from the earlier elements.
 func TestResetDiffers(t *testing.T) {
 	f := newFleet(t)
