@@ -30,6 +30,10 @@ func TestOnlyAMajorityConfirmsTheTime(t *testing.T) {
 		want("long after the majority was lost", true)
 
 		c = f.clock("n1")
+		c.Follow(time.Now(), &fsm.Report{At: time.Now()})
+		want("after the reply of a leader that has not measured its clock", false)
+		c.Follow(time.Now().Add(-measureInterval-time.Second), &fsm.Report{At: time.Now(), ClockKnown: true})
+		want("after a reply that took too long to tell the time", false)
 		c.Follow(time.Now().Add(-time.Second), &fsm.Report{At: time.Now(), ClockKnown: true})
 		want("after a slow reply of the leader", true)
 	})
