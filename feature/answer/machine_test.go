@@ -44,3 +44,36 @@ func TestAResponseFollowsOnlyAnOpenCaseToANewID(t *testing.T) {
 		})
 	}
 }
+
+func TestAfterAnIDIsReusedOnlyTheSameCustomerGetsAResponse(t *testing.T) {
+	for name, c := range map[string]struct {
+		began    time.Duration // relative to the reuse
+		owner    string        // of the new VM
+		responds bool
+	}{
+		"an earlier incident, and another customer": {-time.Minute, "bob", false},
+		"an earlier incident of the same customer":  {-time.Minute, "alice", true},
+		"an incident of the new VM":                 {time.Minute, "bob", true},
+	} {
+		f := newFleet(t)
+		f.policy("spam", spam)
+		f.Apply(fsm.ReplaceVM{ID: "vm-1"})
+		vm := f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: c.owner}).VM
+		found := incident.Incident{VM: "vm-1", Owner: "alice", Kind: "mail", Began: vm.IDReusedAt.Add(c.began)}
+		if got := choose(policies(f.View()), f.View(), &found) != nil; got != c.responds {
+			t.Errorf("%s: a policy responds: %t, want %t", name, got, c.responds)
+		}
+	}
+}
+
+func TestNoResponseBeginsOnAnIDThatTheVMHasLeft(t *testing.T) {
+	leading(t, `{"on":["report_mail"],"mode":"act","steps":[{"kind":"drop"}]}`, func(t *testing.T, f *fleet) {
+		f.Apply(shared.Successions.Put("vm-1", shared.Succession{State: shared.Followed, VM: "vm-2"}, nil))
+		report := incident.Incident{VM: "vm-1", Owner: "alice", Kind: "report_mail", Began: time.Now()}
+		report.Case = &incident.Case{ConfirmedBy: "user:ann"}
+		f.Apply(shared.Incidents.Put("c1", report, nil))
+		want(t, "while the case has the old id", f.state("c1")+f.blocks("vm-1"), "")
+		f.changeIncident("c1", func(i *incident.Incident) { i.VM, i.Case.MovedAt = "vm-2", time.Now() })
+		want(t, "once it has the new id", f.blocks("vm-2"), "drop active 10m")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -31,6 +32,28 @@ func TestTheMostSpecialPolicyCounts(t *testing.T) {
 	}
 	if got := choose(policies(f.View()), f.View(), mail); got.Name != "a" {
 		t.Errorf("after a deletion: %+v", got)
+	}
+}
+
+func TestWhichResponsesCountForMaxVMs(t *testing.T) {
+	now := time.Now()
+	since := now.Add(-countedFor)
+	first := Answer{VM: "vm-1", Policy: "p", State: stateActing, Since: now}
+	for name, c := range map[string]struct {
+		second Answer
+		counts bool
+	}{
+		"one whose first step waits": {Answer{VM: "vm-2", Policy: "p", State: stateActing, Since: now}, true},
+		"one that is over":           {Answer{VM: "vm-2", Policy: "p", State: stateOver, Taken: 1, Since: since}, true},
+		"a proposal":                 {Answer{VM: "vm-2", Policy: "p", State: stateProposed, Since: now}, false},
+		"one that a person accepted": {Answer{VM: "vm-2", Policy: "p", State: stateActing, By: "user:ann", Since: now}, false},
+		"one of another policy":      {Answer{VM: "vm-2", Policy: "q", State: stateActing, Since: now}, false},
+		"an old one":                 {Answer{VM: "vm-2", Policy: "p", State: stateActing, Since: since.Add(-time.Second)}, false},
+		"another one on the same VM": {first, false},
+	} {
+		if on := actedOn(map[string]Answer{"i1": first, "i2": c.second}, "p", since); (len(on) == 2) != c.counts {
+			t.Errorf("%s: the policy has acted on %v", name, on)
+		}
 	}
 }
 

@@ -180,3 +180,25 @@ func TestOneTrialForOneCause(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyACaseWithATrialOnTheSameVMSharesIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		vm     string // of the measured incident; the case is about vm-1
+		report incident.Case
+	}{
+		"a case whose trial nobody could watch": {"vm-1", incident.Case{Check: incident.NotMeasurable, ConfirmedBy: "user:ann"}},
+		"a case about another VM":               {"vm-2", incident.Case{Check: incident.Confirmed}},
+	} {
+		leading(t, reported, func(t *testing.T, f *fleet) {
+			f.policy("measured", `{"mode":"act","lasts":"24h","steps":[{"kind":"abused"}]}`)
+			f.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: c.vm, Owner: "alice", Kind: "guessing"}, 0))
+			f.report(c.report)
+			time.Sleep(3 * time.Hour)
+			f.fixed("i1")
+			blocks := f.blocks("vm-1") + f.blocks("vm-2")
+			if a := answers(f.View())["i1"]; strings.Count(blocks, "active") != 2 || !a.TrialFrom.IsZero() {
+				t.Errorf("%s: the blocks are %s, and the response is %+v", name, blocks, a)
+			}
+		})
+	}
+}
