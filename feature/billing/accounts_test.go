@@ -50,6 +50,37 @@ func TestTwoSystemsShareAClientOnlyIfAnAdminSaysSo(t *testing.T) {
 	b.wantConflict("")
 }
 
+func TestABlockOnAVMThatAnotherSystemCallsPaidIsAProblem(t *testing.T) {
+	const suspended = `{"id":"1","vm":"a","state":"suspended"}`
+	for name, c := range map[string]struct {
+		then func(*bed)
+		want string
+	}{
+		"another system has an active service": {func(b *bed) { b.cronOfOther("a") }, "although it is paid in token:other"},
+		"that system has suspended it too": {func(b *bed) {
+			b.cronOfOther("a")
+			b.later(time.Second)
+			b.want(http.StatusOK, "", http.MethodPost, servicesPath+"?by=id&queried_at="+b.now.UTC().Format(time.RFC3339Nano), "other-token",
+				`{"id":"a","client":"7","vm":"a","state":"suspended"}`)
+		}, ""},
+		"that system's token is deleted": {func(b *bed) {
+			b.cronOfOther("a")
+			b.f.Apply(fsm.DeleteToken{Name: "other"})
+		}, ""},
+		"the same system has one, and lifts its block": {func(b *bed) {
+			b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "7"})
+			b.cron(suspended, `{"id":"2","vm":"a","state":"active"}`)
+		}, ""},
+	} {
+		b := newShop(t)
+		b.cron(suspended)
+		c.then(b)
+		if got := findUnbound(b.f.View(), b.now.Add(bindTime+time.Minute)); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: the problem is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestAMergedAccountIsReportedAndStays(t *testing.T) {
 	b := newShop(t)
 	b.cronWithOwners("7")
