@@ -173,6 +173,15 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b.shows("bob", `class="good">shop is online.`, "!restricted", "This applies to all our customers.", "!Ticket", "!invoice", "!web")
 }
 
+func TestTheHeadlineHasTheToneOfTheWorstNews(t *testing.T) {
+	b := newBed(t)
+	b.shows("bob", `<h1 class="good"`)
+	b.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "shop", Owner: "bob", Kind: "mail", Began: time.Now()}, 0))
+	b.shows("bob", `<h1 class="warn"`, "shop is online.", "<button")
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "shop"}})
+	b.shows("bob", `<h1 class="bad"`, "<button")
+}
+
 func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
 	b := newBed(t)
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "unpaid", PublicNote: "ALICE owes"})
@@ -255,6 +264,23 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 		b.Apply(shared.Answers.Put(id, shared.Answer{State: "acting", Blocks: blocks[id], By: "user:ann"}, nil))
 	}
 	b.shows("alice", "because it sent spam", "!automatically")
+}
+
+func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
+	const lifts, watches, tells = "lifts the restriction for a trial", "We will watch the VM", "This tells our staff."
+	b := newBed(t)
+	now := time.Now().UTC().Truncate(time.Second)
+	b.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
+	for state, hint := range map[string]string{"acting": watches, "over": watches, "stopped": tells} {
+		b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", shared.Answer{State: state, OnTrial: true}, 0))
+		b.shows("alice", hint)
+	}
+	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", EndsAt: now.Add(time.Hour)}).Block
+	for state, hint := range map[string]string{"acting": lifts, "over": lifts, "stopped": tells} {
+		a := shared.Answer{State: state, Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: now}
+		b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", a, 0))
+		b.shows("alice", hint)
+	}
 }
 
 func TestAVagueReportShowsItsPeriod(t *testing.T) {
