@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -123,5 +124,21 @@ func TestTheIndexAgreesWithTheHistory(t *testing.T) {
 		if r.addresses().overlaps(p) != (len(r.history.Had(p)) > 0) || len(r.periods(p.Addr())) != len(r.history.Had(single(p.Addr()))) {
 			t.Errorf("they differ for %s", p)
 		}
+	}
+}
+
+func TestOnlyStaffAssignAReportFromBeforeTheHistory(t *testing.T) {
+	fleet, now := apitest.New(t), time.Now()
+	address := netip.MustParseAddr("192.0.2.7")
+	fleet.RunVM("a", "a", "n1", address.String())
+	first := tenancy.Change{VM: "a", At: now.Add(-time.Hour), Earlier: true, Addresses: []netip.Prefix{single(address)}}
+	fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{first}, 0))
+	r := &registry{view: fleet.View(), history: new(tenancy.Reader).Read(fleet.View()), now: now}
+	before := claim{address: address, first: now.Add(-2 * time.Hour), last: now.Add(-2 * time.Hour)}
+	if f, _ := r.holder(before, clockError); f.Result != record.Unclear || !strings.Contains(f.Why, "does not reach back") {
+		t.Errorf("the time of a reporter: %+v", f)
+	}
+	if f, _ := r.holder(before, 0); f.Result != "" || f.VM != "a" {
+		t.Errorf("the time that staff have named: %+v", f)
 	}
 }

@@ -99,6 +99,35 @@ func TestWhatConfirmsAReport(t *testing.T) {
 	}
 }
 
+func TestWhichReportsTheirCaseConfirmsLater(t *testing.T) {
+	fleet, now := apitest.New(t), time.Now()
+	confirmed := &incident.Case{Check: incident.Confirmed, From: now.Add(-window), To: now}
+	fleet.Apply(shared.Incidents.Put("c1", incident.Incident{VM: "vm-1", Kind: "report_mail", Case: confirmed}, nil))
+	for name, c := range map[string]struct {
+		change func(*record.AbuseReport)
+		want   incident.Check
+	}{
+		"it came before the counts":  {func(*record.AbuseReport) {}, incident.Confirmed},
+		"it came after them":         {func(r *record.AbuseReport) { r.Received = now.Add(window + time.Second) }, incident.NotMeasurable},
+		"its port is not counted":    {func(r *record.AbuseReport) { r.Why = whyOtherPort + " (2525)" }, incident.NotMeasurable},
+		"its time is vague":          {func(r *record.AbuseReport) { r.Why = whyVague }, incident.NotMeasurable},
+		"a person has decided":       {func(r *record.AbuseReport) { r.DecidedBy = "user:ann" }, incident.NotMeasurable},
+		"its time is after the case": {func(r *record.AbuseReport) { r.At = now.Add(time.Second) }, incident.NotMeasurable},
+	} {
+		var r record.AbuseReport
+		r.Case, r.Result, r.At, r.Received = "c1", string(incident.NotMeasurable), now, now
+		c.change(&r)
+		if update(fleet.View(), &r); r.Result != string(c.want) {
+			t.Errorf("%s: %s, want %s", name, r.Result, c.want)
+		}
+	}
+	var r record.AbuseReport
+	r.Case, r.Result, r.Why, r.At, r.Received = "c1", string(incident.Confirmed), "its own count", now, now
+	if update(fleet.View(), &r); r.Why != "its own count" {
+		t.Errorf("a confirmed report has lost its own evidence: %q", r.Why)
+	}
+}
+
 func TestSendersConfirmOnlyWhatIsAboveNormal(t *testing.T) {
 	for _, c := range []struct{ days, normal, rate, needed int }{{0, 0, 200, 0}, {30, 100, 100, 0}, {30, 100, 200, 3}, {30, 600, 1200, 6}} {
 		inBed(t, func(t *testing.T, b *bed) {

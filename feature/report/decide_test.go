@@ -1,9 +1,11 @@
 package report
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -79,6 +81,21 @@ func TestACustomerDoesNotAccuseHimself(t *testing.T) {
 		for address, want := range map[string]string{"192.0.2.1": "unclear", "192.0.2.3": "not_measurable"} {
 			if r := b.add("From: alice@example.net\n\n" + logLine(address, time.Minute)); r.Result != want {
 				t.Errorf("%+v, want %s", r, want)
+			}
+		}
+	})
+}
+
+func TestADecisionWithoutAResultMustBeRepeated(t *testing.T) {
+	inBed(t, func(t *testing.T, b *bed) {
+		r := b.add("buy watches")
+		for name, reply := range map[string]*decided{"no reply": nil, "an empty reply": {}} {
+			synctest.Wait()
+			topic, answer := askDecide.By(func(context.Context, decision) *decided { return reply })
+			b.answers[topic] = answer
+			if code, text := b.as("root", http.MethodPost, "/v1/reports/"+r.ID+"/dismiss"); code != http.StatusServiceUnavailable ||
+				!strings.Contains(text, "did not answer; try again") {
+				t.Errorf("%s: %d %s", name, code, text)
 			}
 		}
 	})
