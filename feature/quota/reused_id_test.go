@@ -2,10 +2,12 @@ package quota
 
 import (
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // reuse reports another VM under the id of a destroyed one, as its node does.
@@ -114,6 +116,37 @@ func TestALineNeverHasTheNameOfTheNextCustomersVM(t *testing.T) {
 			if l.Name == "bobs-shop" {
 				h.t.Errorf("the line of %q has the name of bob's VM", l.Account)
 			}
+		}
+	})
+}
+
+// order stores the service of a client's new machine, which has the id of their earlier one.
+func (h *hoster) order(id string, at time.Time) {
+	vm, _ := h.View().VM(id)
+	h.Apply(syncstate.Read(h.View(), "token:shop", fsm.ReasonUnpaid).PutService(syncstate.Service{
+		ID: "2", Client: vm.Owner, Name: id, State: syncstate.Active, Match: syncstate.Bound, VM: id, Life: vm.Life,
+		QuotaFrom: at.Truncate(time.Millisecond),
+	}))
+}
+
+func TestALateQuotaCountsAllTrafficSinceTheNewOrder(t *testing.T) {
+	withHoster(t, fsm.Format, func(h *hoster) {
+		terms := state.QuotaTerms{Bytes: 20, Then: state.ThenBlock}
+		h.create("web", "ann")
+		h.setQuota("account:other", terms) // so that the fleet counts
+		h.send("web", 7)
+		h.order("web", h.now().Add(time.Minute)) // by a clock that is ahead
+		h.send("web", 8)
+		h.skip(time.Hour)
+		h.send("web", 15)
+		h.setQuota("vm:web", terms)
+		h.enforce() // begins the order's period
+		for blocks := range 2 {
+			h.enforce()
+			if got := len(openBlocks(h.View())); got != blocks {
+				h.t.Errorf("after %d bytes of the new machine: %d blocks, want %d", 15+5*blocks, got, blocks)
+			}
+			h.send("web", 5)
 		}
 	})
 }

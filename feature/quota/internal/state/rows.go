@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/syncstate"
 )
 
 // KeptTime is how long the ledger keeps rows. It covers KeptPeriods.
@@ -31,6 +32,12 @@ func RowOf(view *fsm.View, id string, now time.Time) RowKey {
 		key.Owner = vm.ConfirmedOwner() // nobody pays for a VM that may be another customer's
 		if p := vm.Predecessor; p != nil && p.Since.Before(now) {
 			from = bill.Later(from, p.Since.Add(time.Millisecond))
+		}
+		// The leader dates a new order's period back to this time, also in a quota that is set later. A row can't be split then.
+		for _, s := range syncstate.BoundTo(view, vm) {
+			if !s.QuotaFrom.After(now) {
+				from = bill.Later(from, s.QuotaFrom)
+			}
 		}
 	}
 	for _, q := range QuotasOf(view, id, key.Owner) {
