@@ -23,7 +23,7 @@ func (p *planner) decideClaims() {
 		switch {
 		case s.State == syncstate.Ended:
 		case s.current:
-			s.Claim = p.claimOf(s)
+			s.Claim = p.claimOf(s, s.wanted)
 			if s.Claim == "" || s.vm != nil || s.wanted == nil {
 				continue
 			}
@@ -33,11 +33,23 @@ func (p *planner) decideClaims() {
 				p.attach(s, s.wanted)
 				s.Match = syncstate.Unmatched
 			}
-		case s.Claim != "" && s.VM == "":
+		case s.VM == "":
 			if named := p.find(s.Name); len(named) == 1 && s.namedInLifeOf(named[0]) {
-				p.keepVM(s, named[0])
+				p.countUnreported(s, named[0])
 			}
 		}
+	}
+}
+
+// countUnreported lets an unbound order that the report does not have count for the VM that it names, if it has a claim. It can gain one
+// when another service stops paying for the VM: that report may be the first to show that the other service is the owner's.
+func (p *planner) countUnreported(s *service, vm *fsm.VM) {
+	stopsPaying := func(other *service) bool { return other.current && other.State != syncstate.Active }
+	if s.Claim == "" && ownedByOther(vm, s.Client) && slices.ContainsFunc(p.byVM[vm.ID], stopsPaying) {
+		s.Claim = p.claimOf(s, vm)
+	}
+	if s.Claim != "" {
+		p.keepVM(s, vm)
 	}
 }
 
@@ -49,9 +61,9 @@ func (s *service) namedInLifeOf(vm *fsm.VM) bool {
 	return cmp.Or(vm.AppearedAt, vm.IDReusedAt).Sub(s.LostAt) < retention.MaxInstallTime
 }
 
-// claimOf returns why a current service counts for another client's VM, or "" if it does not.
-func (p *planner) claimOf(s *service) syncstate.Claim {
-	vm, earlier := s.wanted, s.stored.Claim
+// claimOf returns why a service counts for another client's VM, or "" if it does not. vm is nil if the service names no such VM.
+func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
+	earlier := s.stored.Claim
 	if s.Name != s.stored.Name {
 		earlier = ""
 	}
