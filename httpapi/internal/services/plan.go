@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -213,7 +215,19 @@ func (p *planner) mayForget(s *service) bool {
 			}
 		}
 	}
-	return p.Now.Sub(s.object.ChangedAt) > keepEnded
+	return p.Now.Sub(s.object.ChangedAt) > keepEnded && !p.mayHaveSuccessor(s)
+}
+
+// mayHaveSuccessor reports whether a new VM resembles the service's deleted one, and nobody has decided about that. Staff are not asked
+// while each of the two has an order of its own, so the question would come up if the service were forgotten.
+func (p *planner) mayHaveSuccessor(s *service) bool {
+	vms := slices.Collect(retention.EarlierLives(p.View, s.VM))
+	if vm, known := p.View.VM(s.VM); known {
+		vms = append(vms, vm)
+	}
+	return slices.ContainsFunc(vms, func(vm *fsm.VM) bool {
+		return vm.Life == s.Life && shared.SuccessionOf(p.View, vm.ID).State == shared.Asked
+	})
 }
 
 func (p *planner) describe(s *service) ServiceResult {
