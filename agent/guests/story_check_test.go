@@ -54,14 +54,13 @@ func (p *play) observe(id string) map[string]bool {
 
 // status returns the texts of the problems with these codes.
 func (p *play) status(codes ...string) string {
+	p.awaitLeader()
 	var all strings.Builder
-	p.work(func() {
-		for _, problem := range p.problems {
-			if slices.Contains(codes, problem.Code) {
-				all.WriteString(problem.Look(time.Now()))
-			}
+	for _, problem := range p.problems {
+		if slices.Contains(codes, problem.Code) {
+			all.WriteString(problem.Look(time.Now()))
 		}
-	})
+	}
 	return all.String()
 }
 
@@ -73,6 +72,16 @@ func (p *play) asked() bool {
 	var all struct{ Items []question }
 	p.staff("GET /v1/successors", "", &all)
 	return slices.Contains(all.Items, question{p.guest.ID, "asked"})
+}
+
+// checkPremise requires the first event to have taken effect before the next one. Otherwise there is nothing that could be inherited.
+func (p *play) checkPremise() {
+	got := p.observe(p.guest.ID)
+	for fact, want := range p.facts {
+		if want == present && !got[fact] {
+			p.fault("after the first event: lacks %s", fact)
+		}
+	}
 }
 
 // check compares the fleet with the truth.

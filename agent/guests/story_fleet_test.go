@@ -46,7 +46,7 @@ type storyFleet struct {
 	answers  map[string]fsm.Answerer
 	problems []feature.Problem
 	page     func(http.ResponseWriter, *http.Request)
-	// leader has the loops that wait for changes. Those in polling wake up every few seconds, so they rest during long pauses.
+	// leader has the loops that wait for changes. Those in polling wake up every few seconds, so they rest while all stories pause.
 	leader, polling loopGroup
 	elections       atomic.Int32 // those after which the new leader has not done its first rounds yet
 
@@ -62,6 +62,7 @@ type loopGroup struct {
 	loops   []feature.Loop
 	mu      sync.Mutex
 	count   int
+	started time.Time
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -73,15 +74,36 @@ func (g *loopGroup) add(delta int) {
 	g.count += delta
 	switch runs := g.count > 0; {
 	case runs && !ran:
-		var ctx context.Context
-		ctx, g.cancel = context.WithCancel(context.Background())
-		for _, l := range g.loops {
-			g.running.Go(func() { _ = l.Run(ctx) })
-		}
+		g.start()
 	case ran && !runs:
-		g.cancel()
-		g.running.Wait()
+		g.stop()
 	}
+}
+
+// rerun makes running loops do a round now, and not at their next tick. Callers of the same millisecond share that round.
+func (g *loopGroup) rerun() {
+	asked := time.Now()
+	time.Sleep(time.Millisecond) // virtual
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.count > 0 && g.started.Before(asked) {
+		g.stop()
+		g.start()
+	}
+}
+
+func (g *loopGroup) start() {
+	var ctx context.Context
+	ctx, g.cancel = context.WithCancel(context.Background())
+	g.started = time.Now()
+	for _, l := range g.loops {
+		g.running.Go(func() { _ = l.Run(ctx) })
+	}
+}
+
+func (g *loopGroup) stop() {
+	g.cancel()
+	g.running.Wait()
 }
 
 // countingKernel has the counters of the interface tap0, and ignores all rules.

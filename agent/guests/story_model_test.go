@@ -70,6 +70,12 @@ func (t *truth) after(e *storyEvent) truth {
 	next.blocked, next.facts = maps.Clone(t.blocked), maps.Clone(t.facts)
 	e.means(&next)
 	next.assignOwner()
+	if t.pending && next.bothClientsOwe() {
+		// The new order is suspended before the cron job has transferred the VM. It may be a typo, and no paying customer needs the VM. So it
+		// stays blocked with its owner, and status names it, until one of the two pays.
+		next.unclear, next.tellStaff = true, false
+		next.leaveOpen("mail", "spent") // they end with the owner
+	}
 	if t.pending && !e.keepsOrder || t.inDoubt() && e.needsCron {
 		// The fleet can't see the order of two changes between cron runs: a reinstallation and a takeover look like the next customer.
 		next.unclear, next.tellStaff = true, false
@@ -95,6 +101,9 @@ func (t *truth) assignOwner() {
 func (t *truth) live() bool    { return t.exists && t.state != "ended" }
 func (t *truth) active() bool  { return t.exists && t.state == "active" }
 func (t *truth) inDoubt() bool { return t.unclear || t.setOwners && t.owner != t.client }
+
+// bothClientsOwe reports whether the orders on either side of a takeover are suspended, in a world where billing decides the owner.
+func (t *truth) bothClientsOwe() bool { return t.lapsedOrder && t.state == "suspended" && staffOwns(t) }
 
 func (t *truth) expect(e expectation, facts ...string) {
 	for _, fact := range facts {

@@ -63,20 +63,51 @@ func (p *play) createToken(name string) string {
 	return name
 }
 
-// work lets the polling loops do a few rounds, and calls look while they run.
-func (p *play) work(look func()) {
+// perform runs a story. The polling loops run all the while, except in its pauses, so that it needs no other story to start them.
+func (p *play) perform(story func()) {
 	p.polling.add(1)
 	defer p.polling.add(-1)
+	p.token, p.guest = p.createToken("shop"), p.build("new-id", 1)
+	p.start()
+	story()
+}
+
+// withoutPolling lets the polling loops rest while pause runs, unless another story needs them.
+func (p *play) withoutPolling(pause func()) {
+	p.polling.add(-1)
+	defer p.polling.add(1)
+	pause()
+}
+
+// work lets all loops act on the present state.
+func (p *play) work() {
+	p.polling.rerun()
 	time.Sleep(3 * time.Second) // virtual
+	p.awaitLeader()
+	p.fireBlocks()
+}
+
+func (p *play) awaitLeader() {
 	for p.elections.Load() > 0 {
 		time.Sleep(time.Second) // virtual
 	}
-	p.fireBlocks()
-	look()
 }
 
-// idle lets time pass, with billing's cron job. In the middle of a long pause, frequent runs are left out.
+// startCron lets the VM get older than an hour, because several rules treat a new one differently. Then billing's cron job begins.
+func (p *play) startCron() {
+	p.withoutPolling(func() { time.Sleep(2 * time.Hour) }) // virtual
+	p.cron()
+	p.nextCron = time.Now().Add(p.cronEvery)
+}
+
+// idle lets time pass, with billing's cron job.
 func (p *play) idle(d time.Duration) {
+	p.withoutPolling(func() { p.runCronFor(d) })
+	p.work()
+}
+
+// runCronFor leaves out frequent runs in the middle of a long time.
+func (p *play) runCronFor(d time.Duration) {
 	begin, end := time.Now(), time.Now().Add(d)
 	for p.nextCron.Before(end) {
 		time.Sleep(time.Until(p.nextCron)) // virtual
@@ -86,7 +117,6 @@ func (p *play) idle(d time.Duration) {
 		}
 	}
 	time.Sleep(time.Until(end)) // virtual
-	p.work(func() {})
 }
 
 // catchUpTime is how long the cron job may take to act on a change.

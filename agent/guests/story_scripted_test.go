@@ -14,19 +14,11 @@ import (
 func playScript(t *testing.T, script func(*play)) {
 	withStoryFleet(t, func(f *storyFleet) {
 		p := &play{storyFleet: f, truth: newTruth(worlds[0]), used: map[string]uint64{}}
-		p.token, p.guest = p.createToken("shop"), p.build("new-id", 1)
-		p.start()
-		script(p)
+		p.perform(func() { script(p) })
 		if len(p.faults) > 0 {
 			p.t.Error(strings.Join(p.faults, "; "))
 		}
 	})
-}
-
-func (p *play) startCron() {
-	time.Sleep(2 * time.Hour) // virtual; several rules treat a VM's first hour differently
-	p.cron()
-	p.nextCron = time.Now().Add(p.cronEvery)
 }
 
 func (p *play) blockForAbuse() {
@@ -34,12 +26,11 @@ func (p *play) blockForAbuse() {
 }
 
 func (p *play) expect(when, owner string, blocked bool) {
-	p.work(func() {
-		facts := p.observe(p.guest.ID)
-		if got := p.vm(p.guest.ID).Owner; got != p.account(owner) || (facts["abuse"] || facts["unpaid"]) != blocked {
-			p.fault("%s, the owner is %q, and the VM has %v", when, got, facts)
-		}
-	})
+	p.work()
+	facts := p.observe(p.guest.ID)
+	if got := p.vm(p.guest.ID).Owner; got != p.account(owner) || (facts["abuse"] || facts["unpaid"]) != blocked {
+		p.fault("%s, the owner is %q, and the VM has %v", when, got, facts)
+	}
 }
 
 func TestADeclinedIDStaysAwayFromTheEarlierClient(t *testing.T) {
@@ -120,4 +111,25 @@ func TestALiftedBlockDoesNotReturnWithTheFirstID(t *testing.T) {
 			p.expect("with the first id", "ann", !lifted)
 		})
 	}
+}
+
+func TestABuyerInDebtGetsTheVMByPaying(t *testing.T) {
+	playScript(t, func(p *play) {
+		p.newOrder()
+		p.startCron()
+		seller := p.service
+		p.client = "bob"
+		p.newOrder()
+		p.set(seller, "suspended")
+		p.set(p.service, "suspended")
+		p.idle(30 * time.Minute)
+		p.expect("while both are in debt", "ann", true)
+		if !p.namedIn("service_unbound") {
+			p.fault("status does not name the VM")
+		}
+		p.set(p.service, "active")
+		p.expect("after the payment", "ann", false)
+		p.idle(p.cronEvery)
+		p.expect("after the next cron run", "bob", false)
+	})
 }

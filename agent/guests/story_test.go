@@ -16,6 +16,7 @@ var (
 	storySeed  = flag.Uint64("story-seed", 1, "seed of the sampled stories")
 	storyCount = flag.Int("stories", 400, "number of sampled stories in each world")
 	storyMatch = flag.String("story", "", "play only the stories whose title has this text")
+	storyAlone = flag.Bool("story-alone", false, "play each story in a fleet of its own")
 )
 
 // storyPauses lie on either side of the product's time constants.
@@ -41,6 +42,23 @@ func (s story) String() string {
 		words = append(words, step.name)
 	}
 	return strings.Join(words, " ")
+}
+
+// parseStory is the reverse of story.String.
+func parseStory(t *testing.T, title string) (s story) {
+	events, pause := storyEvents(), time.Duration(0)
+	for word := range strings.FieldsSeq(title) {
+		if d, err := time.ParseDuration(word); err == nil {
+			pause = d
+			continue
+		}
+		i := slices.IndexFunc(events, func(e *storyEvent) bool { return e.name == word })
+		if i < 0 {
+			t.Fatalf("there is no event %q", word)
+		}
+		s, pause = append(s, storyStep{events[i], pause}), 0
+	}
+	return s
 }
 
 // allStories returns the possible stories of up to a number of events.
@@ -89,37 +107,54 @@ func TestReleaseLongerAndHastierStories(t *testing.T) {
 	playStories(t, worlds, func(w world) []story { return sampleStories(w, *storyCount) })
 }
 
+// TestStoriesThatPassAlone plays stories in which the order of the loops or a rare rule decides. No other story wakes a loop for them.
+func TestStoriesThatPassAlone(t *testing.T) {
+	for _, c := range []struct{ world, title string }{
+		{"proxmox", "own-order:same-id:vm-first spent"},
+		{"daily", "same-customer +29m takeover:old-lapses"},
+		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
+	} {
+		t.Run(c.world+" "+c.title, func(t *testing.T) {
+			i := slices.IndexFunc(worlds, func(w world) bool { return w.name == c.world })
+			playInOneFleet(t, worlds[i], parseStory(t, c.title))
+		})
+	}
+}
+
 func playStories(t *testing.T, in []world, choose func(world) []story) {
-	const perFleet = 12
+	perFleet := 12
+	if *storyAlone {
+		perFleet = 1
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // saves a fifth of the time
 	for _, w := range in {
 		t.Run(w.name, func(t *testing.T) {
 			all := slices.DeleteFunc(choose(w), func(s story) bool { return !strings.Contains(s.String(), *storyMatch) })
 			t.Log(len(all), "stories")
 			for some := range slices.Chunk(all, perFleet) {
-				t.Run("fleet", func(t *testing.T) {
-					withStoryFleet(t, func(f *storyFleet) {
-						var plays sync.WaitGroup
-						for i, s := range some {
-							p := &play{storyFleet: f, truth: newTruth(w), number: i, used: map[string]uint64{}}
-							plays.Go(func() { p.tell(s) })
-						}
-						plays.Wait()
-					})
-				})
+				t.Run("fleet", func(t *testing.T) { playInOneFleet(t, w, some...) })
 			}
 		})
 	}
 }
 
+func playInOneFleet(t *testing.T, w world, all ...story) {
+	withStoryFleet(t, func(f *storyFleet) {
+		var plays sync.WaitGroup
+		for i, s := range all {
+			p := &play{storyFleet: f, truth: newTruth(w), number: i, used: map[string]uint64{}}
+			plays.Go(func() {
+				time.Sleep(time.Duration(i) * time.Microsecond) // virtual; no two stories act at the same instant
+				p.perform(func() { p.tell(s) })
+			})
+		}
+		plays.Wait()
+	})
+}
+
 func (p *play) tell(s story) {
-	time.Sleep(time.Duration(p.number) * time.Microsecond) // virtual; no two stories act at the same instant
-	p.token, p.guest = p.createToken("shop"), p.build("new-id", 1)
-	p.start()
 	p.newOrder()
-	time.Sleep(2 * time.Hour) // virtual; several rules treat a VM's first hour differently
-	p.cron()
-	p.nextCron = time.Now().Add(p.cronEvery)
+	p.startCron()
 	for i, step := range s {
 		if step.pause > 0 || p.pending {
 			p.pause(cmp.Or(step.pause, p.catchUpTime()))
@@ -134,7 +169,11 @@ func (p *play) tell(s story) {
 		p.truth, p.electionDue = p.after(step.storyEvent), false
 		p.told = p.told && p.client == client
 		step.do(p)
-		p.work(func() { p.record(step.name) })
+		p.work()
+		p.record(step.name)
+		if i == 0 {
+			p.checkPremise()
+		}
 	}
 	p.pause(35 * time.Minute)
 	p.check("after 35 minutes")
