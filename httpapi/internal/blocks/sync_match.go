@@ -156,7 +156,7 @@ func (m *syncMatch) doubt(line string, meanings []fsm.Target) {
 // doubted reports whether a refused line may mean a target.
 func (m *syncMatch) doubted(t fsm.Target) bool {
 	names := []string{cmp.Or(t.VM, t.Account, t.String())}
-	if vm, known := m.view.VM(t.VM); known && vm.Name != "" {
+	if vm, known := m.view.VM(t.VM); known {
 		names = append(names, vm.Name)
 	}
 	return m.doubtTargets[t] || slices.ContainsFunc(names, func(name string) bool { return m.doubtWords[strings.ToLower(name)] })
