@@ -108,7 +108,7 @@ func (p *patcher) put(e netip.Prefix) bool {
 }
 
 func (p *patcher) write(e netip.Prefix) {
-	if p.last.IsValid() && p.last.Overlaps(e) {
+	if p.last.Overlaps(e) {
 		return // the earlier prefix contains this one
 	}
 	p.last = e

@@ -46,7 +46,7 @@ func (Fleet) WarnOverridden(ctx context.Context, reasons []string) {
 // Overridden returns the reasons for which an op would be refused if it had neither force nor a confirmation period. It returns nil for an
 // op that has neither. force is ForceInput.Force.
 func (p *MistakeCheck) Overridden(op fsm.Op, force bool) []string {
-	if add, adds := op.(fsm.AddBlock); adds && (add.Force || add.ConfirmWithin > 0) {
+	if add, _ := op.(fsm.AddBlock); add.Force || add.ConfirmWithin > 0 {
 		return p.objections(add)
 	}
 	if force && canWiden(op) {
