@@ -80,6 +80,7 @@ test-long: deps build ## the part of test-all that CI has no time for: booted De
 stress: deps build-dev ## new and changed tests, many times, beside busy loops and with the race detector (test/stress.sh has the options)
 	@test/stress.sh
 
+mutate: override export RUN := $(value RUN)
 mutate: go ## list sampled conditions, changed since BASE or in PACKAGES, in which no quick test misses an operand (test/README.md has the options)
 	@test/mutate/run.sh
 
