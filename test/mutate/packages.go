@@ -74,7 +74,7 @@ func testedPackages(ctx context.Context, patterns []string, mutants []*mutant) (
 	if err != nil {
 		return nil, err
 	}
-	nearest := map[*goPackage]int{}
+	nearest, nearby := map[*goPackage]int{}, map[*goPackage]int{} // the distance to the nearest mutant, and the number of mutants at it
 	for _, p := range packages {
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
 			continue
@@ -88,11 +88,16 @@ func testedPackages(ctx context.Context, patterns []string, mutants []*mutant) (
 		}
 		if len(distances) > 0 {
 			nearest[p] = slices.Min(distances)
+			nearby[p] = len(slices.DeleteFunc(distances, func(distance int) bool { return distance > nearest[p] }))
 		}
 	}
 	return slices.SortedFunc(maps.Keys(nearest), func(a, b *goPackage) int {
-		smallerFirst := cmp.Compare(len(a.distances), len(b.distances))
-		return cmp.Or(cmp.Compare(nearest[a], nearest[b]), smallerFirst, cmp.Compare(a.folder(), b.folder()))
+		return cmp.Or(
+			cmp.Compare(nearest[a], nearest[b]),
+			cmp.Compare(nearby[b], nearby[a]),
+			cmp.Compare(len(a.distances), len(b.distances)), // small programs link faster
+			cmp.Compare(a.folder(), b.folder()),
+		)
 	}), nil
 }
 
