@@ -53,7 +53,7 @@ func TestReleaseTheDemoOnDebian13(t *testing.T) {
 	s := newSystem(t)
 	command.Must(t, s.as("root", "useradd -m -s /bin/bash user; chown -R user .; echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user")...)
 	// Only the steps that download have the machine's network.
-	command.Must(t, testenv.Online(s.as("user", s.install+"make build")...)...)
+	command.Must(t, testenv.Online(s.as("user", s.install+"make build-dev")...)...)
 	command.Must(t, "rm", s.root+"/etc/sudoers.d/user")
 
 	testenv.Take(t, testenv.Fleet)
