@@ -98,8 +98,8 @@ func TestAFileOfSamplesIsForOneCustomer(t *testing.T) {
 }
 
 func TestASampleIsIncompleteInAGapOrIfTheSumIsTooLow(t *testing.T) {
-	slot := func(n time.Duration) time.Time {
-		return time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC).Add(n * ledger.SlotTime)
+	slot := func(n int) time.Time {
+		return time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC).Add(time.Duration(n) * ledger.SlotTime)
 	}
 	gaps := []bill.TrafficGap{{Start: slot(1), End: slot(2)}}
 	sum := ledger.Series{In: []uint64{1, 1, 1}, Out: []uint64{2, 2, 2}}
