@@ -83,7 +83,7 @@ race_agent() { make -s --no-print-directory build-race; }
 
 format() {
 	local files
-	files=$(gofmt -l $(git ls-files '*.go')) || return
+	files=$("$(go env GOROOT)/bin/gofmt" -l $(git ls-files '*.go')) || return
 	[ -z "$files" ] || { printf 'gofmt would change:\n%s\n' "$files"; return 1; }
 }
 vet() { go vet ./...; } # only for make check: the linter has all checks of vet

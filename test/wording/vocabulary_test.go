@@ -22,6 +22,7 @@ var standardTerms = map[string]string{
 	`sums`:                                  "totals",
 	`scopes? (admin|operator|billing|auditor|viewer|metrics|reporter|blocker)`: "role",
 	`(certificate|token)s? (has |have )?(ends|ended)`:                          "expires",
+
 	`(is|are|was|were) away`: "is unreachable",
 	`judged`:                 "filtered",
 	`mend(s|ed)?`:            "fix",
