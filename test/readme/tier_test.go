@@ -1,9 +1,6 @@
 package readme
 
 import (
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +12,10 @@ import (
 // TestEverySlowTestIsLeftOut checks that a plain go test runs no slow or release test in any package.
 func TestEverySlowTestIsLeftOut(t *testing.T) {
 	const module, tier = "github.com/palisade/palisade/", "internal/testutil/tier"
-	costly := regexp.MustCompile(`(?m)^func Test(Slow|Release)\w*`)
+	costly := command.Must(t, testenv.Online("go", "-C", "../..", "run", "./test/selecttests", "-list", "--", "-quick", "./...")...)
+	if !strings.Contains(costly, "./test TestSlow") {
+		t.Fatalf("the list of slow tests lacks those of ./test:\n%s", costly)
+	}
 	list := command.Must(t, testenv.Online("go", "list", "-test", "-f", `{{.ImportPath}} {{join .Deps " "}}`, "../../...")...)
 	for line := range strings.Lines(strings.ReplaceAll(list, module, "")) {
 		packages := strings.Fields(line)
@@ -23,13 +23,8 @@ func TestEverySlowTestIsLeftOut(t *testing.T) {
 		if !isTest || slices.Contains(packages, tier) {
 			continue
 		}
-		files, _ := filepath.Glob("../../" + dir + "/*_test.go")
-		for _, file := range files {
-			if source, err := os.ReadFile(file); err != nil {
-				t.Error(err)
-			} else if test := costly.Find(source); test != nil {
-				t.Errorf("%s has %s, so it needs a tier_test.go with: import _ %q", dir, test, module+tier)
-			}
+		if strings.Contains(costly, "./"+dir+" ") {
+			t.Errorf("%s has a slow or release test, so it needs a tier_test.go with: import _ %q", dir, module+tier)
 		}
 	}
 }
