@@ -66,6 +66,12 @@ func TestAContainerOnVenetIsAwaited(t *testing.T) {
 		drops(true, append(running("ct", "n1", "alice", venet), fsm.AddBlock{Target: target})...)
 		drops(false, running("twin", "n2", "bob", venet)...)
 		drops(true, running("twin", "n2", "bob", nic(2, "tap2", "192.168.0.11"))...)
+		for _, hasVenet := range []bool{false, true} {
+			c.Update(f.store.View(), nil, Local{Node: "n2", Venet: hasVenet})
+			if got := c.Holds(Element{Prefix: prefix("192.168.0.10/32")}); got != hasVenet {
+				t.Errorf("block on %s: after only Venet has changed to %t, the address is dropped: %t", target, hasVenet, got)
+			}
+		}
 	}
 }
 
