@@ -58,6 +58,19 @@ func TestABlockListsOnlyTheExemptionsThatSpareAVMFromIt(t *testing.T) {
 	}
 }
 
+func TestOpeningAPortChangesOnlyTheBlockThatClosesIt(t *testing.T) {
+	d := helpDesk{newSyncing(t)}
+	for _, port := range []uint16{25, 445} {
+		d.f.Apply(fsm.AddBlock{
+			Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}},
+		})
+	}
+	res := d.exemptions(http.MethodPost, "", `{"subject":{"vm":"web"},"ports":["tcp/25"]}`)
+	if changed := decode[wire.ExemptionResult](d, res, http.StatusCreated).Changed; len(changed) != 1 || changed[0].ID != "b1" {
+		t.Errorf("the changed blocks are %+v, want only b1", changed)
+	}
+}
+
 func TestTheOperatorsLimitHoldsHoweverTheyExtend(t *testing.T) {
 	const grant = `{"subject":{"account":"alice"},"reason":"unpaid","duration":%q}`
 	d := newHelpDesk(t)

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -84,4 +85,19 @@ func TestDryRun(t *testing.T) {
 	refused(t, s, request{method: "POST", path: "/v1/blocks?dry_run=true", body: `{"target":{}}`}, 422, wire.CodeInvalid)
 	refused(t, s, request{method: "POST", path: "/v1/blocks?dry_run=true", body: `{"target":{"vm":"web"}}`, token: viewerToken},
 		403, wire.CodeForbidden)
+}
+
+func TestADryRunShowsBillingNoBlockOnAnAddress(t *testing.T) {
+	d := newHelpDesk(t)
+	d.f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "198.51.100.1")}, Reason: fsm.ReasonUnpaid})
+	for token, want := range map[string][]string{operatorToken: {"b1", "b2"}, panelToken: {"b1"}} {
+		res := d.post(token, "?dry_run=true", `{"target":{"vm":"web"},"reason":"unpaid"}`)
+		var got []string
+		for _, b := range decode[wire.Preview](d, res, http.StatusOK).Impact.Overlaps {
+			got = append(got, b.ID)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s sees the overlaps %v, want %v", token, got, want)
+		}
+	}
 }
