@@ -240,6 +240,20 @@ func TestAnOldOrderDoesNotTakeALaterVMWithItsName(t *testing.T) {
 	b.expect("", "palisade billing rebind 1")
 }
 
+func TestTheAnswerListsABoundServiceOnlyIfItsNameIsStale(t *testing.T) {
+	b := newShop(t)
+	cron := func(answer string) {
+		t.Helper()
+		b.later(time.Second)
+		b.want(http.StatusOK, answer, http.MethodPost, servicesPath+"?by=name&queried_at="+b.now.UTC().Format(time.RFC3339Nano),
+			"shop-token", `{"id":"1","vm":"web","state":"active"}`)
+	}
+	b.f.RunVM("d", "web", "n1")
+	cron(`"services":[]`)
+	b.f.RunVM("d", "renamed", "n1")
+	cron(`"services":[{"id":"1","match":"bound","vm":"d","stale_name":true}]`)
+}
+
 func TestThePayerWinsASharedVM(t *testing.T) {
 	b := newShop(t)
 	b.cron("1/a/suspended", "2/a/active")
