@@ -24,6 +24,9 @@ func TestAPolicyForAllKindsOnlyProposesForLaterOnes(t *testing.T) {
 		if text := olderPolicies(f.View()); strings.Contains(text, "volume_in") != (want == stateProposed) {
 			t.Errorf("with %s, the problem is %q", data, text)
 		}
+		if text := olderPolicies(f.View()); strings.Contains(text, incident.Spread) {
+			t.Errorf("with %s, the problem names attacks on a whole network, for which no policy proposes anything: %q", data, text)
+		}
 	}
 	f.policy("all", `{"generation":1,"mode":"act","steps":[{"kind":"drop"}]}`)
 	if p := policies(f.View())[0]; p.Generation != kinds.Present() {

@@ -51,6 +51,15 @@ func TestAComplaintThatLooksLikeAnExposureReachesAPerson(t *testing.T) {
 	})
 }
 
+func TestANoticeOfChildAbuseOpensACaseEvenIfItsTypeIsAnExposure(t *testing.T) {
+	inBed(t, func(t *testing.T, b *bed) {
+		r := b.add(exposedXARF + `,"timestamp":"1999-12-31T23:00:00Z","description":"It serves CSAM."}`)
+		if !r.Urgent || r.Case == "" {
+			t.Errorf("want an urgent report with a case, got %+v", r)
+		}
+	})
+}
+
 func TestRoutineScanResultsWaitForNobody(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		daily := mailWith("[Example] Report", "The report is attached.", "text/csv", scanName, exposedRows)
