@@ -1,6 +1,7 @@
 package tenancy
 
 import (
+	"maps"
 	"runtime"
 	"testing"
 	"weak"
@@ -33,4 +34,11 @@ func TestRequestsWithDifferentStatesDoNotRebuildEachOthersHistory(t *testing.T) 
 		runtime.GC()
 		return unused.Value() == nil
 	})
+}
+
+func TestTheHistoryLeavesOutAVMOfWhichOnlyTheDeletionIsKnown(t *testing.T) {
+	h := newHistory([]Change{{VM: "old", Index: 1, Gone: true}, {VM: "web", Index: 2, Owner: "alice"}, {VM: "web", Index: 3, Gone: true}})
+	if all := maps.Collect(h.All()); len(all) != 1 || len(all["web"]) != 2 {
+		t.Errorf("the history is %+v, want only the two changes of web", all)
+	}
 }
