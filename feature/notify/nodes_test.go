@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/series"
 )
 
@@ -184,6 +186,18 @@ func TestTheStateIsToldEachHour(t *testing.T) {
 	}
 	if s == nil || s.Busiest != "n1" || s.Load != 3 || s.Cores != 4 || s.Nodes != 1 || !s.Normal {
 		t.Errorf("the state is %+v", s)
+	}
+}
+
+func TestAProblemOrAnIncidentMakesTheStateAbnormal(t *testing.T) {
+	b := newBed(t)
+	diskFull := condition{"n1": {heard: true, problems: []fsm.Problem{{Code: "disk_full"}}}}
+	if s := diskFull.state(b.View(), b.now); s.Problems != 1 || s.Normal {
+		t.Errorf("with a node's problem, the state is %+v", s)
+	}
+	b.Apply(shared.Incidents.Put("i1", incident.Incident{VM: "vm-1", Kind: "scan", Began: b.now}, nil))
+	if s := (condition{}).state(b.View(), b.now); s.Incidents != 1 || s.Normal {
+		t.Errorf("with an ongoing incident, the state is %+v", s)
 	}
 }
 

@@ -371,6 +371,27 @@ func TestMailsMatchTheTruthInAllShortSequences(t *testing.T) {
 	}
 }
 
+func TestAMailAsksToReportAFixOnlyIfThePageHasTheButton(t *testing.T) {
+	c := newComposer(newBed(t).View(), "alice", "https://status.example.net/c/x")
+	c.Texts = language.For(nil, "en")
+	cutOff := []effect{{Kind: fsm.Drop, Direction: fsm.Both}}
+	for name, row := range map[string]struct {
+		facts facts
+		want  bool
+	}{
+		"an abuse incident":           {facts{Type: abuse, Abuse: "report_phishing"}, true},
+		"a new block for abuse":       {facts{Type: started, Effects: cutOff, Reason: fsm.ReasonAbuse}, true},
+		"a changed block for abuse":   {facts{Type: changed, Effects: cutOff, Reason: fsm.ReasonAbuse}, true},
+		"a scheduled block for abuse": {facts{Type: planned, Effects: cutOff, Reason: fsm.ReasonAbuse}, false},
+		"a block for a debt":          {facts{Type: started, Effects: cutOff, Reason: fsm.ReasonUnpaid}, false},
+	} {
+		paragraphs := strings.Join(c.explanation(&row.facts, "shop1"), "\n")
+		if got := strings.Contains(paragraphs, "tell us when it is fixed"); got != row.want {
+			t.Errorf("%s: the mail asks to report a fix: %t, want %t\n%s", name, got, row.want, paragraphs)
+		}
+	}
+}
+
 func TestEachSampleIsCompleteInEachLanguage(t *testing.T) {
 	c, subjects := newComposer(newBed(t).View(), "alice", "https://status.example.net/c/x"), map[string]bool{}
 	c.customer, c.payURL = "Ann\r\nBcc: x", "https://pay.example.net"
