@@ -70,7 +70,7 @@ func (p *pool) take(t testing.TB, cost Slots) {
 		}
 	}
 	begin := time.Now()
-	slots, err := p.acquire(min(int(cost), p.size))
+	slots, err := p.acquire(t, min(int(cost), p.size))
 	p.holders.Store(t.Name(), nil)
 	t.Cleanup(func() {
 		p.holders.Delete(t.Name())
@@ -85,9 +85,9 @@ func (p *pool) take(t testing.TB, cost Slots) {
 	tier.SkipIfLate(t)
 }
 
-// acquire returns n locked files, or fewer and an error. Only the first in the queue collects slots, so cheap tests can't starve costly
-// ones.
-func (p *pool) acquire(n int) (slots []*os.File, err error) {
+// acquire returns n locked files, or fewer after an error or if the test is late. Only the first in the queue collects slots, so cheap
+// tests can't starve costly ones.
+func (p *pool) acquire(t testing.TB, n int) (slots []*os.File, err error) {
 	p.queue.Lock()
 	defer p.queue.Unlock()
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
@@ -99,7 +99,7 @@ func (p *pool) acquire(n int) (slots []*os.File, err error) {
 	}
 	defer turn.Close()
 	load := newLoadMeter()
-	for {
+	for !tier.IsLate(t) {
 		usable := p.size
 		if load.wasLow() {
 			usable += p.spare
@@ -118,6 +118,7 @@ func (p *pool) acquire(n int) (slots []*os.File, err error) {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
+	return slots, nil
 }
 
 func (p *pool) lock(name string, flags int) (*os.File, error) {

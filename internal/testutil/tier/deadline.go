@@ -27,13 +27,18 @@ func readDeadline() {
 	}
 }
 
-// SkipIfLate skips a test if CI's deadline has passed. It never skips a subtest, because its parent would then seem to have passed.
+// IsLate reports whether CI's deadline has passed for a test. A subtest is never late: if it were skipped, its parent would seem to pass.
+func IsLate(t testing.TB) bool {
+	if deadline.IsZero() || strings.Contains(t.Name(), "/") {
+		return false
+	}
+	return time.Now().After(deadline)
+}
+
+// SkipIfLate skips a test that is late.
 func SkipIfLate(t testing.TB) {
 	t.Helper()
-	if deadline.IsZero() || strings.Contains(t.Name(), "/") {
-		return
-	}
-	if time.Now().After(deadline) {
+	if IsLate(t) {
 		t.Skip("not started: " + deadlineVariable + " has passed")
 	}
 }
