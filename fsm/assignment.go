@@ -12,12 +12,15 @@ import (
 // another customer at any moment, and the fleet learns that only afterwards.
 type Assignment struct {
 	Prefix netip.Prefix `pb:"1" audit:"prefix"`
-	Source string       `pb:"2,intern" audit:"source"` // SourceHypervisor, or the name of an API such as "neutron"
+	Source string       `pb:"2,intern" audit:"source"` // SourceHypervisor, SourceBilling, or the name of an API such as "neutron"
 	Use    AddressUse   `pb:"3,required" audit:"use"`
 }
 
 // SourceHypervisor is the source of the assignments that an inventory driver reports.
 const SourceHypervisor = "hypervisor"
+
+// SourceBilling is the source of the addresses that a billing system reports for a VM's service. They may be stale or mistyped.
+const SourceBilling = "billing"
 
 // AddressUse says how a VM uses an assigned address.
 type AddressUse string
@@ -49,6 +52,18 @@ func (v *VM) HeldAddresses() []netip.Prefix { return v.withAssigned(v.OwnAddress
 
 // UnassignedAddresses is AllAddresses without those that only an Assignment gives to the VM.
 func (v *VM) UnassignedAddresses() []netip.Prefix { return v.addresses(true) }
+
+// WithoutReported returns the VM without its assignments from SourceBilling. Use it wherever an address could weaken a block or a
+// protection. The result must not be changed.
+func (v *VM) WithoutReported() *VM {
+	reported := func(a Assignment) bool { return a.Source == SourceBilling }
+	if !slices.ContainsFunc(v.Assignments, reported) {
+		return v
+	}
+	vm := *v
+	vm.Assignments = slices.DeleteFunc(slices.Clone(v.Assignments), reported)
+	return &vm
+}
 
 func (v *VM) withAssigned(all []netip.Prefix) []netip.Prefix {
 	if len(v.Assignments) == 0 {

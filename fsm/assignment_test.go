@@ -1,0 +1,47 @@
+package fsm
+
+import (
+	"testing"
+	"time"
+)
+
+func assign(vm, source, address string) AssignAddresses {
+	return AssignAddresses{ID: vm, Source: source, Assignments: []Assignment{{Prefix: prefix(address), Use: UseOnNIC}}}
+}
+
+// A typo in the billing system must not free an address that staff have blocked.
+func TestReportedAddressesWeakenNoBlock(t *testing.T) {
+	const address = "198.51.100.7/32"
+	for source, counts := range map[string]bool{SourceHypervisor: true, SourceBilling: false} {
+		t.Run(source, func(t *testing.T) {
+			d := newDesk(t, Format)
+			d.must(onPrefix(address), PutGuard{VM: "web"}, assign("web", source, address))
+			if _, protected := d.View().Protecting(prefix(address)); protected != counts {
+				t.Errorf("the address of a protected VM is protected: %t", protected)
+			}
+
+			d = newDesk(t, Format)
+			d.must(onPrefix(address), assign("web", source, address))
+			if refused := d.do("user:staff", PutGuard{VM: "web"}).Err; (refused != nil) != counts {
+				t.Errorf("protecting the VM: %v", refused)
+			}
+
+			d = newDesk(t, Format)
+			d.must(onPrefix(address), assign("web", source, address))
+			b, _ := d.View().Block("b1")
+			d.must(GrantExemption{Subject: Target{VM: "web"}, From: Cause{Reason: b.Reason}, Duration: time.Hour})
+			if b, _ = d.View().Block("b1"); (b.State != BlockActive) != counts {
+				t.Errorf("after an exemption of the VM, the block is %s", b.State)
+			}
+		})
+	}
+}
+
+func TestWithoutReportedKeepsOtherSourcesAndTheVM(t *testing.T) {
+	d := newDesk(t, Format)
+	d.must(assign("web", SourceBilling, "198.51.100.7/32"), assign("web", SourceHypervisor, "198.51.100.8/32"))
+	vm, _ := d.View().VM("web")
+	if got := vm.WithoutReported().Assignments; len(got) != 1 || got[0].Source != SourceHypervisor || vm.Assignments[0].Source != SourceBilling {
+		t.Errorf("%v without reported addresses is %v", vm.Assignments, got)
+	}
+}
