@@ -3,7 +3,9 @@ package blocks
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
@@ -21,7 +23,8 @@ type reconcileRun struct {
 	report services.Report
 	plan   *services.Plan
 
-	ownerRounds int // how many plans have changed owners
+	ownerRounds int  // how many plans have changed owners
+	archived    bool // the request has added its share of unseen VMs to the archive
 	// refusals says why billing can't change a VM's owner, for all plans of the request.
 	refusals            map[string]string
 	asked, platformOwns map[string]bool // by VM; see askPlatforms
@@ -42,7 +45,13 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		NotFound:         func(name string) string { return names.unknown(name).Detail },
 		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
 	}
+	if names.addresses {
+		fleet.LastAddresses = func(gone *fsm.VM) []string { return r.lastAddresses(v, gone) }
+	}
 	r.plan = services.Reconcile(fleet, &r.report)
+	if ops := r.plan.ArchiveUnseen(); len(ops) > 0 && names.ids && !r.archived && v.Readable(fsm.Batch{Ops: ops}) == nil {
+		return r.archiveUnseen(changes, ops)
+	}
 	if r.askPlatforms() && len(r.plan.Contested) > 0 {
 		r.plan = services.Reconcile(fleet, &r.report)
 	}
@@ -66,6 +75,38 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		}
 	}
 	return r.writeChunks(state, r.plan.Deferred)
+}
+
+// lastAddresses returns the addresses that a VM had when it went. Reported ones never decide which VM a service has.
+func (r *reconcileRun) lastAddresses(v *fsm.View, gone *fsm.VM) []string {
+	last, _ := r.s.Opts.Past.Then(v, gone.ID, gone.GoneAt.Add(-time.Nanosecond))
+	held := map[string]bool{}
+	for _, address := range last.Addresses {
+		held[address] = true
+	}
+	for _, a := range last.Assignments {
+		if a.Source == fsm.SourceBilling {
+			delete(held, a.Address)
+		}
+	}
+	for _, p := range gone.Declared {
+		held[fsm.Target{Prefix: p}.String()] = true
+	}
+	return slices.Collect(maps.Keys(held))
+}
+
+// archiveUnseen makes the ops of Plan.ArchiveUnseen, and has the report planned again. A dry run only pretends to make them.
+func (r *reconcileRun) archiveUnseen(changes *syncPlan, ops []fsm.Op) error {
+	if r.in.DryRun {
+		r.archived = true
+		changes.view = changes.view.After(fsm.Command{Actor: changes.caller.Actor, Time: r.s.Now(), Op: fsm.Batch{Ops: ops}})
+		return r.applyReport(changes)
+	}
+	if _, err := r.write(changes.state, ops); err != nil { // errOvertaken if one of the VMs has started meanwhile
+		return err
+	}
+	r.archived = true
+	return errOvertaken
 }
 
 func (r *reconcileRun) writeChunks(state *syncstate.State, ops []fsm.Op) error {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/internal/syncstate"
 )
 
@@ -71,7 +70,9 @@ func siblingPrefixes(view *fsm.View, prefix string) []string {
 
 // namesNewVM reports whether the line is a fresh statement about the service's VM, as opposed to a field that nobody has touched.
 func (p *planner) namesNewVM(s *service) bool {
-	awaited := func(vm *fsm.VM) bool { return vm.AppearedAt.After(s.stored.LostAt) && s.stored.AwaitsVM(vm.AppearedAt) }
+	awaited := func(vm *fsm.VM) bool {
+		return vm.AppearedAt.After(s.stored.LostAt) && s.stored.AwaitsVM(vm.AppearedAt) || p.waitsFor(s, vm)
+	}
 	return s.line.VM != "" && (s.line.VM != s.Name || s.stored.AwaitsVM(p.Now) || s.VM == "" && slices.ContainsFunc(p.find(s.Name), awaited))
 }
 
@@ -84,7 +85,7 @@ func (p *planner) boundVM(s *service) *fsm.VM {
 	if successor, exists := p.View.VM(shared.LastReplacement(p.View, vm.ID)); exists && vm.State == fsm.VMGone {
 		vm = successor
 	}
-	if retention.Deleted(p.View, vm, p.Now) {
+	if p.isDeleted(s, vm) {
 		return nil
 	}
 	return vm
@@ -184,15 +185,18 @@ func (p *planner) candidates(name, client string) []*fsm.VM {
 // bindNew binds a service to the VM that it names now. If there is none, it keeps its earlier VM, so that a typo frees no debtor.
 func (p *planner) bindNew(s *service, earlier *fsm.VM) {
 	name, client := s.line.VM, s.Client
-	named := p.candidates(name, client)
+	named := withoutEarlierHolders(p.candidates(name, client))
 	var found *fsm.VM
 	switch {
 	case len(named) == 0:
 		s.fail(syncstate.Unmatched, "%s", p.NotFound(name))
 	case len(named) > 1:
 		s.fail(syncstate.Unmatched, "%q can mean %d VMs", name, len(named))
-	case named[0].State == fsm.VMGone && s.State != syncstate.Suspended: // a new order's VM may be about to get this id
+	case named[0].State == fsm.VMGone && !p.mayBindGone(s, named[0], earlier):
 		s.fail(syncstate.Unmatched, "VM %s is gone", named[0].ID)
+		if s.VM == "" && p.mayBeOff(named[0]) && !s.CameFrom(named[0]) {
+			s.NeverHad = named[0].ID // see waitsFor
+		}
 	case ownedByOther(named[0], client):
 		s.failOwner(named[0])
 	case p.needsOwner(s, name, named[0]):

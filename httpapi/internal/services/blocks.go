@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
@@ -25,12 +26,13 @@ func (p *planner) decideBlocks() {
 	if p.plan.Outdated {
 		return
 	}
-	paid := p.paidVMs()
-	debtors, refs := p.findDebtors(paid), p.findReferences()
+	awaited := p.awaitedVMs()
+	paid := p.paidVMs(awaited)
+	debtors, refs := p.findDebtors(paid, awaited), p.findReferences()
 	var unclaimed []*fsm.Block
 	for _, b := range p.Blocks {
 		id := b.Target.VM
-		if id == "" || !p.report.Complete && !refs.reported[id] {
+		if id == "" || !p.report.Complete && !refs.reported[id] && !awaited[id] {
 			continue
 		}
 		vm, known := p.View.VM(id)
@@ -38,7 +40,7 @@ func (p *planner) decideBlocks() {
 		switch {
 		case isDebtor && !inherited(b, vm):
 			p.plan.Debtors[i].Blocks = append(p.plan.Debtors[i].Blocks, b)
-		case isDebtor, !known, retention.Deleted(p.View, vm, p.Now), paid[id]:
+		case isDebtor, !known, retention.Deleted(p.View, vm, p.Now) && !p.mayBeOff(vm), paid[id]:
 			p.plan.Lift = append(p.plan.Lift, b)
 		case slices.ContainsFunc(p.byVM[id], p.keepsBlock), refs.doubtful[id], refs.doubtful[p.State.Lines[b.ID]]:
 		case refs.reported[id], refs.former[id], vm.State == fsm.VMGone:
@@ -51,13 +53,22 @@ func (p *planner) decideBlocks() {
 }
 
 // findDebtors adds the VMs to block to the plan, and returns their positions in it.
-func (p *planner) findDebtors(paid map[string]bool) map[string]int {
-	positions := map[string]int{}
+func (p *planner) findDebtors(paid, awaited map[string]bool) map[string]int {
+	var present, off []*service
 	for _, s := range p.services {
-		bound := s.Match == syncstate.Bound || s.Match == syncstate.Shared || s.provisional || s.Claim != ""
-		if !s.current || !bound || s.vm == nil || s.State != syncstate.Suspended {
-			continue
+		switch {
+		case !s.current || s.vm == nil || s.State != syncstate.Suspended:
+		case p.mayBeOff(s.vm):
+			if _, mayBePaid := awaited[s.vm.ID]; !mayBePaid && s.counts() {
+				off = append(off, s)
+			}
+		case s.vm.State == fsm.VMGone:
+		case s.Match == syncstate.Bound, s.Match == syncstate.Shared, s.provisional, s.Claim != "":
+			present = append(present, s)
 		}
+	}
+	positions := map[string]int{}
+	for _, s := range append(present, off...) { // if the hourly limit refuses some blocks, those of running VMs matter more
 		if _, listed := positions[s.vm.ID]; listed || paid[s.vm.ID] {
 			continue
 		}
@@ -110,8 +121,8 @@ func (p *planner) findReferences() references {
 }
 
 // paidVMs returns the VMs with an active service. That outweighs a suspended one: cutting off a paying customer is the greater harm.
-func (p *planner) paidVMs() map[string]bool {
-	paid := map[string]bool{}
+func (p *planner) paidVMs(awaited map[string]bool) map[string]bool {
+	paid := maps.Clone(awaited)
 	for _, s := range p.services {
 		if s.vm != nil && s.State == syncstate.Active && s.counts() {
 			paid[s.vm.ID] = true

@@ -29,9 +29,11 @@ type testFleet struct {
 	settings     Report        // without services and time
 	clockOffset  time.Duration // of the billing system
 	platformOwns map[string]bool
+	addresses    map[string][]string // the last ones of each VM
 
 	plan     *Plan         // of the last report
 	refusals []string      // of the changes of owners in that plan
+	unseen   int           // how many VMs that report has added to the archive
 	changes  []OwnerChange // all that were made
 }
 
@@ -41,7 +43,7 @@ type step func(*testFleet)
 func rule(t *testing.T, name string, all ...step) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			f := &testFleet{Fleet: apitest.New(t), t: t, actor: "token:shop", platformOwns: map[string]bool{}}
+			f := &testFleet{Fleet: apitest.New(t), t: t, actor: "token:shop", platformOwns: map[string]bool{}, addresses: map[string][]string{}}
 			f.settings.SetOwners = true
 			steps(all...)(f)
 		})
@@ -65,7 +67,9 @@ func apply(op fsm.Op) step { return func(f *testFleet) { f.Apply(op) } }
 // The hypervisor.
 
 // create makes VMs, each given as "ID [NAME [ADDRESS]]". They share one log entry, and so their Life. A known id is reused.
-func create(vms ...string) step {
+func create(vms ...string) step { return observeAll(true, vms...) }
+
+func observeAll(areNew bool, vms ...string) step {
 	return func(f *testFleet) {
 		var batch fsm.Batch
 		for _, text := range vms {
@@ -73,8 +77,9 @@ func create(vms ...string) step {
 			op := fsm.ObserveVM{ID: fields[0], Name: fields[1], Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1}
 			if address, err := netip.ParseAddr(fields[2]); err == nil {
 				op.NICs = []fsm.NIC{{MAC: apitest.MAC(op.ID), Tap: "tap0", Addresses: []netip.Addr{address}}}
+				f.addresses[op.ID] = fields[2:3]
 			}
-			if old, known := f.View().VM(op.ID); known {
+			if old, known := f.View().VM(op.ID); known && areNew {
 				op.Reuse = &fsm.Reuse{Revision: old.Revision, InUse: syncstate.IsPaid(f.View(), old)}
 			}
 			batch.Ops = append(batch.Ops, op)
@@ -176,14 +181,19 @@ func event(lines ...string) step { return func(f *testFleet) { f.report(false, l
 func (f *testFleet) report(complete bool, lines []string) {
 	report := f.settings
 	report.Complete, report.QueriedAt, report.Services = complete, time.Now().Add(f.clockOffset), f.parse(lines)
+	f.unseen = 0
 	for range 4 { // a new owner makes the rest of a plan out of date
 		state := f.state()
 		f.plan = Reconcile(Fleet{
 			View: f.View(), Now: time.Now(), State: state, Blocks: f.blocks(), PlatformOwns: f.platformOwns, Find: f.find,
 			NotFound:         func(name string) string { return "no VM is called " + name },
+			LastAddresses:    func(gone *fsm.VM) []string { return f.addresses[gone.ID] },
 			IsPrivateAddress: func(name string) bool { return strings.HasPrefix(name, "10.") },
 		}, &report)
-		if !f.changeOwners() {
+		if len(f.plan.Unseen) > 0 && f.unseen == 0 {
+			f.unseen = len(f.plan.Unseen)
+			f.applyAs(f.actor, fsm.Batch{Ops: f.plan.ArchiveUnseen()})
+		} else if !f.changeOwners() {
 			f.carryOut(state, &report)
 			return
 		}

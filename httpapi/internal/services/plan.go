@@ -29,6 +29,8 @@ type Fleet struct {
 	// Find returns the VMs that have an id, name or address. NotFound explains an empty result.
 	Find     func(name string) []*fsm.VM
 	NotFound func(name string) string
+	// LastAddresses returns the addresses that a gone VM had last. It is nil unless the services name their VMs by address.
+	LastAddresses func(gone *fsm.VM) []string
 	// IsPrivateAddress reports whether a name is an address that VMs of different customers may have.
 	IsPrivateAddress func(name string) bool
 	// PlatformOwns says, by id, whether the hypervisor names a VM's owner. It has only the VMs whose nodes have answered.
@@ -39,6 +41,7 @@ type Fleet struct {
 type Plan struct {
 	Owners    []OwnerChange // if any of these is made, the rest of the plan is out of date
 	Contested []*fsm.VM     // VMs whose entry in Fleet.PlatformOwns matters
+	Unseen    []string      // ids of debtors' VMs that must be in the archive to be blocked; see ArchiveUnseen
 	Store     []fsm.Op      // changes of the stored services
 	Deferred  []fsm.Op      // the same, but to be made after the blocks
 	Debtors   []Debtor
@@ -81,6 +84,8 @@ type planner struct {
 	byVM     map[string][]*service
 	found    map[string][]*fsm.VM // results of Find
 	plan     Plan
+
+	offByAddress map[string][]*fsm.VM // see lastHolders
 }
 
 // Reconcile compares a report with the fleet.
@@ -93,6 +98,7 @@ func Reconcile(fleet Fleet, report *Report) *Plan {
 	}
 	p.merge()
 	p.bind()
+	p.findUnseen()
 	p.decideClaims()
 	p.decideOwners()
 	p.refuseForeignAccounts()
@@ -106,7 +112,9 @@ func Reconcile(fleet Fleet, report *Report) *Plan {
 func (p *planner) find(name string) []*fsm.VM {
 	vms, known := p.found[name]
 	if !known {
-		vms = p.Find(name)
+		if vms = p.Find(name); len(vms) == 0 {
+			vms = p.lastHolders(name)
+		}
 		p.found[name] = vms
 	}
 	return vms

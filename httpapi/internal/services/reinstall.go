@@ -22,6 +22,9 @@ func (p *planner) rebind(s *service) {
 	}
 	if absent := p.boundVM(s); absent != nil {
 		p.attach(s, absent)
+		if ownedByOther(absent, s.Client) {
+			s.wanted = absent // its claim outlasts a power-off
+		}
 	}
 	switch {
 	case s.Name == "":
@@ -61,7 +64,7 @@ func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 	case s.lostID(vm, p.Now):
 		return false
 	case p.report.ByName && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < retention.MaxInstallTime):
-		return s.Match != syncstate.Reassigned
+		return s.Match != syncstate.Reassigned && !p.owesForOffVM(s, vm)
 	}
 	since, plausible := p.mayBeReinstall(s, vm)
 	return plausible && p.report.Complete && p.Now.Sub(since) >= retention.ClaimTime

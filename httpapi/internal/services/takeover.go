@@ -81,7 +81,9 @@ func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
 		return syncstate.FormerOwner
 	case s.vm != nil:
 		return earlier
-	case vm.State == fsm.VMGone, !syncstate.Identifies(p.View, s.Name, vm), !s.namedInLifeOf(vm), earlier == "" && !p.isNewerOrder(s, vm):
+	case vm.State == fsm.VMGone && !p.namesOffVM(s.Name, vm):
+		return ""
+	case !syncstate.Identifies(p.View, s.Name, vm), !s.namedInLifeOf(vm), earlier == "" && !p.isNewerOrder(s, vm):
 		return ""
 	}
 	p.plan.Contested = append(p.plan.Contested, vm)
