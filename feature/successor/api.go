@@ -73,7 +73,7 @@ func successors(b *belongings, now time.Time) []Successor {
 			continue
 		}
 		lacks := b.missing(gone, vm)
-		if f.State == stateAsked && (!lacks.any() || startsAfresh(view, gone, vm)) {
+		if f.State == stateAsked && (!lacks.any() || f.Service == "" && startsAfresh(view, gone, vm)) {
 			continue
 		}
 		s := Successor{

@@ -74,11 +74,11 @@ func keptInMove(view *fsm.View, vm *fsm.VM) (kept []string) {
 		}
 	}
 	for _, o := range objects.SettingsOf(view, vm.ID) {
-		if kind, _ := objects.Lookup(o.Kind); kind.Lifecycle.EndsOnSale && o.Revision < vm.ServiceMove.Index {
+		if endsOnSale(o) && o.Revision < vm.ServiceMove.Index {
 			kept = append(kept, "its "+o.Kind)
 		}
 	}
-	if vm.SourceGuard == fsm.SourceOff || vm.SourceGuard == fsm.SourceReport {
+	if maySpoof(vm) {
 		kept = append(kept, "its anti-spoofing setting")
 	}
 	return kept

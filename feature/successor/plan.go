@@ -99,7 +99,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	case f.State == stateAsked && there && !f.Gone.IsZero() && f.Service == "" && p.unrelated(gone, heir, f.Same): // its owner has arrived
 		f.State, f.VM = stateAlone, ""
 		return &step{ops: []fsm.Op{put(f)}}
-	case f.State == stateAsked && there && p.lapses(gone, f):
+	case f.State == stateAsked && there && f.Service == "" && p.lapses(gone, f):
 		f.State, f.VM = stateAlone, ""
 		return &step{ops: []fsm.Op{put(f)}}
 	case f.State == stateAsked && there && f.Why == "" && p.restored(gone, heir, f.Same):

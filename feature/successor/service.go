@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
 	"github.com/palisade/palisade/internal/syncstate"
@@ -14,7 +15,7 @@ import (
 // A billing system's service says more about two VMs than their names and addresses do.
 
 // passedOn returns the record of a gone VM whose service has passed to a new VM that nobody else has. If that does not prove
-// a reinstallation, staff are asked where a block for abuse depends on it.
+// a reinstallation, staff are asked where a restriction for abuse or a permission depends on it.
 func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 	undecided := f.State == stateAlone || f.State == stateAsked && f.Why == "" || f.State == stateDeclined && f.VM != ""
 	if !undecided || gone.State != fsm.VMGone {
@@ -34,7 +35,7 @@ func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 		switch {
 		case s.NeverHad != s.PreviousVM && p.isNew(gone, heir, f) && p.identifies(&s, gone, heir, next.Same):
 			next.State, next.By = stateFollows, syncstate.RunOf(p.view, o).Actor
-		case f.State == stateAlone && hasAbuseBlock(p.view, gone):
+		case f.State == stateAlone && needsAnswer(p.view, gone):
 			next.State, next.By = stateAsked, ""
 		default:
 			continue
@@ -43,6 +44,31 @@ func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 		return next, true
 	}
 	return f, false
+}
+
+// needsAnswer reports whether a gone VM has something that its service must not lose silently.
+func needsAnswer(view *fsm.View, gone *fsm.VM) bool {
+	switch {
+	case hasAbuseBlock(view, gone):
+		return true
+	case syncstate.IsPaid(view, gone): // it is another service's VM, and may only be off
+		return false
+	}
+	return shared.HasOpenCase(view, gone.ID) || hasPermission(view, gone)
+}
+
+// hasPermission reports whether staff have granted a VM something that a sale would end.
+func hasPermission(view *fsm.View, vm *fsm.VM) bool {
+	return len(view.MovableExemptions(vm.ID)) > 0 || maySpoof(vm) || slices.ContainsFunc(objects.SettingsOf(view, vm.ID), endsOnSale)
+}
+
+func maySpoof(vm *fsm.VM) bool {
+	return vm.SourceGuard == fsm.SourceOff || vm.SourceGuard == fsm.SourceReport
+}
+
+func endsOnSale(o *fsm.Object) bool {
+	kind, _ := objects.Lookup(o.Kind)
+	return kind.Lifecycle.EndsOnSale
 }
 
 // isNew reports whether a VM was created in place of a gone one. If a service passes to an older VM, somebody has corrected a mistake.

@@ -1,11 +1,16 @@
 package successor
 
 import (
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -18,4 +23,70 @@ func TestBlocksForBillsAndQuotasAreNotForAbuse(t *testing.T) {
 			t.Errorf("a block for %q counts as one for abuse: %t", reason, got)
 		}
 	}
+}
+
+func TestAServiceThatPassesToAPreparedVM(t *testing.T) {
+	mail := fsm.Cause{On: fsm.Target{AllVMs: true}, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	grant := func(b *bed) { b.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "old"}, From: mail}) }
+	otherService := func(state string) func(*bed) {
+		return func(b *bed) { b.bind(syncstate.Service{ID: "2", State: state, VM: "old"}) }
+	}
+	antiSpoofing := func(mode fsm.SourceGuard) func(*bed) {
+		return func(b *bed) { b.Apply(fsm.DeclareVM{ID: "old", SourceGuard: mode}) }
+	}
+	abuse := func(b *bed) {
+		b.block("user:staff", fsm.AddBlock{Target: fsm.Target{VM: "old"}, Reason: fsm.ReasonAbuse})
+	}
+	thresholds := func(b *bed) { b.Apply(shared.Ceilings.Put("vm:old", shared.Thresholds{"spam": 9}, nil)) }
+	openCase := func(b *bed) {
+		c := incident.Incident{VM: "old", Kind: "report_phishing", Began: time.Now(), Case: &incident.Case{ConfirmedBy: "user:staff"}}
+		b.Apply(shared.Incidents.Put(incident.CaseID(c.Began, c.VM, c.Kind), c, nil))
+	}
+	for name, c := range map[string]struct {
+		before []func(*bed)
+		want   string // a part of the problem
+	}{
+		"an exemption":                    {[]func(*bed){grant}, "exemptions"},
+		"an exemption and an ended order": {[]func(*bed){grant, otherService(syncstate.Ended)}, "exemptions"},
+		"an exemption of a paying VM":     {[]func(*bed){grant, otherService(syncstate.Active)}, ""},
+		"a block of a paying VM":          {[]func(*bed){abuse, otherService(syncstate.Active)}, "is not blocked"},
+		"thresholds":                      {[]func(*bed){thresholds}, "ceilings"},
+		"a case":                          {[]func(*bed){openCase}, "abuse cases"},
+		"relaxed anti-spoofing":           {[]func(*bed){antiSpoofing(fsm.SourceOff)}, "anti-spoofing"},
+		"no permission":                   {[]func(*bed){antiSpoofing(fsm.SourceOn)}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(b *bed) {
+				b.see("old", "web", 1, "192.0.2.1")
+				b.see("new", "web2", 2, "192.0.2.2")
+				for _, prepare := range c.before {
+					prepare(b)
+				}
+				time.Sleep(2 * time.Hour) // virtual
+				old, _ := b.View().VM("old")
+				b.bind(syncstate.Service{ID: "1", State: syncstate.Active, VM: "new", PreviousVM: "old", PreviousLife: old.Life})
+				b.remove("old")
+				for _, pause := range []time.Duration{ownerPatience + time.Minute, lapseAfter - ownerPatience} { // the question never lapses
+					time.Sleep(pause) // virtual
+					if got := b.problem(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+						b.t.Fatalf("after %s, the problem is %q", pause, got)
+					}
+				}
+				if c.want == "exemptions" {
+					b.call("POST", "/v1/successors/new/accept", "", 200)
+					if len(b.View().MovableExemptions("new")) != 1 || b.problem() != "" {
+						b.t.Errorf("the exemption has not followed: %q", b.problem())
+					}
+				}
+			})
+		})
+	}
+}
+
+// bind stores a service as billing's report does.
+func (b *bed) bind(s syncstate.Service) {
+	vm, _ := b.View().VM(s.VM)
+	s.Name, s.Life = vm.ID, vm.Life
+	b.Apply(syncstate.Read(b.View(), "token:shop", fsm.ReasonUnpaid).PutService(s))
+	synctest.Wait()
 }
