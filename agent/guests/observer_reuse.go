@@ -35,9 +35,26 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 	}
 	if known.State == fsm.VMGone || op.Reuse != nil {
 		op.GivenAway = slices.DeleteFunc(slices.Clone(known.Declared), func(p netip.Prefix) bool {
-			return !retention.GivenAway(view, p, vm.ID, known.Owner)
+			return !retention.GivenAway(view, p, vm.ID, known.Owner) && !givenToOffVM(view, p, known)
 		})
 	}
+}
+
+// givenToOffVM reports whether a prefix of a gone VM was declared for another customer's VM since, which is gone too and may return.
+func givenToOffVM(view *fsm.View, p netip.Prefix, known *fsm.VM) bool {
+	if known.State != fsm.VMGone || view.Private(p) {
+		return false
+	}
+	for other := range view.VMs("") {
+		sameCustomer := known.Owner != "" && other.Owner == known.Owner
+		if sameCustomer || !other.GoneAt.After(known.GoneAt) {
+			continue
+		}
+		if slices.ContainsFunc(other.Declared, p.Overlaps) && retention.Absent(view, other, view.Time()) {
+			return true
+		}
+	}
+	return false
 }
 
 // takenInAnotherCluster reports whether the registry has a different VM under this id, in another cluster. That VM keeps the id and its

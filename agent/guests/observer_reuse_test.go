@@ -124,6 +124,49 @@ func TestAReturningVMLeavesAnAddressToItsNextHolder(t *testing.T) {
 	})
 }
 
+func TestAReturningVMLeavesAnAddressToANextHolderThatIsOff(t *testing.T) {
+	private := []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}
+	for name, c := range map[string]struct {
+		owners             [2]string
+		declared           [2][]netip.Prefix
+		nextIsDeleted      bool
+		nextReturns, keeps bool
+	}{
+		"another customer":   {owners: [2]string{"ann", "bob"}, declared: [2][]netip.Prefix{annsAddress, annsAddress}},
+		"no owners":          {declared: [2][]netip.Prefix{annsAddress, annsAddress}},
+		"the same customer":  {owners: [2]string{"ann", "ann"}, declared: [2][]netip.Prefix{annsAddress, annsAddress}, keeps: true},
+		"another address":    {declared: [2][]netip.Prefix{annsAddress, private}, keeps: true},
+		"a private address":  {declared: [2][]netip.Prefix{private, private}, keeps: true},
+		"a deleted holder":   {declared: [2][]netip.Prefix{annsAddress, annsAddress}, nextIsDeleted: true, keeps: true},
+		"the holder returns": {declared: [2][]netip.Prefix{annsAddress, annsAddress}, nextReturns: true, keeps: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withHosting(t, func(h *hosting) {
+				h.Apply(fsm.Network{Prefix: private[0]}.Put())
+				vms := []inventory.VM{machine("first", "", 1), machine("next", "", 2)}
+				for i, vm := range vms {
+					h.start(vm)
+					h.Apply(fsm.DeclareVM{ID: vm.ID, Owner: c.owners[i], Addresses: c.declared[i]})
+					clear(h.listed)
+					h.report()
+				}
+				if c.nextIsDeleted {
+					h.wait(time.Hour)
+					h.Apply(fsm.ArchiveVM{ID: "next"})
+				}
+				returning := vms[0]
+				if c.nextReturns {
+					returning = vms[1]
+				}
+				h.start(returning)
+				if declared := h.vm(returning.ID).Declared; (len(declared) > 0) != c.keeps {
+					h.t.Errorf("it came back with %v", declared)
+				}
+			})
+		})
+	}
+}
+
 func TestBlocksOfARemovedVMRaiseAQuestion(t *testing.T) {
 	withHosting(t, func(h *hosting) {
 		h.blockedVMOfAnn(machine(reusedID, "ann", 1))
