@@ -37,16 +37,16 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 	}
 	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	forAll := b.Apply(mail).Block.ID
-	expect("online/restricted 1 1 0", "shop is online.", "Rules for all customers", "tcp/25")
+	expect("online/restricted 1 1 0", "shop is online.", "Rules for all customers", "TCP 25")
 	b.Apply(feature.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
-	expect("online/online 1 0 0", "shop is online.", "!tcp/25")
+	expect("online/online 1 0 0", "shop is online.", "!TCP 25")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, StartsAt: time.Now().Add(time.Hour)})
 	expect("planned/online 1 0 1", "A restriction is planned.", `!<h1 class="good"`)
 	b.Apply(fsm.ObserveVM{ID: "shop", Name: "shop", Kind: "netns", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
 	expect("planned/stopped 0 0 1", "shop is not running.", "!online")
 	mail.Target = fsm.Target{VM: "shop"}
 	b.Apply(mail)
-	expect("restricted/restricted 0 1 1", "shop is not running.", "tcp/25", "!online")
+	expect("restricted/restricted 0 1 1", "shop is not running.", "TCP 25", "!online")
 
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}})
 	var r wire.Restriction

@@ -27,7 +27,7 @@ func TestALongerExemptionKeepsPortsOpen(t *testing.T) {
 	mail := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
 	closed := b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}).Block
 	b.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "shop"}, From: fsm.CauseOf(closed), Duration: time.Hour})
-	b.shows("bob", "Exempt from the block on outgoing ports tcp/25.", "will apply from")
+	b.shows("bob", "Exempt from the block on outgoing mail (TCP 25).", "will apply from")
 	b.Apply(fsm.GrantExemption{Subject: fsm.Target{Account: "bob"}, From: fsm.CauseOf(closed)})
 	b.shows("bob", "No restriction is planned", "!will apply from")
 }
@@ -42,7 +42,7 @@ func TestThePageHidesCausesOfExemptions(t *testing.T) {
 	b.Apply(fsm.GrantExemption{Subject: address, From: fsm.Cause{On: fsm.Target{List: "bots"}}})
 	b.shows("alice", "Exempt from one of our restrictions.", "web (192.0.2.1)", "!fraud", "!bots")
 
-	b.Apply(fsm.AddBlock{Target: web, Reason: fsm.ReasonLegal})
+	b.Apply(fsm.AddBlock{Target: web, Reason: fsm.ReasonLegal, MailCustomer: "yes"})
 	b.give("web", "bob", "192.0.2.1")
 	b.shows("bob", "!Exempt")
 	b.Apply(fsm.Unblock{ID: "b1", Duration: time.Hour})

@@ -168,8 +168,8 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", StartsAt: time.Now().Add(time.Hour)})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
 	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "an invoice is still unpaid",
-		"Traffic is limited", "A restriction is planned.",
-		"ports are closed: tcp/25", "!STAFF", "!troublemaker")
+		"Traffic is limited to 1 Mbit/s.", "A restriction is planned.",
+		"outgoing mail is blocked (TCP 25)", "!STAFF", "!troublemaker")
 	b.shows("bob", `class="good">shop is online.`, "!restricted", "This applies to all our customers.", "!Ticket", "!invoice", "!web")
 }
 
@@ -240,7 +240,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	}
 	b.Apply(feature.PutObject(customers.KindPages.Name(), "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
 	_, page := b.visit(b.link("alice"), "")
-	for _, once := range []string{"<article", "<button", "tcp/25", "because it sent spam", "lifts the restriction",
+	for _, once := range []string{"<article", "<button", "Outgoing mail is blocked", "because it sent spam", "lifts the restriction",
 		"hxxps[:]//shop[.]example/form", `href="mailto:help@example.net"`} {
 		if n := strings.Count(page, once); n != 1 {
 			t.Errorf("%q is %d times on the page:\n%s", once, n, page)

@@ -66,7 +66,7 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 		e.facts = factsOf(b.View(), e)
 		for _, language := range []string{"en", "ru"} {
 			_, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: gateway.Email, Language: language})
-			if !strings.Contains(text, want) || !strings.Contains(text, "tcp/443") || strings.Contains(text+e.By, "STAFF") ||
+			if !strings.Contains(text, want) || !strings.Contains(text, "TCP 443 (HTTPS)") || strings.Contains(text+e.By, "STAFF") ||
 				strings.Contains(text, "2099") != strings.Contains(want, "2099") {
 				t.Errorf("want %s, the port, no staff and no end that moves: %s", want, text)
 			}

@@ -70,6 +70,29 @@ func (t Texts) Text(key string, nameValuePairs ...string) string {
 	return strings.NewReplacer(pairs...).Replace(found)
 }
 
+// Replaces reports whether a specific text may be used in place of a general one. It may not if the hoster has translated or reworded only
+// the general one, as in a file that is older than the specific text.
+func (t Texts) Replaces(specific, general string) bool {
+	for tag := t.tag; ; tag = parent(tag) {
+		switch {
+		case t.isLoaded(tag, specific):
+			return true
+		case t.isLoaded(tag, general):
+			return false
+		case IsShipped(tag):
+			return true
+		}
+	}
+}
+
+func (t Texts) isLoaded(tag, key string) bool {
+	if t.view == nil {
+		return false
+	}
+	_, loaded := kindText.Object(t.view, textID(tag, key))
+	return loaded
+}
+
 // Time writes a time to the minute, with the name of the zone.
 func (t Texts) Time(at time.Time, zone *time.Location) string {
 	at = at.In(zone)

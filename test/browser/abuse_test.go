@@ -254,7 +254,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	b.until("the page is in Russian", says("h1", "guest1 в сети, но часть трафика заблокирована"))
 	b.shoot("customer-ru")
 	b.go_(link)
-	for _, text := range []string{"Example Hosting", "outgoing ports are closed: tcp/22, tcp/3389", "connections to SSH and RDP",
+	for _, text := range []string{"Example Hosting", "outgoing ports are closed: TCP 22 (SSH), 3389 (RDP)", "connections to SSH and RDP",
 		"of 2 TB used"} {
 		b.until("the page has "+text, says("body", text))
 	}

@@ -2,7 +2,6 @@ package customers
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -23,7 +22,8 @@ func ExemptFrom(t Texts, e *wire.Exemption) string {
 	case c.Incident != "":
 		return fill("incident", cmp.Or(t.Text("kind_"+c.Incident), c.Incident))
 	case len(c.Ports) > 0:
-		return fill("ports_"+cmp.Or(c.Direction, "both"), portList(c.Ports))
+		key, list := portsText(t, "from", cmp.Or(c.Direction, "both"), c.Ports)
+		return t.Text(key, "name", list)
 	case on.AllVMs:
 		return t.Text("from_limits")
 	case on.List != "":
@@ -32,12 +32,4 @@ func ExemptFrom(t Texts, e *wire.Exemption) string {
 		return cmp.Or(t.Text("from_reason_"+c.Reason), fill("custom", c.Reason))
 	}
 	return t.Text("from_hidden")
-}
-
-func portList(ports []wire.Port) string {
-	var names []string
-	for _, p := range ports {
-		names = append(names, p.String())
-	}
-	return strings.Join(names, ", ")
 }

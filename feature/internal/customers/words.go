@@ -5,29 +5,13 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/language"
 )
 
 // Texts is the part of language.Texts that the shared sentences need.
 type Texts interface {
 	Text(key string, nameValuePairs ...string) string
-}
-
-// Effect says in a sentence what a block does.
-func Effect(t Texts, b *fsm.Block) string {
-	e, _ := httpapi.EffectOf(b)
-	key := "effect_" + string(b.Kind)
-	if b.Kind.CutsOff() {
-		key = "effect_cut"
-	}
-	rate := cmp.Or(e.Rate, &wire.Rate{}).String()
-	text := cmp.Or(t.Text(key+"_"+string(b.Direction), "ports", portList(e.Ports), "rate", rate), t.Text(key))
-	if b.PublicOnly {
-		text += " " + t.Text("effect_public")
-	}
-	return text
+	Replaces(specific, general string) bool
 }
 
 // Why explains the reason of a block. A custom reason is meant for the staff, so it gets a general sentence.
