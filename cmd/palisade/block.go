@@ -103,7 +103,7 @@ type BlockAddCmd struct {
 	Note       string `clear:"" help:"Note for your staff."`
 	PublicNote string `clear:"" help:"Note for the customer's page: why, and what to do."`
 
-	MailCustomer string `enum:",yes,no" default:"" placeholder:"yes|no" help:"Whether the customer is mailed, if mails to customers are on. Default: yes, except for the reasons unpaid and legal."`
+	MailCustomer string `enum:",yes,no" default:"" placeholder:"yes|no" help:"Whether the customer is mailed, if mails to customers are on. With no, their page also hides the block until it starts. Default: yes, except for the reasons unpaid and legal."`
 
 	At            moment `sets:"starts_at" xor:"start" placeholder:"TIME" help:"Start at this time: 2h from now, tomorrow 9:00 or 2026-01-31 08:00."`
 	In            span   `xor:"start" placeholder:"DURATION" help:"Start after this time, for example 2h."`

@@ -67,6 +67,7 @@ type visit struct {
 	fleet   httpapi.Fleet
 	view    *fsm.View
 	history *tenancy.History
+	secrets customers.Secrets
 	account string
 	texts   language.Texts
 	zone    *time.Location
@@ -77,7 +78,7 @@ type visit struct {
 }
 
 func (v *visit) page(ctx context.Context) *accountPage {
-	v.out = accountPage{Account: v.account, At: v.stamp(v.now)}
+	v.out, v.secrets = accountPage{Account: v.account, At: v.stamp(v.now)}, customers.ReadSecrets(v.view)
 	for vm := range v.view.VMsOf(v.account) {
 		if vm.ConfirmedOwner() != v.account {
 			continue

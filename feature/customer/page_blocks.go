@@ -24,7 +24,9 @@ func (v *visit) addBlocks(described map[string]bool) {
 			active = append(active, v.blocksOn(vm)...)
 		}
 	}
-	all := slices.DeleteFunc(append(active, planned...), func(c causes.Cause) bool { return described[c.Block.ID] })
+	all := slices.DeleteFunc(append(active, planned...), func(c causes.Cause) bool {
+		return described[c.Block.ID] || v.secrets.Hides(c.Block, v.account)
+	})
 	for _, cause := range all[:min(len(all), maxListed)] {
 		b := cause.Block
 		c := v.blockCard(b, cause.VMs)
@@ -36,7 +38,7 @@ func (v *visit) addBlocks(described map[string]bool) {
 			v.out.Planned = append(v.out.Planned, c)
 			continue
 		}
-		if b.Reason == fsm.ReasonAbuse && v.customer().Owns(b) {
+		if b.Reason == fsm.ReasonAbuse && v.explains(b) {
 			fixed := customers.Fixed{Block: b.ID, Kind: b.Reason}
 			if len(cause.VMs) == 1 {
 				fixed.VM = cause.VMs[0].ID
@@ -47,16 +49,25 @@ func (v *visit) addBlocks(described map[string]bool) {
 	}
 }
 
-// blocksOn returns the active and pending blocks whose target is the VM itself.
+// blocksOn returns the active and pending blocks whose target is the VM itself, except hidden ones.
 func (v *visit) blocksOn(vm *fsm.VM) (all []causes.Cause) {
 	for b := range v.view.OpenOn(fsm.Target{VM: vm.ID}) {
-		all = append(all, causes.Cause{Block: b, VMs: []*fsm.VM{vm}})
+		if !v.secrets.Hides(b, v.account) {
+			all = append(all, causes.Cause{Block: b, VMs: []*fsm.VM{vm}})
+		}
 	}
 	return all
 }
 
 func (v *visit) customer() customers.Account {
 	return customers.Account{ID: v.account, View: v.view, History: v.history}
+}
+
+// explains reports whether the page gives the reason of a block.
+func (v *visit) explains(b *fsm.Block) bool { return v.customer().Owns(b) && !v.isConfidential(b) }
+
+func (v *visit) isConfidential(b *fsm.Block) bool {
+	return v.secrets.Of(b, v.account) == customers.Confidential
 }
 
 // sharesNetwork reports whether the prefix of a block has VMs of other accounts.
@@ -79,8 +90,10 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	switch {
 	case b.Target.AllVMs:
 		reason, note = "rule", b.PublicNote
-	case v.customer().Owns(b):
+	case v.explains(b):
 		reason, note = b.Reason, b.PublicNote
+	case v.customer().Owns(b):
+		note = b.PublicNote // staff have written it for this customer
 	case b.Target.List != "" || b.Target.Prefix.IsValid() && !b.Target.Prefix.IsSingleIP() && v.sharesNetwork(b):
 		note = b.PublicNote // it was written for all whom the block hits
 	}
@@ -99,6 +112,9 @@ func (v *visit) addTerms(c *card, b *fsm.Block) {
 		c.Lines = append(c.Lines, v.texts.Text("page_starts", "time", v.stamp(b.StartsAt)))
 	} else {
 		c.add(v.texts.Text("page_since"), v.stamp(b.Since()))
+	}
+	if v.isConfidential(b) {
+		return
 	}
 	origin, own := causes.OriginOf(v.view, b), v.customer().Owns(b)
 	switch {

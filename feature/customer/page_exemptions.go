@@ -16,7 +16,7 @@ func (v *visit) addExemptions() (restricts bool) {
 	}
 	for _, e := range v.exemptions() {
 		title, waivers := v.exemptSubject(e)
-		shown := v.customer().Exemption(e, waivers)
+		shown, waivers := v.customer().Exemption(e, waivers)
 		if title == "" || shown == nil {
 			continue
 		}

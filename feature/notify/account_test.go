@@ -79,7 +79,7 @@ func TestAnAccountsRecipientGetsOnlyItsOwnEvents(t *testing.T) {
 		b.propose(vm, vm, "for the staff")
 	}
 	b.arrives("block_set b1 abuse", "incident b1 mail")
-	b.block(fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/24")}, "legal") // the reason may be about alice
+	b.block(fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/24")}, "abuse") // the reason may be about alice
 	b.arrives("block_set b1")
 	b.block(fsm.Target{VM: "b1"}, "suspected-fraud")
 	b.arrives("block_set b1")

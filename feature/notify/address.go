@@ -88,6 +88,7 @@ func (e *Occurrence) forCustomers() *Occurrence {
 	out.Text, out.Policy, out.Done, out.Link, out.ToOwner = "", "", "", "", true
 	if e.routing != nil {
 		out.Exemption = e.routing.public
+		out.Block, out.Starts = nextBlock(e.routing.waivers)
 		out.Kind = cmp.Or(out.Exemption.From.Incident, out.Exemption.From.Reason)
 	}
 	caller, _, _ := strings.Cut(e.By, ":")

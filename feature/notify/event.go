@@ -224,6 +224,11 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 	if first == nil {
 		return nil
 	}
+	secrets := customers.ReadSecrets(view)
+	isSecret := func(account string) bool {
+		return secrets.Hides(b, account) || secrets.Of(b, account) == customers.Confidential
+	}
+	first.staffOnly = isSecret(first.Owner)
 	out := []*Occurrence{first}
 	if t := b.Target.Prefix; !t.IsValid() || t.IsSingleIP() {
 		return out
@@ -243,6 +248,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 			e.setLeft(view, vm.ID, "")
 		}
 		e.Former, e.customer, e.key = false, true, first.key+" "+e.Owner
+		e.staffOnly = isSecret(e.Owner)
 		out = append(out, &e)
 	}
 	return out

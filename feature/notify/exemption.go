@@ -17,6 +17,7 @@ import (
 // exemptionRouting says who gets the event of an exemption, and in which form. It is not stored.
 type exemptionRouting struct {
 	public     *wire.Exemption // what the customer may know
+	waivers    []causes.Waiver // those that the customer may know
 	includedIn []string        // events of blocks, as rules name them, that include this one
 	sameFact   []*Occurrence   // a recipient of one of these does not get this event
 }
@@ -59,7 +60,8 @@ func (f *finder) ofExemption(view *fsm.View, c exemptionChange, others []*Occurr
 			e.setVM(vms[0])
 		}
 		if owner != "" {
-			e.routing.public = customers.Account{ID: owner, View: view, History: f.past.Read(view)}.Exemption(c.Exemption, waivers)
+			customer := customers.Account{ID: owner, View: view, History: f.past.Read(view)}
+			e.routing.public, e.routing.waivers = customer.Exemption(c.Exemption, waivers)
 		}
 		e.Owner, e.staffOnly = line(owner, maxName), e.routing.public == nil
 		if c.event == exemptionGranted {
@@ -97,11 +99,9 @@ func (c exemptionChange) occurrence(view *fsm.View, waivers []causes.Waiver) *Oc
 		Target: line(c.Subject.String(), maxName), Exemption: &shown, routing: &exemptionRouting{},
 		key: fmt.Sprintf("%s %s %d %d", c.event, c.ID, c.index, c.EndsAt.Unix()),
 	}
-	if len(waivers) > 0 && !waivers[0].Returns.IsZero() {
-		e.Block, e.Starts = waivers[0].Block.ID, waivers[0].Returns
-		if c.event != exemptionGranted {
-			e.creator = waivers[0].Block.Actor
-		}
+	e.Block, e.Starts = nextBlock(waivers)
+	if e.Block != "" && c.event != exemptionGranted {
+		e.creator = waivers[0].Block.Actor
 	}
 	for _, w := range waivers {
 		for _, name := range c.includedIn(w) {
@@ -109,6 +109,14 @@ func (c exemptionChange) occurrence(view *fsm.View, waivers []causes.Waiver) *Oc
 		}
 	}
 	return e
+}
+
+// nextBlock returns the first block that applies after an exemption, and from when. It returns "" if there is none.
+func nextBlock(waivers []causes.Waiver) (id string, starts time.Time) {
+	if len(waivers) == 0 || waivers[0].Returns.IsZero() {
+		return "", time.Time{}
+	}
+	return waivers[0].Block.ID, waivers[0].Returns
 }
 
 // includedIn returns the types of block events that include the change, because it does the same to the subject's packets.

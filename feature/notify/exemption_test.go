@@ -248,7 +248,8 @@ func TestCarriedOverExemptionsAreNoNews(t *testing.T) {
 func TestEachCustomerInAnExemptNetworkIsNotified(t *testing.T) {
 	b := newExemptionBed(t)
 	network := func(p string) fsm.Target { return fsm.Target{Prefix: netip.MustParsePrefix(p)} }
-	b.unblock(fsm.AddBlock{Target: network("192.0.2.0/28"), Reason: fsm.ReasonLegal, Force: true}, network("192.0.2.0/30"))
+	b.unblock(fsm.AddBlock{Target: network("192.0.2.0/28"), Reason: fsm.ReasonLegal, MailCustomer: "yes", Force: true},
+		network("192.0.2.0/30"))
 	b.expect("alice exemption_granted", "blocks exemption_granted", "bob exemption_granted", "exemptions exemption_granted")
 	b.reads("bob", "shop", "!legal", "!alice")
 }

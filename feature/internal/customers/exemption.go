@@ -26,12 +26,21 @@ func ExemptOwner(e *fsm.Exemption, vm *fsm.VM) string {
 }
 
 // Exemption returns what the customer may know of an exemption of their account, VM or address; nil if they must not know of it at all.
-// waivers are those of the exemption.
-func (a Account) Exemption(e *fsm.Exemption, waivers []causes.Waiver) *wire.Exemption {
+// waivers are those of the exemption; public has the ones that are no secret.
+func (a Account) Exemption(e *fsm.Exemption, waivers []causes.Waiver) (shown *wire.Exemption, public []causes.Waiver) {
+	secrets := ReadSecrets(a.View)
+	public = slices.DeleteFunc(slices.Clone(waivers), func(w causes.Waiver) bool { return secrets.Of(w.Block, a.ID) != Public })
+	aboutSecret := len(waivers) > 0 || e.From.Reason == fsm.ReasonLegal
+	if b, known := a.View.Block(e.Block); known { // a pause outlasts a block that is lifted
+		aboutSecret = len(waivers) > 0 || secrets.Of(b, a.ID) != Public
+	}
+	if len(public) == 0 && aboutSecret {
+		return nil, nil
+	}
 	ofReports := incident.IsReport(e.From.Incident) // a report may be unconfirmed, or be for the police
 	ofNetwork := e.Subject.Prefix.IsValid() && e.Holder == nil
 	if len(waivers) == 0 && (ofReports || ofNetwork) {
-		return nil
+		return nil, nil
 	}
 	full := httpapi.ExemptionOf(a.View, e)
 	out := &wire.Exemption{ID: e.ID, Source: full.Source, Subject: full.Subject, EndsAt: e.EndsAt, WhileBlocked: e.WhileBlocked}
@@ -46,7 +55,7 @@ func (a Account) Exemption(e *fsm.Exemption, waivers []causes.Waiver) *wire.Exem
 	case language.For(nil, language.English).Text("from_reason_"+c.Reason) != "": // other reasons are free text, meant for the staff
 		out.From.Reason = c.Reason
 	}
-	return out
+	return out, public
 }
 
 // ownsCause reports whether the customer may see the reasons of all blocks that the exemption was granted for, or applies to.

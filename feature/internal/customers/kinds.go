@@ -3,8 +3,10 @@ package customers
 import (
 	"time"
 
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/objects/shared"
 )
 
 // KindSite and KindKey have one object each, with the id Fleet.
@@ -19,6 +21,8 @@ var KindFixed = objects.Declare(objects.Spec[Fixed]{
 	Owner:     func(_ string, f *Fixed) objects.Owner { return objects.Owner{VM: f.VM, Account: f.Account} },
 	Lifecycle: objects.Lifecycle{MaxAge: 7 * 24 * time.Hour},
 })
+
+var incidentsByKind = shared.Incidents.Index(func(_ string, i *incident.Incident) []string { return []string{i.Kind} })
 
 // KindPages has the ids of cases. It is private, because strangers have written the URLs.
 var KindPages = objects.Declare(objects.Spec[Pages]{Name: "case-pages", Access: objects.Access{Private: true}})
