@@ -51,9 +51,10 @@ func audience(_ context.Context, f httpapi.Fleet, in *audienceInput) (*feature.O
 	delete(accounts, "")
 	_, on := Settings(view)
 	policy := newMutePolicy(view, time.Now())
-	out := MailAudience{Enabled: on && !view.WatchOnly(), ByDefault: policy.mailsReason(in.Reason), Reachable: []string{}, Skipped: []string{}}
+	byDefault := !policy.mutes(&fsm.Block{Reason: in.Reason}, "", "")
+	out := MailAudience{Enabled: on && !view.WatchOnly(), ByDefault: byDefault, Reachable: []string{}, Skipped: []string{}}
 	for _, account := range slices.Sorted(maps.Keys(accounts)) {
-		if shared.ProfileOf(view, account).Email == "" || !policy.accounts[account].IsZero() {
+		if shared.ProfileOf(view, account).Email == "" || policy.secrets.SuspectsAccount(account, policy.now) {
 			out.Skipped = append(out.Skipped, account)
 		} else {
 			out.Reachable = append(out.Reachable, account)

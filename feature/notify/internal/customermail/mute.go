@@ -1,76 +1,42 @@
 package customermail
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/retention"
 )
 
-const (
-	childAbuse = incident.Reported + "child_abuse"
-	// mutedAfterCase covers staff who close such a case first, and block its VM afterwards.
-	mutedAfterCase = 7 * 24 * time.Hour
-)
-
-// mutePolicy says which blocks are kept from customers.
+// mutePolicy says what is not mailed: secrets, debts that billing announces, and anything about a VM with a case of child abuse.
 type mutePolicy struct {
+	secrets    customers.Secrets
 	mailUnpaid bool
-	// vms and accounts have a case of child abuse, confirmed or not. A mail could warn the suspect.
-	vms      map[string]bool
-	accounts map[string]time.Time // when the first case began
+	now        time.Time
 }
 
 func newMutePolicy(view *fsm.View, now time.Time) mutePolicy {
 	settings, _ := Settings(view)
-	p := mutePolicy{mailUnpaid: settings.Unpaid, vms: map[string]bool{}, accounts: map[string]time.Time{}}
-	for _, i := range shared.Incidents.All(view) {
-		if !isConfidential(&i, now) {
-			continue
-		}
-		p.accounts[i.Owner] = cmp.Or(p.accounts[i.Owner], i.Began)
-		if vm, found := view.VM(i.VM); found {
-			p.vms[vm.ID], p.accounts[vm.Owner] = true, cmp.Or(p.accounts[vm.Owner], i.Began)
-		}
-	}
-	return p
+	return mutePolicy{secrets: customers.ReadSecrets(view), mailUnpaid: settings.Unpaid, now: now}
 }
 
 // mutes reports whether mails about a block are suppressed for an account. vm is the id of the affected VM, or "" for an app.
 func (p mutePolicy) mutes(b *fsm.Block, account, vm string) bool {
-	began, suspected := p.accounts[account]
-	mayAnswerCase := suspected && b.Incident == "" && !causes.IsOfQuota(b) && !b.CreatedAt.Before(began.Truncate(time.Second))
-	switch {
-	case b.Incident == childAbuse, p.vms[vm], mayAnswerCase:
+	if p.secrets.Of(b, account) != customers.Public || p.mutesVM(vm) {
 		return true
-	case b.MailCustomer != "":
-		return b.MailCustomer != "yes"
 	}
-	// A restore that finds a block only in a kernel can't know its reason, which may be one that is never mailed.
-	return !p.mailsReason(b.Reason) || strings.HasPrefix(b.Note, "carried over from a kernel")
+	return b.Reason == fsm.ReasonUnpaid && !p.mailUnpaid && b.MailCustomer != "yes"
 }
 
-func (p mutePolicy) mailsReason(reason string) bool {
-	return reason != fsm.ReasonLegal && (reason != fsm.ReasonUnpaid || p.mailUnpaid)
-}
+func (p mutePolicy) mutesVM(id string) bool { return p.secrets.SuspectsVM(id, p.now) }
 
 // Withheld says why a mail that was queued at some time must no longer be sent, or returns "".
 func Withheld(view *fsm.View, m *Mail, queued, now time.Time) string {
 	const maxAge = 48 * time.Hour
-	suspected := func(s service) bool {
-		for _, i := range shared.Incidents.Each(shared.Incidents.OfVM(view, s.VM)) {
-			if s.VM != "" && isConfidential(&i, now) {
-				return true
-			}
-		}
-		return false
-	}
+	secrets := customers.ReadSecrets(view)
+	suspected := func(s service) bool { return secrets.SuspectsVM(s.VM, now) }
 	owned := func(s service) bool { return m.stillConcerns(view, s, now) }
 	switch _, on := Settings(view); {
 	case !on, m == nil:
@@ -98,8 +64,4 @@ func (m *Mail) stillConcerns(view *fsm.View, s service, now time.Time) bool {
 		return false
 	}
 	return m.Facts.Type == abuse || !retention.Deleted(view, vm, now) || now.Sub(vm.GoneAt) < retention.MaxInstallTime
-}
-
-func isConfidential(i *incident.Incident, now time.Time) bool {
-	return i.Kind == childAbuse && (i.Ended == nil || now.Sub(*i.Ended) <= mutedAfterCase)
 }

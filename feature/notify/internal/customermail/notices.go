@@ -134,7 +134,7 @@ func (c *collector) addApp(name, account string) {
 // addBlock completes a notice about a block, and adds it.
 func (c *collector) addBlock(n *notice, b *fsm.Block) {
 	n.Block, n.Created, n.index, n.Muted = b.ID, b.CreatedAt, b.Index, c.policy.mutes(b, n.Account, n.Service.VM)
-	n.known = b.Original != "" || strings.HasPrefix(b.Note, "carried over") // by a reinstallation or a restore
+	n.known = isCopy(b)
 	if list, _, found := c.view.List(b.Target.List); found {
 		n.index = max(n.index, list.Revision)
 	}
@@ -160,6 +160,9 @@ func (c *collector) addBlock(n *notice, b *fsm.Block) {
 	id := n.id(topic)
 	c.notices[id] = merge(c.notices[id], n)
 }
+
+// isCopy reports whether a reinstallation or a restore has made a block from an earlier one.
+func isCopy(b *fsm.Block) bool { return b.Original != "" || strings.HasPrefix(b.Note, "carried over") }
 
 // automaticTopic is the same for all steps of policies against one cause. Blocks of quotas have no kind of incident.
 func automaticTopic(kind string) string {
@@ -249,7 +252,7 @@ func (c *collector) addIncident(o *fsm.Object, i *incident.Incident) {
 		n.known = c.hasQuotaBlock(i)
 	case customers.IsAbuse(i.Kind) && (i.Case != nil || !answer.Deadline.IsZero()):
 		n.Facts = facts{Type: abuse, Abuse: i.Kind, Amount: measured(i), Pages: customers.PagesOf(c.view, o.ID), Starts: answer.Deadline}
-		n.known, n.Muted = c.notices[n.id(automaticTopic(i.Kind))] != nil, c.policy.vms[i.VM]
+		n.known, n.Muted = c.notices[n.id(automaticTopic(i.Kind))] != nil, c.policy.mutesVM(i.VM)
 		if i.Case == nil { // measured abuse gets a new incident each time that it returns
 			topic = "deadline " + customers.Cause(i.Kind)
 		}

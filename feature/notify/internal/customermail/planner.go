@@ -63,7 +63,7 @@ func (p *Planner) Plan(view *fsm.View, now time.Time) (plan Plan) {
 	if view.WatchOnly() { // customers hear of the blocks that are left when they take effect
 		return plan
 	}
-	c := comparer{view: view, now: now.UTC(), since: since, policy: newMutePolicy(view, now)}
+	c := comparer{view: view, now: now.UTC(), since: since, policy: newMutePolicy(view, now), budgets: readBudgets(view, now)}
 	byAccount := c.changes(collect(view, p.past.Read(view), c.policy, now))
 	waiting := map[string]time.Time{}
 	for _, account := range slices.Sorted(maps.Keys(byAccount)) {

@@ -17,6 +17,8 @@ import (
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
+const childAbuse = "report_child_abuse"
+
 // bed is a fleet in which alice has the VMs a1 and a2, and bob has b1.
 type bed struct {
 	*apitest.Fleet
@@ -76,21 +78,28 @@ func (b *bed) report(id, kind, confirmedBy string) {
 	b.Apply(shared.Incidents.Put(id, i, nil))
 }
 
+// round lets time pass, and the leader plan once.
+func (b *bed) round(d time.Duration) Plan {
+	b.now = b.now.Add(d)
+	b.Later(d)
+	plan := b.planner.Plan(b.View(), b.now)
+	for _, op := range plan.Ops {
+		b.Apply(op)
+	}
+	b.mails = append(b.mails, plan.Mails...)
+	return plan
+}
+
 // wait lets time pass, and then a new leader plan until nothing is left. It describes the new mails.
 func (b *bed) wait(d time.Duration) string {
 	var out []string
 	b.planner = Planner{}
 	for more := true; more; d = collectTime {
-		b.now = b.now.Add(d)
-		b.Later(d)
-		plan := b.planner.Plan(b.View(), b.now)
-		for _, op := range plan.Ops {
-			b.Apply(op)
-		}
+		plan := b.round(d)
 		for _, m := range plan.Mails {
 			out = append(out, m.Account+" "+m.Facts.Type)
 		}
-		b.mails, more = append(b.mails, plan.Mails...), plan.More || len(plan.Ops) > 0
+		more = plan.More || len(plan.Ops) > 0
 	}
 	return strings.Join(out, ", ")
 }
@@ -169,7 +178,7 @@ func TestWhatIsNotMailed(t *testing.T) {
 		b.want(0, "")
 		b.lift(id)
 		b.want(0, "")
-		b.want(repeatWait, "")
+		b.want(longestWait, "")
 	}
 	b.block(fsm.AddBlock{Reason: "legal", MailCustomer: "yes"})
 	b.want(0, "alice started")
@@ -210,38 +219,13 @@ func TestSettingsAndRestoresCauseNoMails(t *testing.T) {
 	b.want(2*restoreQuiet, "")
 }
 
-func TestAFlappingIncidentGivesOneMail(t *testing.T) {
-	b := newBed(t)
-	b.report("c1", "report_mail", "user:ann")
-	for range 5 {
-		id := b.block(closeSMTP("mail"))
-		b.wait(10 * time.Minute)
-		b.lift(id)
-		b.wait(10 * time.Minute)
-	}
-	if len(b.mails) != 1 {
-		t.Fatalf("%d mails", len(b.mails))
-	}
-	b.want(flapWait, "alice lifted")
-
-	first := b.block(closeSMTP("mail"))
-	b.want(0, "alice started")
-	second := b.block(fsm.AddBlock{Incident: "mail"})
-	b.want(0, "alice changed")
-	b.Apply(customers.KindFixed.Put("c1", customers.Fixed{Account: "alice", VM: "a1", At: b.now.Add(time.Hour)}, nil))
-	b.lift(first)
-	b.lift(second)
-	b.want(0, "alice lifted")
-}
-
 func TestAConfidentialCaseStopsMailsThatAreUnderWay(t *testing.T) {
 	b := newBed(t)
-	other, automatic := b.block(fsm.AddBlock{Target: fsm.Target{VM: "a2"}}), b.block(closeSMTP("mail"))
-	b.want(0, "alice started, alice started")
+	other, automatic := b.block(fsm.AddBlock{Target: fsm.Target{VM: "a2"}}), b.useUp(closeSMTP("mail"))
 	b.lift(automatic)
 	b.want(5*time.Minute, "")
 	b.report("c1", childAbuse, "")
-	b.want(repeatWait, "")
+	b.want(longestWait, "")
 	withheld := func(mail int, age time.Duration) bool {
 		return Withheld(b.View(), b.mails[mail], b.now, b.now.Add(age)) != ""
 	}
@@ -365,7 +349,7 @@ func TestMailsMatchTheTruthInAllShortSequences(t *testing.T) {
 				t.Fatalf("sequence %08b: after step %d, the customer has not heard of all of %v", sequence, step, open)
 			}
 		}
-		if unknown(repeatWait) != 0 {
+		if unknown(longestWait) != 0 {
 			t.Fatalf("sequence %08b: the customer believes in %d restrictions, but %v apply", sequence, believed, open)
 		}
 	}

@@ -2,7 +2,6 @@ package customermail
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/customers"
@@ -13,9 +12,6 @@ import (
 )
 
 const (
-	// flapWait delays the mail about the end of an automatic restriction. If the restriction returns meanwhile, the customer hears nothing
-	// new. Once it has returned after such a mail, its next end waits for repeatWait.
-	flapWait, repeatWait = 30 * time.Minute, 6 * time.Hour
 	// keepRecord is how long a record outlives its notice. So a flapping app or volume causes one mail.
 	keepRecord = 24 * time.Hour
 	// restoreQuiet is the time after a restore in which older notices change without a mail. The fleet then catches up with what customers
@@ -25,10 +21,10 @@ const (
 
 // record is a notice as the customer knows it.
 type record struct {
-	Notice  notice    `json:"notice"`
-	Gone    time.Time `json:"gone,omitzero"`     // since when the notice is no longer true
-	Closed  bool      `json:"closed,omitempty"`  // the customer has heard of its end
-	Returns int       `json:"returns,omitempty"` // how often it has come back after that
+	Notice   notice    `json:"notice"`
+	Gone     time.Time `json:"gone,omitzero"`     // when a round recorded that the notice is no longer true
+	Closed   bool      `json:"closed,omitempty"`  // its end was mailed, or needs no mail
+	Refilled time.Time `json:"refilled,omitzero"` // when its budget is full again, as of its last mail
 }
 
 // update is a change of one record.
@@ -39,10 +35,11 @@ type update struct {
 
 // comparer finds out what customers do not know yet.
 type comparer struct {
-	view   *fsm.View
-	now    time.Time
-	since  start // notices from before it are recorded without a mail
-	policy mutePolicy
+	view    *fsm.View
+	now     time.Time
+	since   start // notices from before it are recorded without a mail
+	policy  mutePolicy
+	budgets budgets
 }
 
 // restoredAt returns when the fleet was restored from a backup, or the zero time.
@@ -54,12 +51,14 @@ func restoredAt(view *fsm.View) time.Time {
 }
 
 func (c *comparer) isQuiet(n *notice) bool {
-	if n.Muted || c.policy.vms[n.Service.VM] {
+	if n.Muted || c.policy.mutesVM(n.Service.VM) {
 		return true
 	}
 	restored := restoredAt(c.view)
 	remeasured := n.Facts.Reason == causes.QuotaReason || n.Block == "" && n.Facts.Type != abuse // quotas, volumes and apps
-	return c.now.Sub(restored) < restoreQuiet && (n.known || remeasured || n.Created.Before(restored))
+	b, found := c.view.Block(n.Block)
+	copied := found && isCopy(b) // a stored notice has lost the field known
+	return c.now.Sub(restored) < restoreQuiet && (n.known || copied || remeasured || n.Created.Before(restored))
 }
 
 // isOld reports whether a notice predates turning the mails on. Outages of apps are tracked only while mails are on, so one that is seen
@@ -68,9 +67,12 @@ func (c *comparer) isOld(n *notice) bool {
 	return n.index < c.since.Index || n.Facts.Type == appDown && n.Facts.Starts.Sub(c.since.At) < time.Minute
 }
 
-// compare returns what a present notice changes, or nil. old may be nil.
+// compare returns what a present notice changes. It returns nil if that is nothing, or has to wait for the budget. old may be nil.
 func (c *comparer) compare(n *notice, old *record) *update {
 	next, mailType := &record{Notice: *n}, n.Facts.Type
+	if old != nil {
+		next.Refilled = old.Refilled
+	}
 	switch {
 	case old == nil:
 		if n.known || c.isOld(n) {
@@ -78,10 +80,11 @@ func (c *comparer) compare(n *notice, old *record) *update {
 		}
 	case old.Notice.Muted && old.Notice.Block == n.Block: // it stays muted when the cause of that goes away
 		return nil
-	case old.Closed:
-		next.Returns = old.Returns + 1
-	case !old.Notice.Muted:
-		next.Returns, mailType = old.Returns, changeType(&old.Notice, n)
+	case old.Closed, old.Notice.Muted: // the customer knows of no restriction
+	case n.Muted && n.Facts.Type == planned && old.Notice.Block != n.Block: // a secret plan must not hide the end of the known block
+		return c.end(old)
+	default:
+		mailType = changeType(&old.Notice, n)
 		if mailType != "" {
 			break
 		}
@@ -93,8 +96,28 @@ func (c *comparer) compare(n *notice, old *record) *update {
 	if mailType == "" || c.isQuiet(n) {
 		return &update{record: next}
 	}
-	return &update{record: next, mail: c.factsFor(n, mailType)}
+	reserve := reserveOfOthers
+	switch {
+	case mailType == started, mailType == changed && isStricter(&old.Notice, n):
+		reserve = reserveOfStart
+	case mailType == changed, mailType == rescheduled:
+		reserve = reserveOfNewDate
+	}
+	return c.mail(next, mailType, reserve)
 }
+
+// mail returns the update that stores a record and mails it, or nil if its budget is used up. The stored record then still differs from
+// the truth, so a later round mails what is true by then.
+func (c *comparer) mail(next *record, mailType string, reserve int) *update {
+	refilled, allowed := c.budgets.spend(&next.Notice, reserve, c.now)
+	if !allowed {
+		return nil
+	}
+	next.Refilled = refilled
+	return &update{record: next, mail: c.factsFor(&next.Notice, mailType)}
+}
+
+func isStricter(old, n *notice) bool { return slices.ContainsFunc(n.Facts.Effects, old.Facts.lacks) }
 
 // changeType returns the type of the mail about a changed notice, or "" if the customer need not hear of the change.
 func changeType(old, n *notice) string {
@@ -112,7 +135,7 @@ func changeType(old, n *notice) string {
 		return ""
 	}
 	newEnd := !after.Ends.Equal(before.Ends) || after.Ongoing != before.Ongoing
-	if slices.ContainsFunc(after.Effects, before.lacks) || newEnd && (!after.Automatic || n.permanent || n.redated) {
+	if isStricter(old, n) || newEnd && (!after.Automatic || n.permanent || n.redated) {
 		return changed
 	}
 	return ""
@@ -121,31 +144,30 @@ func changeType(old, n *notice) string {
 // end returns what becomes of a record whose notice is no longer true, or nil if that has to wait.
 func (c *comparer) end(old *record) *update {
 	n, next := &old.Notice, *old
-	if old.Gone.IsZero() || old.Gone.After(c.now) {
-		next.Gone = c.now
-	}
-	age := c.now.Sub(next.Gone)
+	next.Gone = c.now
 	awaitsMail := n.Block != "" && !old.Closed
+	recorded := !awaitsMail && !old.Gone.IsZero() && !old.Gone.After(c.now)
 	vm, _ := c.view.VM(n.Service.VM)
 	switch {
 	case n.Facts.Type != abuse && !hasService(c.view, n.Account, n.Service, c.now): // a case returns with its reinstalled VM
 		return &update{}
-	case !awaitsMail && age >= keepRecord:
+	case recorded && c.now.Sub(old.Gone) >= keepRecord:
 		return &update{}
 	case vm != nil && vm.State == fsm.VMGone: // it may be deleted, so the mail waits for its return
 		return nil
-	case c.isQuiet(n):
+	case c.isQuiet(n) && !old.usesBudget(c.now):
 		return &update{}
-	case awaitsMail && age >= c.waitBeforeEnd(old):
-		next.Closed = true
-		if n.Facts.Type == planned && !c.hasStarted(n) {
-			return &update{record: &next, mail: c.factsFor(n, canceled)}
-		}
-		return &update{record: &next, mail: c.factsFor(n, lifted)}
-	case !next.Gone.Equal(old.Gone):
-		return &update{record: &next}
+	case recorded:
+		return nil
 	}
-	return nil
+	next.Closed = n.Block != ""
+	switch {
+	case !awaitsMail, c.isQuiet(n):
+		return &update{record: &next}
+	case n.Facts.Type == planned && !c.hasStarted(n):
+		return c.mail(&next, canceled, reserveOfOthers)
+	}
+	return c.mail(&next, lifted, reserveOfOthers)
 }
 
 // hasStarted reports whether a planned block has started. No round may have seen that, for example while the queue was full.
@@ -164,26 +186,6 @@ func hasService(view *fsm.View, account string, s service, now time.Time) bool {
 	return found && vm.ConfirmedOwner() == account && !retention.Deleted(view, vm, now)
 }
 
-// waitBeforeEnd returns how long the end of a restriction is kept from the customer, in case it returns.
-func (c *comparer) waitBeforeEnd(old *record) time.Duration {
-	n := &old.Notice
-	b, found := c.view.Block(n.Block)
-	byPolicy := n.Facts.Automatic && n.Facts.Reason != causes.QuotaReason
-	byPerson := found && b.State == fsm.BlockLifted && slices.Contains([]string{"user", "unix"}, strings.Split(b.LiftedBy, ":")[0])
-	for _, fixed := range customers.KindFixed.Each(customers.KindFixed.OfAccount(c.view, n.Account)) {
-		byPerson = byPerson || fixed.VM == n.Service.VM && fixed.At.After(n.Created)
-	}
-	switch {
-	case byPerson:
-		return 0
-	case byPolicy && old.Returns > 0, old.Returns > 1: // a script can flap too
-		return repeatWait
-	case byPolicy:
-		return flapWait
-	}
-	return 0
-}
-
 // factsFor returns what a mail of a type says about a notice.
 func (c *comparer) factsFor(n *notice, mailType string) *facts {
 	f := n.Facts
@@ -200,13 +202,17 @@ func (c *comparer) factsFor(n *notice, mailType string) *facts {
 	}
 	active, _ := causes.Of(c.view, target)
 	f.Others = slices.ContainsFunc(active, func(other causes.Cause) bool {
-		if target.VM == "" {
-			return other.Block.Target == target
+		b := other.Block
+		overlaps := func(e effect) bool { return customers.Overlap(e.block(), b) }
+		switch {
+		case target.VM == "" && b.Target != target:
+			return false
+		case b.Target.AllVMs: // a port that is closed for everybody matters only if the customer expects that very port to open
+			return slices.ContainsFunc(n.Facts.Effects, func(e effect) bool { return e.Kind == fsm.Ports && overlaps(e) })
+		case c.policy.secrets.Of(b, n.Account) != customers.Public: // only if the mail would otherwise promise traffic that does not pass
+			return mailType != canceled && slices.ContainsFunc(n.Facts.Effects, overlaps)
 		}
-		// A port that is closed for everybody matters only if the customer expects that very port to open.
-		return !other.Block.Target.AllVMs || slices.ContainsFunc(n.Facts.Effects, func(e effect) bool {
-			return e.Kind == fsm.Ports && customers.Overlap(e.block(), other.Block)
-		})
+		return true
 	})
 	return &f
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/objects/shared"
@@ -31,7 +30,7 @@ func TestEachMaintenanceWindowHasItsOwnMails(t *testing.T) {
 	b.planWindow(480 * time.Hour)
 	b.want(0, "alice planned")
 	b.fire(early)
-	b.want(0, "alice started")
+	b.want(48*time.Hour, "alice started")
 	b.fire(early)
 	b.want(0, "alice lifted")
 }
@@ -100,61 +99,6 @@ func TestANewEndOfAPolicysBlockIsMailedOnlyIfAPersonSetIt(t *testing.T) {
 	b.want(0, "bob changed")
 }
 
-func TestOnlyTheEndOfAPolicysBlockWaits(t *testing.T) {
-	fixed := func(vm string, at time.Duration) func(*bed) {
-		return func(b *bed) {
-			b.Apply(customers.KindFixed.Put("c1", customers.Fixed{Account: "alice", VM: vm, At: b.now.Add(at)}, nil))
-		}
-	}
-	for name, c := range map[string]struct {
-		liftedBy string
-		before   func(*bed)
-		waits    bool
-	}{
-		"lifted by a person":     {"user:ann", func(*bed) {}, false},
-		"fixed":                  {"policy:spam", fixed("a1", time.Minute), false},
-		"fixed before the block": {"policy:spam", fixed("a1", -time.Hour), true},
-		"another VM is fixed":    {"policy:spam", fixed("a2", time.Minute), true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b := newBed(t)
-			id := b.block(closeSMTP("mail"))
-			b.want(0, "alice started")
-			c.before(b)
-			b.as(c.liftedBy, fsm.LiftBlock{ID: id})
-			if c.waits {
-				b.want(0, "")
-				b.want(flapWait, "alice lifted")
-			} else {
-				b.want(0, "alice lifted")
-			}
-		})
-	}
-	b := newBed(t)
-	id := b.blockForQuota("a1")
-	b.want(0, "alice started")
-	b.lift(id)
-	b.want(0, "alice lifted")
-}
-
-func TestTheEndOfABlockThatKeepsReturningWaitsLonger(t *testing.T) {
-	for actor, waits := range map[string][]time.Duration{"policy:spam": {flapWait, repeatWait}, "token:script": {0, 0, repeatWait}} {
-		t.Run(actor, func(t *testing.T) {
-			b := newBed(t)
-			for _, wait := range waits {
-				id := b.as(actor, fsm.AddBlock{Target: fsm.Target{VM: "a1"}}).Block.ID
-				b.want(0, "alice started")
-				b.lift(id)
-				if wait > 0 {
-					b.want(0, "")
-					b.want(wait-time.Minute, "")
-				}
-				b.want(time.Minute, "alice lifted")
-			}
-		})
-	}
-}
-
 func TestTheEndOfAnAbsentVMsBlockIsMailedWhenItReturns(t *testing.T) {
 	b := newBed(t)
 	id := b.block(fsm.AddBlock{})
@@ -204,6 +148,8 @@ func TestTheHourAfterARestoreIsQuietOnlyForWhatMayBeKnown(t *testing.T) {
 	b.fillVolume("blog")
 	b.want(0, "")
 	b.as("user:ann", fsm.PatchBlock{ID: copied, EndsAt: new(b.now.Add(72 * time.Hour))})
+	b.want(0, "")
+	b.lift(copied)
 	b.want(0, "")
 	b.report("c1", "report_phishing", "user:ann")
 	b.want(0, "alice abuse")
@@ -261,11 +207,21 @@ func TestABlockThatReplacesAMutedOneIsMailed(t *testing.T) {
 	b.want(0, "alice started")
 }
 
+func TestOnlyAMutedPlanLetsTheEndOfTheKnownBlockBeMailed(t *testing.T) {
+	for start, mails := range map[time.Duration]string{0: "", 72 * time.Hour: "alice lifted"} {
+		b := newBed(t)
+		id := b.block(fsm.AddBlock{})
+		b.want(0, "alice started")
+		b.lift(id)
+		b.block(fsm.AddBlock{MailCustomer: "no", StartsAt: b.now.Add(start - time.Minute)})
+		b.want(0, mails)
+		b.want(longestWait, "")
+	}
+}
+
 func TestAnEndIsStillMailedAfterADayWithoutARound(t *testing.T) {
 	b := newBed(t)
-	id := b.block(closeSMTP("mail"))
-	b.want(0, "alice started")
-	b.lift(id)
+	b.lift(b.useUp(closeSMTP("mail")))
 	b.want(0, "")
 	b.want(keepRecord, "alice lifted")
 }
@@ -294,6 +250,9 @@ func TestTheMailAboutAnEndSaysWhetherAnotherRestrictionApplies(t *testing.T) {
 		return op
 	}
 	abuse, later := fsm.AddBlock{Reason: fsm.ReasonAbuse}, fsm.AddBlock{StartsAt: time.Now().Add(72 * time.Hour)}
+	legal, slow := fsm.AddBlock{Reason: fsm.ReasonLegal}, fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}
+	secretlySlow := slow
+	secretlySlow.MailCustomer = "no"
 	for name, c := range map[string]struct {
 		ending, other fsm.AddBlock
 		pause         time.Duration
@@ -306,6 +265,10 @@ func TestTheMailAboutAnEndSaysWhetherAnotherRestrictionApplies(t *testing.T) {
 		"its port is closed for all":     {closeSMTP(""), onAll(25), 0, lifted, true},
 		"another port is closed for all": {closeSMTP(""), onAll(445), 0, lifted, false},
 		"it was not about ports":         {fsm.AddBlock{}, onAll(25), 0, lifted, false},
+		"a limit":                        {closeSMTP(""), slow, 0, lifted, true},
+		"a secret limit":                 {closeSMTP(""), secretlySlow, 0, lifted, false},
+		"a secret block keeps it closed": {closeSMTP(""), legal, 0, lifted, true},
+		"canceled during a secret block": {later, legal, 0, canceled, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t)
