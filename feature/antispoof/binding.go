@@ -68,19 +68,24 @@ func termsOf(vm *fsm.VM) terms {
 	for _, a := range vm.Assignments {
 		switch {
 		case a.Use == fsm.UseTranslated: // the VM never sends from it
-		case a.Source == fsm.SourceHypervisor:
+		case isPartial(a.Source):
 			t.Extra = append(t.Extra, a.Prefix)
 		default:
 			t.Prefixes = append(t.Prefixes, a.Prefix)
 		}
 	}
 	for _, o := range vm.Overruled {
-		// A hypervisor does not know whether this VM is the router of the one that has the address.
-		if !o.Taken || o.Source == fsm.SourceHypervisor {
+		// A hypervisor does not know whether this VM is the router of the one that has the address, and billing may have a typo.
+		if !o.Taken || isPartial(o.Source) {
 			t.Prefixes = append(t.Prefixes, o.Prefix)
 		}
 	}
 	return t
+}
+
+// isPartial reports whether a source may know only some of a VM's addresses. It can then widen anti-spoofing, but not start or narrow it.
+func isPartial(source string) bool {
+	return source == fsm.SourceHypervisor || source == fsm.SourceBilling
 }
 
 // binding says how one VM is restricted. Its addresses are allowed on all its cards, because it may move one from card to card.

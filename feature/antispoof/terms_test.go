@@ -23,3 +23,15 @@ func TestTermsWithAssignments(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestReportedAddressesNeitherStartNorNarrowTheCheck(t *testing.T) {
+	declared, reported := netip.MustParsePrefix("203.0.113.1/32"), netip.MustParsePrefix("203.0.113.2/32")
+	got := termsOf(&fsm.VM{
+		Declared:    []netip.Prefix{declared},
+		Overruled:   []fsm.Overruled{{Prefix: declared, Source: fsm.SourceBilling, Taken: true}},
+		Assignments: []fsm.Assignment{{Prefix: reported, Source: fsm.SourceBilling, Use: fsm.UseOnNIC}},
+	})
+	if want := (terms{Prefixes: []netip.Prefix{declared}, Extra: []netip.Prefix{reported}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
