@@ -103,7 +103,11 @@ func (p *platforms) overrule(vm *fsm.VM) (overruled []fsm.Overruled, conflict st
 		for _, f := range append(found, p.freeWithin(declared, found)...) {
 			overruled = append(overruled, f.Overruled)
 			if conflict == "" && f.holder != "" {
-				conflict = fmt.Sprintf("%s is declared for VM %s, but the platform assigns it to %s", fsm.Target{Prefix: f.Prefix}, vm.ID, f.holder)
+				source := "the platform"
+				if f.Source == fsm.SourceBilling {
+					source = "billing"
+				}
+				conflict = fmt.Sprintf("%s is declared for VM %s, but %s assigns it to %s", fsm.Target{Prefix: f.Prefix}, vm.ID, source, f.holder)
 			}
 		}
 	}
@@ -121,10 +125,10 @@ func (p *platforms) assignedWithin(vm *fsm.VM, declared netip.Prefix) (found []f
 			if a.Prefix.Bits() > declared.Bits() {
 				part.Prefix = a.Prefix
 			}
-			switch _, agreed := vm.Assigned(part.Prefix); {
-			case other.ID == vm.ID && (a.Source != fsm.SourceHypervisor || a.Use == fsm.UseTranslated):
+			switch {
+			case other.ID == vm.ID && (fromAPI(a.Source) || a.Use == fsm.UseTranslated):
 				found = append(found, finding{Overruled: part}) // it can move at any moment, so a block must not match it
-			case agreed, a.Source == fsm.SourceHypervisor && a.Prefix.Bits() < declared.Bits():
+			case shares(vm, other, part.Prefix), !fromAPI(a.Source) && a.Prefix.Bits() < declared.Bits():
 				// The VMs share it, or the other one is only permitted a wider prefix.
 			default:
 				part.Taken = true
@@ -138,6 +142,22 @@ func (p *platforms) assignedWithin(vm *fsm.VM, declared netip.Prefix) (found []f
 		}
 	}
 	return found
+}
+
+// fromAPI reports whether a source of assignments is a platform's API, which allocates addresses by itself and knows all of them.
+func fromAPI(source string) bool {
+	return source != fsm.SourceHypervisor && source != fsm.SourceBilling
+}
+
+// shares reports whether a VM has an assignment of its own for an address that is assigned to other, which may be the same VM. Against
+// another customer, billing's word does not count: if that list is stale, a block of the VM would cut off the address's new holder.
+func shares(vm, other *fsm.VM, p netip.Prefix) bool {
+	sameCustomer := other.ID == vm.ID || vm.Owner != "" && vm.Owner == other.Owner
+	if !sameCustomer {
+		vm = vm.WithoutReported()
+	}
+	_, assigned := vm.Assigned(p)
+	return assigned
 }
 
 // freeWithin finds the other parts of a declared prefix that a platform may give to its next customer.

@@ -30,6 +30,9 @@ func TestAPlatformOverrulesADeclaration(t *testing.T) {
 		"a tenant claims it":    {outside, "new", "neutron", outside, fsm.UseAllowed, "[198.51.100.5/32]", ""},
 		"its hypervisor agrees": {outside, "old", "hypervisor", outside, fsm.UseOnNIC, "[198.51.100.5/32]", ""},
 		"a wide filter":         {outside, "new", "hypervisor", "198.51.100.0/24", fsm.UseOnNIC, "[198.51.100.5/32]", ""},
+		"its service agrees":    {outside, "old", "billing", outside, fsm.UseOnNIC, "[198.51.100.5/32]", ""},
+		"another service":       {outside, "new", "billing", outside, fsm.UseOnNIC, "[]", "VM new"},
+		"a mistyped prefix":     {outside, "new", "billing", "198.51.100.0/24", fsm.UseOnNIC, "[198.51.100.5/32]", ""},
 		"a part of it":          {"198.51.100.4/30", "new", "hypervisor", outside, fsm.UseOnNIC, "[198.51.100.4/32 198.51.100.6/31]", "VM new"},
 	} {
 		b := newBed(t)
@@ -51,6 +54,38 @@ func TestAPlatformOverrulesADeclaration(t *testing.T) {
 		if _, err := o.round(t.Context()); err != nil || b.View().Index() != index {
 			t.Errorf("%s: a second round writes again: %v", name, err)
 		}
+	}
+}
+
+// A panel may never refresh the list of the former holder, so that two services have the address.
+func TestAStaleListKeepsNoDeclarationAgainstAnotherCustomer(t *testing.T) {
+	const address = "198.51.100.5/32"
+	for name, c := range map[string]struct {
+		oldOwner, newOwner, oldSource, newSource, conflict string
+	}{
+		"two customers":               {"ann", "bob", "billing", "billing", "but billing assigns it to VM new"},
+		"no owners":                   {"", "", "billing", "billing", "but billing assigns it to VM new"},
+		"the hypervisor knows better": {"ann", "bob", "billing", "hypervisor", "but the platform assigns it to VM new"},
+		"a failover address":          {"ann", "ann", "billing", "billing", ""},
+		"the hypervisor agrees":       {"ann", "bob", "hypervisor", "billing", ""},
+	} {
+		b := newBed(t)
+		b.Apply(fsm.DeclareVM{ID: "old", Owner: c.oldOwner, Addresses: []netip.Prefix{netip.MustParsePrefix(address)}})
+		b.Apply(fsm.DeclareVM{ID: "new", Owner: c.newOwner})
+		b.assign("old", c.oldSource, fsm.UseOnNIC, address)
+		b.assign("new", c.newSource, fsm.UseOnNIC, address)
+		old, _ := b.View().VM("old")
+		overruled, conflict := newPlatforms(b.View()).overrule(old)
+		if (len(overruled) > 0) != (c.conflict != "") || !strings.HasSuffix(conflict, c.conflict) {
+			t.Errorf("%s: %v is overruled, and the conflict is %q", name, overruled, conflict)
+		}
+	}
+}
+
+func TestReportedAddressesAreNotFromPools(t *testing.T) {
+	reported := fsm.Assignment{Prefix: netip.MustParsePrefix("198.51.100.5/32"), Source: fsm.SourceBilling, Use: fsm.UseOnNIC}
+	if onlyFromPools(new(tenancy.Of(&fsm.VM{ID: "web", Assignments: []fsm.Assignment{reported}}))) {
+		t.Error("the history may forget the holder of a reported address without saying so")
 	}
 }
 

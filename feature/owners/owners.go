@@ -28,7 +28,7 @@ func New() feature.Feature {
 				Look:   func(time.Time) string { return rec.Problem() },
 			}, {
 				Code: "address_conflict", Severity: fsm.Warning,
-				Advice: `The declaration has no effect there. Remove it with "palisade vm set", or correct the platform.`,
+				Advice: `The declaration has no effect there. Remove it with "palisade vm set", or correct the platform or billing.`,
 				Look:   overrule.problem,
 			}, {
 				Code: "block_inherited", Severity: fsm.Warning,

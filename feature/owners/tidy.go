@@ -72,7 +72,7 @@ func kept(h *tenancy.History, now time.Time) (keep map[change]bool, forgotten ti
 func onlyFromPools(c *tenancy.Change) bool {
 	pooled := 0
 	for _, a := range c.Assigned {
-		if a.Source != fsm.SourceHypervisor {
+		if fromAPI(a.Source) {
 			pooled += len(a.Addresses)
 		}
 	}
