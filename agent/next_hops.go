@@ -57,7 +57,7 @@ func (r *registrar) addGateways(n *fsm.Node, view *fsm.View) (hops []routes.Hop,
 func isGuest(v *fsm.View, node string, a netip.Addr) bool {
 	p := netip.PrefixFrom(a, a.BitLen())
 	for vm := range v.VMsWithin(p) {
-		_, assigned := vm.Assigned(p)
+		_, assigned := vm.WithoutReported().Assigned(p)
 		if slices.ContainsFunc(vm.OwnAddresses(), p.Overlaps) || assigned && (vm.Node == node || !v.Private(p)) {
 			return true
 		}

@@ -64,6 +64,9 @@ func TestNextHopsAreProtected(t *testing.T) {
 		{Prefix: netip.MustParsePrefix("fd00::2:0/112"), Use: fsm.UseOnNIC},
 		{Prefix: netip.MustParsePrefix("fd00::3:0/112"), Use: fsm.UseAllowed},
 	}})
+	state.Apply(fsm.AssignAddresses{ID: "vm0", Source: fsm.SourceBilling, Assignments: []fsm.Assignment{
+		{Prefix: netip.MustParsePrefix("10.0.0.2/32"), Use: fsm.UseOnNIC}, // a typo, which must not end the router's protection
+	}})
 	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Membership: fsm.Membership{Address: "198.51.100.25:7420"}}})
 	r := registrarOf(state)
 	r.cfg.Node.ID = "n1"

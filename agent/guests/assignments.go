@@ -90,7 +90,7 @@ func (r *reviewer) hasRival(vm *inventory.VM, p netip.Prefix, addressesOf func(*
 	}
 	for other := range r.view.VMsWithin(p) {
 		sameCustomer := other.ID == vm.ID || owner != "" && other.Owner == owner || shareMAC(vm.NICs, other.NICs)
-		if !sameCustomer && slices.ContainsFunc(addressesOf(other), p.Overlaps) {
+		if !sameCustomer && slices.ContainsFunc(addressesOf(other.WithoutReported()), p.Overlaps) {
 			r.rivals[other.ID] = true
 			return true
 		}

@@ -101,3 +101,27 @@ func TestAHalfReadSourceRemovesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A typo in billing must not take from a VM what lets its packets pass anti-spoofing, nor confirm what its customer claims.
+func TestReportedAddressesDecideNothingAboutHintsAndLeases(t *testing.T) {
+	address := netip.MustParsePrefix(contested + "/32")
+	leasing := withAssignment(suspect("vm1", 1, ""), address.String(), fsm.UseAllowed)
+	for name, c := range map[string]struct {
+		first, second inventory.VM
+		reportedFor   string
+		keeps         bool
+	}{
+		"a hint":              {suspect("vm1", 1, contested), suspect("vm2", 2, ""), "vm2", true},
+		"a lease":             {leasing, suspect("vm2", 2, ""), "vm2", true},
+		"a neighbour's, hint": {suspect("vm1", 1, contested), assignedTo("vm2", 2, contested), "vm1", false},
+	} {
+		b := newReviewBed(t, suspect("vm1", 1, ""), c.second)
+		b.apply(fsm.AssignAddresses{ID: c.reportedFor, Source: fsm.SourceBilling, Assignments: []fsm.Assignment{{Prefix: address, Use: fsm.UseOnNIC}}})
+		b.n1.take(inventory.Report{VMs: []inventory.VM{c.first}})
+		b.settle(b.n1)
+		vm := b.stored("vm1").WithoutReported()
+		if keeps := len(vm.AllAddresses())+len(vm.Assignments) > 0; keeps != c.keeps {
+			t.Errorf("%s: the VM is %+v", name, vm)
+		}
+	}
+}

@@ -114,7 +114,7 @@ func (h *hints) withHints(view *fsm.View, known *fsm.VM, vm inventory.VM) []fsm.
 // this VM at the last decision.
 func (h *hinted) takes(view *fsm.View, known *fsm.VM, vm *inventory.VM, a netip.Addr, alone bool) bool {
 	has := known != nil && slices.ContainsFunc(known.NICs, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, a) })
-	if holds(vm.Assignments, a) || known != nil && holds(known.Assignments, a) {
+	if holds(vm.Assignments, a) || known != nil && holds(known.WithoutReported().Assignments, a) {
 		h.alone[a] = true // so the VM yields to the next holder
 		return true
 	}
@@ -167,6 +167,9 @@ func otherWith(view *fsm.View, known *fsm.VM, id string, a netip.Addr) (other *f
 	for vm := range view.VMsWithin(single) {
 		if vm.ID == id || known != nil && known.Owner != "" && vm.Owner == known.Owner {
 			continue
+		}
+		if vm = vm.WithoutReported(); !slices.ContainsFunc(vm.AllAddresses(), single.Overlaps) {
+			continue // a typo in billing must not take a hint away, and with it the VM's pass through anti-spoofing
 		}
 		certain = holds(vm.Assignments, a) || slices.ContainsFunc(vm.DeclaredInUse(), func(p netip.Prefix) bool { return p.Contains(a) })
 		if other == nil || certain || vm.ID < other.ID {

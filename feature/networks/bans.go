@@ -41,7 +41,7 @@ func mayBanVM(v *fsm.View, e *fsm.Event) bool {
 
 func coversVM(v *fsm.View, ban *fsm.Block) bool {
 	for vm := range v.VMsWithin(ban.Target.Prefix) {
-		if slices.ContainsFunc(vm.HeldAddresses(), ban.Target.Prefix.Overlaps) {
+		if slices.ContainsFunc(vm.WithoutReported().HeldAddresses(), ban.Target.Prefix.Overlaps) {
 			return true
 		}
 	}

@@ -31,4 +31,9 @@ func TestOnlyABanThatMeetsAVMStartsARound(t *testing.T) {
 	expect("a VM with a banned address", true)
 	ban("198.51.100.7/32")
 	expect("a ban of a VM's address", true)
+	f.Apply(fsm.AssignAddresses{ID: "web", Source: fsm.SourceBilling,
+		Assignments: []fsm.Assignment{{Prefix: netip.MustParsePrefix("198.51.100.9/32"), Use: fsm.UseOnNIC}}})
+	expect("a reported address", true) // for the VM's other ban
+	ban("198.51.100.9/32")
+	expect("a ban of a reported address", false)
 }

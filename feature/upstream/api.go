@@ -114,14 +114,14 @@ func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
 	return nil
 }
 
-// isOurs reports whether a VM or an account has an address, not counting those that a customer may have invented. A route for somebody
-// else's address would make it unreachable for everybody behind the router.
+// isOurs reports whether a VM or an account has an address, not counting those that a customer may have invented or billing
+// mistyped. A route for somebody else's address would make it unreachable for everybody behind the router.
 func isOurs(view *fsm.View, address netip.Prefix) bool {
 	for range shared.AccountsWith(view, address.Addr()) {
 		return true
 	}
 	for vm := range view.Targeted(fsm.Target{Prefix: address}) {
-		if slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool { return p.Contains(address.Addr()) }) {
+		if slices.ContainsFunc(vm.WithoutReported().HeldAddresses(), func(p netip.Prefix) bool { return p.Contains(address.Addr()) }) {
 			return true
 		}
 	}

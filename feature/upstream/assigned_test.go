@@ -31,3 +31,14 @@ func TestAFloatingAddressIsAnnouncedForAnAttackButNotForItsVM(t *testing.T) {
 		t.Errorf("%v is announced while Neutron can't be read", got)
 	}
 }
+
+func TestNothingIsAnnouncedOnBillingsWord(t *testing.T) {
+	f := newFleet(t, defaults())
+	reported := netip.MustParsePrefix("198.51.100.50/32")
+	f.Apply(fsm.DeclareVM{ID: "web"})
+	f.Apply(fsm.AssignAddresses{ID: "web", Source: fsm.SourceBilling, Assignments: []fsm.Assignment{{Prefix: reported, Use: fsm.UseOnNIC}}})
+	f.Apply(feature.PutObject(incident.Object, "i1", map[string]any{"vm": "web"}, 0))
+	if got := attacked(f.View(), "i1", "web"); len(got) > 0 || isOurs(f.View(), reported) {
+		t.Errorf("the attacked addresses are %v; staff may announce it: %t", got, isOurs(f.View(), reported))
+	}
+}

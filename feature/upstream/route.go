@@ -139,13 +139,14 @@ func attacked(view *fsm.View, id, vm string) (all []netip.Addr) {
 }
 
 // platformAddresses returns the public addresses that a platform's API has assigned to a VM. Those of the hypervisor are left out: an
-// upgrade begins to read them without the admin's choice, and VMs of several customers can share a forward.
+// upgrade begins to read them without the admin's choice, and VMs of several customers can share a forward. So are billing's, which
+// may be mistyped.
 func platformAddresses(view *fsm.View, id string) (onNIC, translated []netip.Addr) {
 	vm, known := view.VM(id)
 	if !known {
 		return nil, nil
 	}
-	for _, a := range vm.Assignments {
+	for _, a := range vm.WithoutReported().Assignments {
 		switch {
 		case a.Source == fsm.SourceHypervisor || view.Private(a.Prefix), unread(view, a.Source):
 		case a.Use == fsm.UseOnNIC:

@@ -101,7 +101,7 @@ func remainingBlock(view *fsm.View, e *fsm.Exemption, address netip.Prefix) *fsm
 }
 
 func whyNotExempt(vm *fsm.VM, address netip.Prefix) string {
-	if slices.Contains(vm.HeldAddresses(), address) {
+	if slices.Contains(vm.WithoutReported().HeldAddresses(), address) {
 		return "the block may be meant for another customer with that address"
 	}
 	return "the address is not confirmed as this VM's"

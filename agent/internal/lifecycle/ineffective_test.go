@@ -42,6 +42,8 @@ func TestABlockDespiteAnExemptionIsAProblem(t *testing.T) {
 				f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: blocked}, Reason: fsm.ReasonAttack}) // no exemption has this cause
 				after(fsm.AddBlock{Target: fsm.Target{Prefix: blocked}, Reason: fsm.ReasonUnpaid}, "")
 				after(exempt(subject), "not confirmed")
+				reported := []fsm.Assignment{{Prefix: address, Use: fsm.UseOnNIC}}
+				after(fsm.AssignAddresses{ID: "web", Source: fsm.SourceBilling, Assignments: reported}, "not confirmed")
 				after(declare("web", "ann"), "")
 				after(declare("shop", "bob"), "another customer")
 				after(exempt(fsm.Target{Prefix: address}), "")
