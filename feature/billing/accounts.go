@@ -58,7 +58,7 @@ func accountRoutes() []httpapi.Route {
 	return []httpapi.Route{httpapi.Handle(httpapi.Operation{
 		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system shares its client numbers with others", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
-	}, shareClients)}
+	}, shareClients), trustedNamesRoute()}
 }
 
 func shareClients(ctx context.Context, f httpapi.Fleet, in *sharedClientsInput) (*struct{}, error) {

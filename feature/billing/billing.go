@@ -1,6 +1,6 @@
 // Package billing limits how many accounts a caller with the scope billing can block within an hour. It warns when a caller has reached the
 // limit, because the caller's token may be stolen. The API counts and refuses, see httpapi.BillingRateOf. It also reports syncs that have
-// refused lines or stopped, because nobody reads the output of a cron job.
+// refused lines or stopped, because nobody reads the output of a cron job. And it gives VMs the addresses of their services.
 package billing
 
 import (
@@ -44,13 +44,14 @@ func parts(n feature.Node) feature.Parts {
 		return checkEvery, nil
 	}
 	servicesLoop, serviceProblems := checkServices(&n)
+	addressesLoop, addressProblem := assignAddresses(&n)
 	return feature.Parts{
 		Leading: []feature.Loop{{Name: "limit", Run: func(ctx context.Context) error {
 			leads.Store(true)
 			defer leads.Store(false)
 			defer reached.Store("")
 			return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
-		}}, servicesLoop},
+		}}, servicesLoop, addressesLoop},
 		Problems: append([]feature.Problem{{
 			Code: "billing_limit", Severity: fsm.Warning,
 			Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
@@ -75,7 +76,7 @@ func parts(n feature.Node) feature.Parts {
 				}
 				return stoppedSyncs(n.View(), now)
 			},
-		}}, serviceProblems...),
+		}, addressProblem}, serviceProblems...),
 		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes(), accountRoutes()),
 		VMDetail: httpapi.Detail(detail),
 	}

@@ -19,6 +19,7 @@ type billingCommands struct {
 		Rebind       rebindCmd       `cmd:"" several:"" help:"Confirm that the VM which a service names now is its VM."`
 		Forget       forgetCmd       `cmd:"" several:"" help:"Forget a sync that is no longer used. Its blocks stay."`
 		ShareClients shareClientsCmd `cmd:"" several:"" help:"Let billing systems share accounts, because equal client numbers mean the same customer."`
+		TrustNames   trustNamesCmd   `cmd:"" several:"" help:"Vouch that only the panel chooses the names of a billing system's VMs, so that it may set owners and addresses by name."`
 	} `cmd:"" help:"Show what billing systems have reported."`
 }
 

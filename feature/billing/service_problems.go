@@ -72,12 +72,20 @@ func findUnbound(view *fsm.View, now time.Time) string {
 	return found.String()
 }
 
-// vmOf returns the existing VM to which a service is bound, or else one that it names. It returns nil if there is none.
-func vmOf(view *fsm.View, s *syncstate.Service) (vm *fsm.VM, bound bool) {
+// boundVM returns the existing VM to which a service is bound, or that VM's confirmed successor. It returns nil if there is none.
+func boundVM(view *fsm.View, s *syncstate.Service) *fsm.VM {
 	if own, known := view.VM(s.VM); known && s.WasBoundTo(own) {
 		if own, known = view.VM(feature.Successor(view, own.ID)); known && own.State != fsm.VMGone {
-			return own, true
+			return own
 		}
+	}
+	return nil
+}
+
+// vmOf returns the existing VM to which a service is bound, or else one that it names. It returns nil if there is none.
+func vmOf(view *fsm.View, s *syncstate.Service) (vm *fsm.VM, bound bool) {
+	if own := boundVM(view, s); own != nil {
+		return own, true
 	}
 	if byID, known := view.VM(s.Name); known || s.Name == "" {
 		return byID, false

@@ -25,6 +25,8 @@ type billingService struct {
 	VM     string `json:"vm,omitempty" doc:"Id of the VM to which the service was last bound"`
 	Match  string `json:"match" enum:"bound,shared,none,gone,reassigned,uncertain" doc:"How the service related to that VM when it was last reported"`
 
+	Addresses []string `json:"addresses,omitempty" nullable:"false" doc:"The reported addresses, including those that are ignored"`
+
 	key string // orders the list
 }
 
@@ -68,6 +70,7 @@ func listServices(_ context.Context, f httpapi.Fleet, in *listServicesInput) (*f
 				for o, s := range state.ServicesAfter(after) {
 					out := billingService{
 						Actor: state.Actor, ID: s.ID, Client: s.Client, State: s.State, Name: s.Name, VM: s.VM, Match: string(s.Match), key: o.ID,
+						Addresses: strings.Fields(s.Addresses),
 					}
 					if slices.Contains([]string{"", s.ID, s.Client, s.State, s.Name, s.VM, out.Match}, in.Search) && !yield(out) {
 						return

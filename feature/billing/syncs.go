@@ -24,6 +24,7 @@ type billingSync struct {
 	Due           time.Time `json:"due,omitzero" doc:"When it counts as stopped unless it runs again; missing if it is not regular"`
 	Problem       string    `json:"problem,omitempty" doc:"What its last run has refused"`
 	SharesClients bool      `json:"shares_clients,omitempty" doc:"It shares accounts with the other billing systems that have this setting"`
+	TrustsNames   bool      `json:"trusts_names,omitempty" doc:"It may set owners and addresses of VMs that it matches by name"`
 }
 
 type billingSyncs struct {
@@ -56,6 +57,7 @@ func syncsOf(v *fsm.View) []billingSync {
 		last := slices.MaxFunc([]time.Time{run.Schedule.Last(), run.ReceivedAt}, time.Time.Compare)
 		all = append(all, billingSync{
 			Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: run.Refusal, SharesClients: run.SharesClients,
+			TrustsNames: run.TrustsNames,
 		})
 	}
 	return all

@@ -45,7 +45,7 @@ func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
 				s.Client += " of " + run.Actor
 			}
 			c.current, c.followed = note(c.current, s.Client), c.followed || hadEarlier
-			c.identified = c.identified || syncstate.Identifies(view, s.Name, vm)
+			c.identified = c.identified || s.Identifies(view, vm)
 		}
 	}
 	return c

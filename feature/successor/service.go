@@ -80,7 +80,7 @@ func (p *planner) isNew(gone, heir *fsm.VM, f former) bool {
 
 // identifies reports whether a service can't have found another customer's VM, as it could by a name. same is what both VMs have in common.
 func (p *planner) identifies(s *syncstate.Service, gone, heir *fsm.VM, same []string) bool {
-	return syncstate.Identifies(p.view, s.Name, heir) || gone.Owner != "" && gone.Owner == heir.Owner || p.followsBySetting(same)
+	return s.Identifies(p.view, heir) || gone.Owner != "" && gone.Owner == heir.Owner || p.followsBySetting(same)
 }
 
 // sharedTraits returns what a gone VM and another one have in common.
@@ -122,7 +122,7 @@ func otherClient(view *fsm.View, old, heir *fsm.VM) (other bool) {
 		if s.Client == "" || s.Client == old.Owner || slices.Contains(earlier, s.Client) {
 			return false
 		}
-		other = other || syncstate.Identifies(view, s.Name, heir)
+		other = other || s.Identifies(view, heir)
 	}
 	return other
 }

@@ -20,6 +20,13 @@ var (
 		}
 		return []string{s.Client}
 	})
+	// servicesWithAddresses finds the services whose addresses may count.
+	servicesWithAddresses = kindService.Index(func(_ string, s *Service) []string {
+		if s.Addresses == "" || s.State == Ended {
+			return nil
+		}
+		return []string{withAddresses}
+	})
 	// servicesByVM finds services by each VM that they have, had or name.
 	servicesByVM = kindService.Index(func(_ string, s *Service) []string {
 		return slices.DeleteFunc(slices.Compact([]string{s.Name, s.VM, s.PreviousVM}), func(vm string) bool { return vm == "" })

@@ -71,6 +71,11 @@ type Service struct {
 	Installed time.Time `json:"installed,omitzero"`
 	// QuotaFrom is when the service got a new VM with the id of its client's earlier one. The VM's quota starts over then.
 	QuotaFrom time.Time `json:"quota_from,omitzero"`
+
+	// Addresses are the reported ones, separated by spaces. AddressCheck says which of them count.
+	Addresses string `json:"addresses,omitempty"`
+	// TrustedName is true if Name is a VM's name that only the panel can choose; see Run.TrustsNames.
+	TrustedName bool `json:"trusted_name,omitempty"`
 }
 
 // Unbind forgets the service's VM, so that the next report binds it to whichever VM it names.
@@ -101,14 +106,17 @@ func (s *Service) AwaitsVM(at time.Time) bool {
 	return s.VM == "" && s.State == Active && at.Sub(s.LostAt) < retention.MaxInstallTime
 }
 
-// Identifies reports whether a name is a VM's id, or a public address that it holds. Customers can choose names, write hints, and share
-// private addresses.
-func Identifies(view *fsm.View, name string, vm *fsm.VM) bool {
-	address, err := netip.ParseAddr(name)
-	if err != nil {
-		return name == vm.ID
+// Identifies reports whether the service has a VM's id, its trusted name, or a public address that it holds. Customers can choose other
+// names, write hints, and share private addresses.
+func (s *Service) Identifies(view *fsm.View, vm *fsm.VM) bool {
+	if s.TrustedName && s.Name != "" {
+		return s.Name == vm.Name
 	}
-	held := slices.ContainsFunc(vm.HeldAddresses(), func(own netip.Prefix) bool { return own.Contains(address) })
+	address, err := netip.ParseAddr(s.Name)
+	if err != nil {
+		return s.Name == vm.ID
+	}
+	held := slices.ContainsFunc(vm.WithoutReported().HeldAddresses(), func(own netip.Prefix) bool { return own.Contains(address) })
 	return held && !address.IsPrivate() && !view.Private(netip.PrefixFrom(address, address.BitLen()))
 }
 

@@ -38,6 +38,8 @@ type Run struct {
 	ReceivedAt time.Time `json:"received_at,omitzero"`
 	// SharesClients is set by an admin. Billing systems that all have it mean the same customer by the same client number.
 	SharesClients bool `json:"shares_clients,omitempty"`
+	// TrustsNames is set by an admin: the panel chooses the names of this system's VMs, and customers can't change them.
+	TrustsNames bool `json:"trusts_names,omitempty"`
 	// Write is a random text, because writing the same data again would not change the revision.
 	Write string `json:"write,omitempty"`
 }

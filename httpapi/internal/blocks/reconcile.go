@@ -23,7 +23,7 @@ type reconcileInput struct {
 	Complete      bool      `query:"complete" doc:"true: these are all active and suspended services"`
 	Kind          string    `query:"kind" enum:"drop,reject,redirect" doc:"Kind of the blocks. If it is missing, new blocks drop, and existing ones keep their kind"`
 	KeepDebtors   bool      `query:"keep_debtors_blocked" doc:"true: a blocked service that ends stays blocked while its VM exists"`
-	SetOwners     bool      `query:"set_owners" doc:"true: the client of a service becomes the owner of its VM, unless the platform or staff have named another. Not with by=name"`
+	SetOwners     bool      `query:"set_owners" doc:"true: the client of a service becomes the owner of its VM, unless the platform or staff have named another. With by=name, only if an admin trusts the caller's names"`
 	AllowLifting  int       `query:"allow_lifting" minimum:"0" doc:"How many blocks on VMs without a service may be lifted even if they are more than half of the caller's"`
 	AssumedPrefix string    `query:"assumed_prefix" maxLength:"64" doc:"The prefix that the caller has put before VM numbers by default. If the fleet has several for that hypervisor, no service gets a new VM"`
 	DryRun        bool      `query:"dry_run" doc:"true: change nothing and answer with what would happen"`
@@ -61,9 +61,6 @@ func (s *Resource) reconcile(ctx context.Context, in *reconcileInput) (*reconcil
 	wait, err := api.WaitOf(in.WaitInput)
 	if err != nil {
 		return nil, err
-	}
-	if in.SetOwners && in.By == "name" {
-		return nil, api.RefuseField("query.set_owners", true, "needs by=id or by=address, because customers can rename their VMs")
 	}
 	options := &syncInput{Reason: fsm.ReasonUnpaid, By: in.By, Kind: in.Kind, DryRun: in.DryRun}
 	like, p := options.block(api.CallerOf(ctx))

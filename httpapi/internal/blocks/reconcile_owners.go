@@ -16,6 +16,20 @@ import (
 // maxOwnerRounds leaves a request enough attempts for its blocks, even if VMs keep changing. The next report sets the remaining owners.
 const maxOwnerRounds = 4
 
+// checkNames keeps a caller from setting owners by names that no admin trusts. It refuses only a caller that is being set up. Once one has
+// reported, its payments must go on counting, also if an admin withdraws the trust.
+func (r *reconcileRun) checkNames(state *syncstate.State) error {
+	if !r.report.SetOwners || !r.report.ByName || state.TrustsNames {
+		return nil
+	}
+	why := services.NamesNotTrusted(state.Actor)
+	if state.QueriedAt.IsZero() {
+		return api.RefuseField("query.set_owners", true, "needs by=id or by=address, because %s", why)
+	}
+	r.report.SetOwners, r.ownersWarning = false, "no owners are set, because "+why
+	return nil
+}
+
 // setOwners makes the plan's changes of owners. A new owner can move blocks to the archive, so it then returns errOvertaken.
 func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 	var ops []fsm.Op

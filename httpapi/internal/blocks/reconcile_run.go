@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// servicesPerEntry keeps a log entry below chunkBytes, even if JSON escapes every character of the names.
-const servicesPerEntry = 800
+// servicesPerEntry keeps a log entry below chunkBytes, even with the most addresses, and if JSON escapes every character of the names.
+const servicesPerEntry = 480
 
 // reconcileRun is one request to POST /v1/billing/services. It carries out a services.Plan as a sync.
 type reconcileRun struct {
@@ -28,12 +28,19 @@ type reconcileRun struct {
 	// refusals says why billing can't change a VM's owner, for all plans of the request.
 	refusals            map[string]string
 	asked, platformOwns map[string]bool // by VM; see askPlatforms
+
+	acceptsAddresses, trustsNames bool
+	ownersWarning                 string // see checkNames
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	v, state := changes.view, changes.state
 	if refused := v.Readable(fsm.PutObject{}); refused != nil {
 		return api.Refusal(refused, api.Fields{})
+	}
+	r.acceptsAddresses, r.trustsNames = v.Format() >= syncstate.AddressesFormat, state.TrustsNames
+	if err := r.checkNames(state); err != nil {
+		return err
 	}
 	names := r.s.newSyncNames(v, r.in)
 	changes.order = state.Own(func(fsm.Target) bool { return false })
@@ -54,6 +61,9 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	}
 	if r.askPlatforms() && len(r.plan.Contested) > 0 {
 		r.plan = services.Reconcile(fleet, &r.report)
+	}
+	if r.ownersWarning != "" {
+		r.plan.Warnings = append(r.plan.Warnings, r.ownersWarning)
 	}
 	if err := r.setOwners(v, state); err != nil {
 		return err
@@ -178,6 +188,7 @@ func (r *reconcileRun) result() services.ReconcileResult {
 		r.out.Results[0].Block.Restriction = r.s.leftBy(r.ctx, r.changed[0], nil, r.out.StillBlocked)
 	}
 	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings}
+	out.AcceptsAddresses, out.TrustsNames = r.acceptsAddresses, r.trustsNames
 	out.Services = []services.ServiceResult{}
 	for _, s := range r.plan.Results {
 		if r.in.DryRun || s.Match != syncstate.Bound || s.Outdated || s.StaleName || s.Problem != "" {

@@ -54,6 +54,9 @@ func (n *syncNames) meanings(line string) (all []fsm.Target) {
 	prefix, held := n.prefix(line), false
 	if n.addresses && prefix.IsSingleIP() {
 		for vm := range n.view.VMsWithin(prefix) {
+			if vm = vm.WithoutReported(); !slices.ContainsFunc(vm.AllAddresses(), prefix.Overlaps) {
+				continue // billing's stale or mistyped address must not choose whom to cut off
+			}
 			// An upgrade begins to read the hypervisor's assignments, and must not turn a line's block on an address into one on a VM.
 			a, _ := vm.Assigned(prefix)
 			staysPrefix := n.prefixes && a.Source == fsm.SourceHypervisor && !slices.ContainsFunc(vm.UnassignedAddresses(), prefix.Overlaps)

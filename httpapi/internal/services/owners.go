@@ -118,7 +118,7 @@ func (p *planner) refuseForeignAccounts() {
 
 // provesOwner reports whether a service's binding is enough to give its VM an owner.
 func (p *planner) provesOwner(s *service) bool {
-	if !syncstate.Identifies(p.View, s.Name, s.vm) {
+	if !s.Identifies(p.View, s.vm) {
 		return false
 	}
 	earlier := s.vm.Predecessor

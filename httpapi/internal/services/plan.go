@@ -86,17 +86,20 @@ type planner struct {
 	plan     Plan
 
 	offByAddress map[string][]*fsm.VM // see lastHolders
+	addressCheck *syncstate.AddressCheck
 }
 
 // Reconcile compares a report with the fleet.
 func Reconcile(fleet Fleet, report *Report) *Plan {
 	p := &planner{Fleet: fleet, report: report, byVM: map[string][]*service{}, found: map[string][]*fsm.VM{}}
+	p.addressCheck = syncstate.NewAddressCheck(p.View)
 	p.plan.Outdated = p.isNewer(p.State.QueriedAt, p.State.ReceivedAt)
 	if behind := p.State.QueriedAt.Sub(report.QueriedAt); p.plan.Outdated && behind > time.Minute { // less: two runs have overlapped
 		p.warn("the report was ignored, because its time is %s before that of the last one; check the billing system's clock",
 			behind.Round(time.Minute))
 	}
 	p.merge()
+	p.takeAddresses()
 	p.bind()
 	p.findUnseen()
 	p.decideClaims()
@@ -249,6 +252,8 @@ func (p *planner) describe(s *service) ServiceResult {
 		r.Problem = ""
 	case s.problem != "":
 		r.Urgent = !s.current || s.State == syncstate.Suspended || s.line.Error != "" || p.paysForDebtor(s)
+	case s.current:
+		r.Problem = p.addressProblem(s)
 	}
 	return r
 }

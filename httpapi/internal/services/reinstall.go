@@ -53,6 +53,7 @@ func (p *planner) rebind(s *service) {
 
 // mayFollow reports whether there is evidence that a newer VM belongs to a service. Only a complete report shows that no other service
 // claims the VM. Panels don't reinstall suspended services, and they reuse ids and addresses, but rarely a name within an hour.
+// That is too weak to give a VM an owner, so with SetOwners a name counts like an id.
 func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 	switch {
 	case s.State == syncstate.Ended || p.rival(s, vm) != nil || ownedByOther(vm, s.Client), p.needsOwner(s, s.Name, vm):
@@ -63,7 +64,7 @@ func (p *planner) mayFollow(s *service, vm *fsm.VM) bool {
 		return true
 	case s.lostID(vm, p.Now):
 		return false
-	case p.report.ByName && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < retention.MaxInstallTime):
+	case p.report.ByName && !p.report.SetOwners && (s.LostAt.IsZero() || p.Now.Sub(s.LostAt) < retention.MaxInstallTime):
 		return s.Match != syncstate.Reassigned && !p.owesForOffVM(s, vm)
 	}
 	since, plausible := p.mayBeReinstall(s, vm)

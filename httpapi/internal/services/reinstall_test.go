@@ -89,9 +89,12 @@ func TestANewerVMWithTheSameName(t *testing.T) {
 	rule(t, "a service that never had a VM is told about two of other accounts",
 		create("pve-1 web", "pve-2 web"), setOwner("pve-1", "bob"), report, wait(2*time.Hour), report, wantProblem("1", "can mean 2 VMs"))
 
-	rule(t, "by name, it follows at the first report after the deletion", byName, bound, wait(24*time.Hour),
+	rule(t, "by name, it follows at the first report after the deletion", ownersOff, byName, bound, wait(24*time.Hour),
 		remove("pve-1"), create("pve-2 web"), report, follows)
-	rule(t, "by name, it follows within an hour", byName, bound, remove("pve-1"), report, create("pve-2 web"), report, follows)
+	rule(t, "by name, it follows within an hour",
+		ownersOff, byName, bound, remove("pve-1"), report, create("pve-2 web"), report, follows)
+	rule(t, "a name that sets owners counts like an id",
+		byName, bound, remove("pve-1"), report, create("pve-2 web"), report, wantMatch("1", "uncertain pve-1"))
 	rule(t, "by name, it does not follow later",
-		byName, bound, remove("pve-1"), report, wait(2*time.Hour), create("pve-2 web"), report, asks)
+		ownersOff, byName, bound, remove("pve-1"), report, wait(2*time.Hour), create("pve-2 web"), report, asks)
 }

@@ -4,6 +4,7 @@ package services
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,7 +31,10 @@ type ReportedService struct {
 	Note   string `json:"note,omitempty" doc:"Note of a new block, for staff"`
 	Error  string `json:"error,omitempty" doc:"Why the billing system could not determine the VM. It is shown as the service's problem"`
 
-	invalid string // why the line is refused
+	Addresses []string `json:"addresses,omitempty" doc:"The service's addresses and prefixes, at most 64. If it is missing, they stay as they are. Send it only to a fleet that has answered with accepts_addresses"`
+
+	invalid            string // why the line is refused
+	malformedAddresses bool
 }
 
 // Report is what a billing system says about its services.
@@ -66,6 +70,9 @@ type ReconcileResult struct {
 	Services []ServiceResult `json:"services" nullable:"false" doc:"The services that are not simply bound to a VM; in a dry run, all"`
 	Missing  []string        `json:"missing,omitempty" nullable:"false" doc:"Ids of services that a complete report left out. They stay as they are until they are reported as ended"`
 	Warnings []string        `json:"warnings,omitempty" nullable:"false" doc:"Problems that concern no single service"`
+
+	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"All nodes understand the field addresses. Release 0.9 refuses a line that has it"`
+	TrustsNames      bool `json:"trusts_names,omitempty" doc:"An admin has vouched for the caller's names, so by=name may set owners and addresses"`
 }
 
 var validID = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
@@ -85,7 +92,7 @@ func Parse(body string) ([]ReportedService, error) {
 		}
 		s := parseLine(line, number)
 		if i, twice := position[s.ID]; twice && s.ID != "" {
-			if all[i] != s {
+			if !reflect.DeepEqual(all[i], s) {
 				all[i].invalid = "it is listed twice with different values"
 			}
 			continue
@@ -99,7 +106,13 @@ func Parse(body string) ([]ReportedService, error) {
 func parseLine(line string, number int) (s ReportedService) {
 	decoder := json.NewDecoder(strings.NewReader(line))
 	decoder.DisallowUnknownFields()
-	switch err := decoder.Decode(&s); {
+	lenient := struct {
+		*ReportedService
+		Addresses addressList `json:"addresses"`
+	}{ReportedService: &s}
+	err := decoder.Decode(&lenient)
+	s.Addresses, s.malformedAddresses = lenient.Addresses.addresses, lenient.Addresses.malformed
+	switch {
 	case err != nil || decoder.More():
 		s.invalid = fmt.Sprintf(`line %d is not one JSON object with strings, like {"id":"17","client":"42","vm":"pve-142","state":"active"}`,
 			number)

@@ -83,7 +83,7 @@ func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
 		return earlier
 	case vm.State == fsm.VMGone && !p.namesOffVM(s.Name, vm):
 		return ""
-	case !syncstate.Identifies(p.View, s.Name, vm), !s.namedInLifeOf(vm), earlier == "" && !p.isNewerOrder(s, vm):
+	case !s.Identifies(p.View, vm), !s.namedInLifeOf(vm), earlier == "" && !p.isNewerOrder(s, vm):
 		return ""
 	}
 	p.plan.Contested = append(p.plan.Contested, vm)
@@ -131,7 +131,7 @@ func (p *planner) takeovers() (changes []OwnerChange) {
 			continue
 		}
 		c := OwnerChange{Result: s.result, VM: s.wanted, Client: s.Client}
-		if !syncstate.Identifies(p.View, s.line.VM, s.wanted) {
+		if reported := (syncstate.Service{Name: s.line.VM, TrustedName: s.TrustedName}); !reported.Identifies(p.View, s.wanted) {
 			c.Refusal = "the service has neither its id nor its public address; change the owner with palisade vm set"
 		}
 		changes = append(changes, c)

@@ -31,7 +31,7 @@
   }
   const conflicts = new Live(readConflicts, { since, gapMs: 5_000, everyMs: 60_000 });
   let shownConflicts = $state(pageSize);
-  const problemCodes = ['service_unbound', 'vm_unbilled', 'billing_accounts'];
+  const problemCodes = ['service_unbound', 'service_addresses', 'vm_unbilled', 'billing_accounts'];
   const problems = $derived(fleet.status?.problems.filter((p) => problemCodes.includes(p.code)) ?? []);
   function reload() {
     services.soon();

@@ -1,0 +1,119 @@
+package billing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/text"
+)
+
+// assignmentsPerEntry keeps a log entry below 1 MiB if each VM has the most addresses of a service.
+const assignmentsPerEntry = 400
+
+// addressPlan has the changes that give each VM the addresses of its services.
+type addressPlan struct {
+	ops      []fsm.Op
+	refusals string // the text of the problem
+	inUse    bool   // some service has addresses
+}
+
+// assignAddresses returns the leader's loop that gives VMs their services' addresses, and its problem. A report can't do that alone: a
+// transient VM loses its assignments when it is powered off, and blocks, protections and networks change between reports.
+func assignAddresses(n *feature.Node) (feature.Loop, feature.Problem) {
+	var last atomic.Pointer[addressPlan]
+	last.Store(&addressPlan{})
+	round := func(ctx context.Context) (time.Duration, error) {
+		plan := planAddresses(n.View())
+		last.Store(&addressPlan{refusals: plan.refusals, inUse: plan.inUse})
+		for ops := range slices.Chunk(plan.ops, assignmentsPerEntry) {
+			if _, err := n.Commit(ctx, "node:"+n.ID, ops...); err != nil {
+				return reconcile.Idle, err
+			}
+		}
+		return reconcile.Idle, nil
+	}
+	run := func(ctx context.Context) error {
+		defer last.Store(&addressPlan{})
+		return reconcile.Loop{
+			Node: n, Reconcile: round,
+			Events: func(e *fsm.Event) bool {
+				return syncstate.ChangesService(e) || last.Load().inUse && affectsAddresses(e)
+			},
+			Pause: time.Second, // each round reads all VMs
+		}.Run(ctx)
+	}
+	return feature.Loop{Name: "addresses", Run: run}, feature.Problem{
+		Code: "service_addresses", Severity: fsm.Warning,
+		Advice: "Searches and abuse reports don't find the VM by such an address. Correct it in the billing system, " +
+			"or name its network with palisade network set PREFIX ours.",
+		Look: func(time.Time) string { return last.Load().refusals },
+	}
+}
+
+// affectsAddresses reports whether an event can change which reported addresses count.
+func affectsAddresses(e *fsm.Event) bool {
+	switch {
+	case e.Block != nil:
+		return e.Block.Holder != nil
+	case e.Object != nil:
+		return slices.Contains([]string{fsm.ObjectNetwork, shared.PlatformPrefixes.Name(), shared.Successions.Name()}, e.Object.Kind)
+	}
+	return e.VM != nil || e.Guard != nil || e.Node != nil || e.Token != nil
+}
+
+func planAddresses(view *fsm.View) (plan addressPlan) {
+	var refusals text.Findings
+	check, wanted, noOwnNetworks := syncstate.NewAddressCheck(view), map[string][]fsm.Assignment{}, false
+	for o, s := range syncstate.WithAddresses(view) {
+		plan.inUse = true
+		run, vm := syncstate.RunOf(view, o), holderOfAddresses(view, &s)
+		if vm == nil || run.TokenDeleted(view) {
+			continue
+		}
+		accepted, refusal := check.Accept(&s, vm)
+		for _, p := range accepted {
+			wanted[vm.ID] = append(wanted[vm.ID], fsm.Assignment{Prefix: p, Use: fsm.UseOnNIC})
+		}
+		if errors.Is(refusal, syncstate.ErrNoOwnNetworks) {
+			noOwnNetworks = true
+		} else if refusal != nil {
+			refusals.Add(s.ID, "service %s of %s: %s", s.ID, run.Actor, refusal)
+		}
+	}
+	plan.refusals = refusals.String()
+	if noOwnNetworks {
+		plan.refusals = syncstate.ErrNoOwnNetworks.Error()
+	}
+	for vm := range view.VMs("") {
+		if len(vm.Assignments)+len(wanted[vm.ID]) == 0 {
+			continue
+		}
+		if op, changes := vm.Assign(fsm.SourceBilling, wanted[vm.ID]); changes {
+			plan.ops = append(plan.ops, op)
+		}
+	}
+	return plan
+}
+
+// holderOfAddresses returns the existing VM for which a service's addresses count, or nil.
+func holderOfAddresses(view *fsm.View, s *syncstate.Service) *fsm.VM {
+	if s.Match == syncstate.Unmatched { // it may keep its earlier VM, while its line describes another one
+		return nil
+	}
+	vm := boundVM(view, s)
+	if vm == nil || s.Client == "" {
+		return vm
+	}
+	if owner := vm.ConfirmedOwner(); owner != "" && owner != s.Client { // it was sold since the last report
+		return nil
+	}
+	return vm
+}

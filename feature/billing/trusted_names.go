@@ -1,0 +1,69 @@
+package billing
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+const trustedNamesPath = "/v1/billing/trusted-names"
+
+type trustedNames struct {
+	Actor   string `json:"actor" maxLength:"255" doc:"The billing system's token or user" example:"token:billing"`
+	Trusted bool   `json:"trusted" doc:"true: the panel chooses the names of its VMs, and customers can't change them"`
+}
+
+type trustedNamesInput struct {
+	httpapi.WriteInput
+	Body trustedNames
+}
+
+func trustedNamesRoute() httpapi.Route {
+	return httpapi.Handle(httpapi.Operation{
+		Method: http.MethodPut, Path: trustedNamesPath, ID: "put-trusted-names", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+		Summary: "Set whether a billing system that matches VMs by name may give them owners and addresses",
+		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
+	}, trustNames)
+}
+
+func trustNames(ctx context.Context, f httpapi.Fleet, in *trustedNamesInput) (*struct{}, error) {
+	view := f.View()
+	state := syncstate.Read(view, in.Body.Actor, fsm.ReasonUnpaid)
+	if state.Revision == 0 && scopeOf(view, in.Body.Actor) == "" {
+		return nil, httpapi.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
+			in.Body.Actor)
+	}
+	if view.Format() < syncstate.AddressesFormat {
+		return nil, httpapi.Refuse(wire.CodeUpgrade, "names can be trusted once the upgrade is final; see palisade upgrade")
+	}
+	state.TrustsNames = in.Body.Trusted
+	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), httpapi.Fields{})
+	return &struct{}{}, err
+}
+
+type trustNamesCmd struct {
+	Actor string `arg:"" help:"The billing system's token or user, such as whmcs or token:whmcs."`
+	Off   bool   `help:"Stop trusting its names. Owners stay, and its next report removes the addresses."`
+}
+
+func (c *trustNamesCmd) Run(ctx context.Context, t feature.Terminal) error {
+	actor := c.Actor
+	if !strings.Contains(actor, ":") {
+		actor = "token:" + actor
+	}
+	if err := t.Send(ctx, http.MethodPut, trustedNamesPath, trustedNames{Actor: actor, Trusted: !c.Off}, nil); err != nil {
+		return err
+	}
+	if c.Off {
+		t.Note("%s no longer sets owners and addresses of VMs that it matches by name\n", actor)
+	} else {
+		t.Note("from its next report, %s may set owners and addresses of VMs that it matches by name\n", actor)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package services
+
+import (
+	"encoding/json"
+
+	"github.com/palisade/palisade/internal/syncstate"
+)
+
+// addressList is the field "addresses" of a line. It accepts any JSON, so that a wrong list does not keep a payment from counting.
+type addressList struct {
+	addresses []string
+	malformed bool
+}
+
+func (l *addressList) UnmarshalJSON(data []byte) error {
+	if l.malformed = json.Unmarshal(data, &l.addresses) != nil; l.malformed {
+		l.addresses = nil
+	}
+	return nil
+}
+
+// takeAddresses stores the addresses of the current lines with their services. The leader gives them to the VMs; see feature/billing.
+func (p *planner) takeAddresses() {
+	if p.View.Format() < syncstate.AddressesFormat {
+		return
+	}
+	untrusted, ignored := p.report.ByName && !p.State.TrustsNames, false
+	for _, s := range p.services {
+		if !s.current {
+			continue
+		}
+		s.TrustedName = p.report.ByName && p.State.TrustsNames
+		switch {
+		case untrusted:
+			s.Addresses, ignored = "", ignored || len(s.line.Addresses) > 0
+		case s.line.Addresses != nil:
+			s.Addresses = syncstate.JoinAddresses(s.line.Addresses)
+		}
+	}
+	if ignored {
+		p.warn("the addresses are ignored, because %s", NamesNotTrusted(p.State.Actor))
+	}
+}
+
+// NamesNotTrusted says why a VM's name is not enough to give it an owner or addresses, and what helps.
+func NamesNotTrusted(actor string) string {
+	return "customers may be able to rename their VMs. If only the panel chooses the names, run: palisade billing trust-names " + actor
+}
+
+// addressProblem says why an address of a current line does not count, or returns "".
+func (p *planner) addressProblem(s *service) string {
+	if s.line.malformedAddresses {
+		return `its addresses are ignored: they must be a list of strings, like ["192.0.2.7"]`
+	}
+	if s.vm == nil || len(s.line.Addresses) == 0 {
+		return ""
+	}
+	if _, refusal := p.addressCheck.Accept(&s.Service, s.vm); refusal != nil {
+		return refusal.Error()
+	}
+	return ""
+}
