@@ -20,11 +20,12 @@ type reconcileInput struct {
 	api.WaitInput
 	QueriedAt     time.Time `query:"queried_at" required:"true" doc:"The time just before the services were read, with fractions of a second. An older state never replaces a newer one"`
 	By            string    `query:"by" required:"true" enum:"id,name,address" doc:"How the services name their VMs"`
+	Format        string    `query:"format" enum:"jsonl,table" doc:"Of the body, whatever its Content-Type is. If it is missing, the body has JSON lines"`
 	Complete      bool      `query:"complete" doc:"true: these are all active and suspended services"`
 	Kind          string    `query:"kind" enum:"drop,reject,redirect" doc:"Kind of the blocks. If it is missing, new blocks drop, and existing ones keep their kind"`
 	KeepDebtors   bool      `query:"keep_debtors_blocked" doc:"true: a blocked service that ends stays blocked while its VM exists"`
 	SetOwners     bool      `query:"set_owners" doc:"true: the client of a service becomes the owner of its VM, unless the platform or staff have named another. With by=name, only if an admin trusts the caller's names"`
-	AllowLifting  int       `query:"allow_lifting" minimum:"0" doc:"How many blocks on VMs without a service may be lifted even if they are more than half of the caller's"`
+	AllowLifting  int       `query:"allow_lifting" minimum:"0" doc:"How many blocks on VMs without a service may be lifted even if they are more than half of the caller's. For a table, how many blocks its missing rows may lift at all"`
 	AssumedPrefix string    `query:"assumed_prefix" maxLength:"64" doc:"The prefix that the caller has put before VM numbers by default. If the fleet has several for that hypervisor, no service gets a new VM"`
 	DryRun        bool      `query:"dry_run" doc:"true: change nothing and answer with what would happen"`
 
@@ -46,12 +47,14 @@ type reconcileOutput struct {
 func (s *Resource) reconcileRoute() api.Route {
 	body := func(schemas huma.Registry) *huma.RequestBody {
 		line := schemas.Schema(reflect.TypeFor[services.ReportedService](), true, "")
-		return &huma.RequestBody{Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: line}}}
+		return &huma.RequestBody{Content: map[string]*huma.MediaType{
+			"application/x-ndjson": {Schema: line}, "text/csv": {Schema: &huma.Schema{Type: "string", Format: "binary"}},
+		}}
 	}
 	return api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/billing/services", ID: "reconcile-services", Scope: api.ScopeOperator,
 		Summary: "Block the VMs of suspended services, and unblock those of active ones",
-		Description: "The body has one service on each line; see docs/reference/billing-api.md. A line with a problem affects no other. " +
-			"A retry needs no Idempotency-Key.",
+		Description: "The body has one service on each line, as JSON or as the row of a table; see docs/reference/billing-api.md. " +
+			"A line with a problem affects no other. A retry needs no Idempotency-Key.",
 		Codes: []wire.Code{wire.CodeConflict, wire.CodeUpgrade}, MaxBody: maxSyncBytes, NoSideEffects: true},
 		s.reconcile, api.BillingInPart, api.ReadsItself(body))
 }
@@ -72,17 +75,20 @@ func (s *Resource) reconcile(ctx context.Context, in *reconcileInput) (*reconcil
 	if err != nil {
 		return nil, api.ReadFault(err)
 	}
-	lines, err := services.Parse(string(body))
-	if err != nil {
-		return nil, api.RefuseField("body", nil, "%s", err)
-	}
 	r := &reconcileRun{
 		syncRun:  syncRun{s: s, ctx: ctx, in: options, like: like, out: wire.SyncResult{DryRun: in.DryRun, Results: []wire.BulkResult{}}},
 		refusals: map[string]string{}, asked: map[string]bool{}, platformOwns: map[string]bool{},
 		report: services.Report{
-			Services: lines, QueriedAt: in.QueriedAt, Complete: in.Complete, ByName: in.By == "name", SetOwners: in.SetOwners,
+			QueriedAt: in.QueriedAt, Complete: in.Complete, ByName: in.By == "name", SetOwners: in.SetOwners,
 			KeepDebtors: in.KeepDebtors, AllowLifting: in.AllowLifting, AssumedPrefix: in.AssumedPrefix,
 		},
+	}
+	read := r.readLines
+	if in.Format == "table" {
+		read = r.readTable
+	}
+	if err := read(body); err != nil {
+		return nil, err
 	}
 	changes, err := r.run(r.applyReport)
 	if err != nil {

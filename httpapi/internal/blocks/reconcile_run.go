@@ -189,6 +189,9 @@ func (r *reconcileRun) result() services.ReconcileResult {
 	}
 	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings}
 	out.AcceptsAddresses, out.TrustsNames = r.acceptsAddresses, r.trustsNames
+	if r.report.Table != nil {
+		out.Vanished, out.IgnoredColumns = r.plan.Vanished, r.report.Table.IgnoredColumns
+	}
 	out.Services = []services.ServiceResult{}
 	for _, s := range r.plan.Results {
 		if r.in.DryRun || s.Match != syncstate.Bound || s.Outdated || s.StaleName || s.Problem != "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/text"
 )
 
 const (
@@ -81,7 +82,7 @@ func (s *Resource) sync(ctx context.Context, in *syncInput) (*syncOutput, error)
 		return nil, p
 	}
 	_ = in.request.SetReadDeadline(time.Now().Add(api.BulkReadTimeout)) // fails only in tests, whose recorder has no deadlines
-	body, p := readSyncBody(http.MaxBytesReader(nil, io.NopCloser(in.request.BodyReader()), maxSyncBytes))
+	body, p := readSyncBody(text.NewReader(http.MaxBytesReader(nil, io.NopCloser(in.request.BodyReader()), maxSyncBytes)))
 	if p != nil {
 		return nil, p
 	}

@@ -22,11 +22,11 @@ type syncLine struct {
 	title  bool   // it is in the first row, and may be the name of the column
 }
 
-// readSyncBody reads the text of a list. It stops at the first line beyond a limit.
+// readSyncBody reads the decoded text of a list. It stops at the first line beyond a limit.
 func readSyncBody(body io.Reader) (string, *wire.Problem) {
 	const frame = 10 // allowance for lines of a table that are not entries
 	var all strings.Builder
-	in := bufio.NewReaderSize(text.NewReader(body), MaxBulkLine)
+	in := bufio.NewReaderSize(body, MaxBulkLine)
 	for number, entries := 1, 0; ; number++ {
 		line, err := in.ReadSlice('\n')
 		all.Write(line)
@@ -58,13 +58,21 @@ func tooManyLines() *wire.Problem {
 // clientError matches the beginning of what database clients, PHP and web servers print in place of a list.
 var clientError = regexp.MustCompile(`(?i)^(ERROR( \d+|:)|(PHP )?(Fatal|Parse) error|(psql|mysql|mariadb|sqlite3?): |SQLSTATE|<!doctype|<html)`)
 
+func isErrorMessage(line string) bool {
+	return strings.ContainsAny(line, " <[") && clientError.MatchString(line)
+}
+
+func errorMessageIn(number int, line string) *wire.Problem {
+	return api.RefuseField("body", nil, "line %d is an error message, so the list may be incomplete: %q; nothing was changed",
+		number, api.Echo(line))
+}
+
 // syncLines returns the entries of a list. known reports whether a text means something in the fleet.
 func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine, *wire.Problem) {
 	t := table.Read(body, func(line string) bool { return in.OwnerColumn == "" && known(line) })
 	for _, r := range t.Rows {
-		if line := text.Trim(r.Text); strings.ContainsAny(line, " <[") && clientError.MatchString(line) && !known(line) {
-			return nil, api.RefuseField("body", nil, "line %d is an error message, so the list may be incomplete: %q; nothing was changed",
-				r.Line, api.Echo(line))
+		if line := text.Trim(r.Text); isErrorMessage(line) && !known(line) {
+			return nil, errorMessageIn(r.Line, line)
 		}
 	}
 	if t.Header == nil && len(t.Rows) > 0 && isHeader(t.Cells(nil, t.Rows[0]), in, known) {

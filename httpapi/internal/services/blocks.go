@@ -154,7 +154,8 @@ func inherited(b *fsm.Block, vm *fsm.VM) bool {
 
 // liftUnclaimed lifts blocks that belong to no known service, such as those of an older module. Many of them suggest a wrong query.
 func (p *planner) liftUnclaimed(blocks []*fsm.Block) {
-	if 2*len(blocks) <= len(p.Blocks) || len(blocks) <= p.report.AllowLifting {
+	few := 2*len(blocks) <= len(p.Blocks) && p.report.Table == nil // a table can be cut off anywhere
+	if few || len(blocks) <= p.report.AllowLifting {
 		p.plan.Lift = append(p.plan.Lift, blocks...)
 		return
 	}

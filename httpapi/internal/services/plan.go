@@ -48,6 +48,7 @@ type Plan struct {
 	Lift      []*fsm.Block
 	Results   []ServiceResult // in the order of the report
 	Missing   []string
+	Vanished  []string // services that end, because a table has no row for them
 	Warnings  []string
 	Outdated  bool // a newer complete report has arrived before this one
 }
@@ -91,6 +92,13 @@ type planner struct {
 
 // Reconcile compares a report with the fleet.
 func Reconcile(fleet Fleet, report *Report) *Plan {
+	if report.Table != nil {
+		return reconcileTable(fleet, report)
+	}
+	return reconcile(fleet, report)
+}
+
+func reconcile(fleet Fleet, report *Report) *Plan {
 	p := &planner{Fleet: fleet, report: report, byVM: map[string][]*service{}, found: map[string][]*fsm.VM{}}
 	p.addressCheck = syncstate.NewAddressCheck(p.View)
 	p.plan.Outdated = p.isNewer(p.State.QueriedAt, p.State.ReceivedAt)

@@ -50,6 +50,8 @@ type Report struct {
 	AllowLifting int
 	// AssumedPrefix is the prefix of the VM ids, if it is a default that no admin has chosen.
 	AssumedPrefix string
+	// Table is set if the services come from a table. Its missing rows end services.
+	Table *Table
 }
 
 // ServiceResult says what became of a service.
@@ -70,6 +72,9 @@ type ReconcileResult struct {
 	Services []ServiceResult `json:"services" nullable:"false" doc:"The services that are not simply bound to a VM; in a dry run, all"`
 	Missing  []string        `json:"missing,omitempty" nullable:"false" doc:"Ids of services that a complete report left out. They stay as they are until they are reported as ended"`
 	Warnings []string        `json:"warnings,omitempty" nullable:"false" doc:"Problems that concern no single service"`
+
+	Vanished       []string `json:"vanished,omitempty" nullable:"false" doc:"Ids of services that have ended, because a complete table has no row for them"`
+	IgnoredColumns []string `json:"ignored_columns,omitempty" nullable:"false" doc:"The table's other columns, at most 20"`
 
 	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"All nodes understand the field addresses. Release 0.9 refuses a line that has it"`
 	TrustsNames      bool `json:"trusts_names,omitempty" doc:"An admin has vouched for the caller's names, so by=name may set owners and addresses"`
@@ -120,7 +125,14 @@ func parseLine(line string, number int) (s ReportedService) {
 		s.invalid = fmt.Sprintf("the id in line %d must be 1 to 64 letters, digits, dots, dashes or underscores", number)
 	case !slices.Contains([]string{syncstate.Active, syncstate.Suspended, syncstate.Ended, unmanaged}, s.State):
 		s.invalid = "its state must be active, suspended, ended or unmanaged"
-	case len(s.VM) > fsm.MaxNameBytes || len(s.Client) > fsm.MaxNameBytes:
+	}
+	s.finish()
+	return s
+}
+
+// finish makes the checks and corrections that lines and the rows of a table share.
+func (s *ReportedService) finish() {
+	if s.invalid == "" && max(len(s.VM), len(s.Client)) > fsm.MaxNameBytes {
 		s.invalid = fmt.Sprintf("its VM and its client may have at most %d bytes each", fsm.MaxNameBytes)
 	}
 	if !validID.MatchString(s.ID) {
@@ -131,7 +143,6 @@ func parseLine(line string, number int) (s ReportedService) {
 	}
 	s.Client = text.Trim(s.Client)
 	s.VM, s.Note, s.Error = text.Trim(s.VM), shorten(s.Note, fsm.MaxNoteBytes), shorten(s.Error, fsm.MaxNameBytes)
-	return s
 }
 
 // shorten makes any text fit for storing, so that an odd note does not keep a debtor online.

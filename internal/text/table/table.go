@@ -3,6 +3,7 @@
 package table
 
 import (
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func Read(s string, entry func(line string) bool) *Table {
 	return t
 }
 
+// IsRow reports whether a trimmed line is a row, as opposed to an empty line, a comment or a part of a frame.
+func IsRow(line string) bool { return line != "" && !isRemark(line) && !isRule(line) }
+
 // The patterns are slow, and most lines begin with a character that can't match.
 func isRule(line string) bool {
 	return strings.IndexByte("-=+|:\xe2", line[0]) >= 0 && rule.MatchString(line)
@@ -77,7 +81,7 @@ func separatorOf(s string, entry func(string) bool) (best byte) {
 	lines, count := 0, map[byte]int{}
 	var cells []string
 	for line := range strings.Lines(s) {
-		if first := text.Trim(line); first == "" || isRemark(first) || isRule(first) {
+		if first := text.Trim(line); !IsRow(first) {
 			continue
 		}
 		for _, separator := range []byte(Separators) {
@@ -111,6 +115,28 @@ func (t *Table) Cells(room []string, r Row) []string {
 		return Split(room, line[1:len(line)-1], '|')
 	}
 	return Split(room, r.Text, t.separator)
+}
+
+// Records iterates over the cells of the rows, with the numbers of their lines. The cells are valid until the next step.
+//
+// mysql -B quotes nothing, so a name that begins with a quotation mark would join all rows up to the next one. A cell with line breaks
+// and tabs shows that, and each line of such a row is read by itself.
+func (t *Table) Records() iter.Seq2[int, []string] {
+	hasRows := func(cell string) bool { return strings.Contains(cell, "\n") && strings.Contains(cell, "\t") }
+	return func(yield func(int, []string) bool) {
+		var cells []string
+		for _, r := range t.Rows {
+			lines := []string{r.Text}
+			if t.separator == '\t' && strings.Contains(r.Text, "\n") && slices.ContainsFunc(t.Cells(cells, r), hasRows) {
+				lines = strings.Split(r.Text, "\n")
+			}
+			for i, line := range lines {
+				if cells = t.Cells(cells, Row{Text: line}); !yield(r.Line+i, cells) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Columns describes the columns by the header and the first rows.
