@@ -14,13 +14,14 @@ import (
 
 type billingCommands struct {
 	Billing struct {
+		Report       reportCmd       `cmd:"" help:"Report services by a table: block the VMs of suspended ones, and unblock those of active ones."`
 		Syncs        syncsCmd        `cmd:"" list:"last_run" help:"List the syncs, with their last run and problems."`
 		Services     servicesCmd     `cmd:"" several:"" list:"" help:"List the services of billing systems, with their VMs."`
 		Rebind       rebindCmd       `cmd:"" several:"" help:"Confirm that the VM which a service names now is its VM."`
 		Forget       forgetCmd       `cmd:"" several:"" help:"Forget a sync that is no longer used. Its blocks stay."`
 		ShareClients shareClientsCmd `cmd:"" several:"" help:"Let billing systems share accounts, because equal client numbers mean the same customer."`
 		TrustNames   trustNamesCmd   `cmd:"" several:"" help:"Vouch that only the panel chooses the names of a billing system's VMs, so that it may set owners and addresses by name."`
-	} `cmd:"" help:"Show what billing systems have reported."`
+	} `cmd:"" help:"Report services, and show what billing systems have reported."`
 }
 
 type syncsCmd struct{}
