@@ -2,6 +2,7 @@ package billing_test
 
 import (
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -58,4 +59,16 @@ func TestCronSendsContactData(t *testing.T) {
 	configure(t, filepath.Join(dir, "modules/Palisade"), off, on, "'account_prefix' => ''", "'account_prefix' => 'f-'")
 	php(t, "testdata/fossbilling.php", dir, "CronRun", `[[1, "active", "", "shop"]]`)
 	want(shared.Profile{Account: "f-7", Name: "Client Seven", Email: "seven@example.net", Language: "de-de"})
+
+	for language, release := range map[string]string{
+		"fr-fr": `$di['config'] = ['i18n' => ['locale' => 'fr_FR']];`,
+		"ru-ru": `final class Config { static function getProperty($key) { return ['i18n.locale' => 'ru_RU'][$key]; } }`,
+	} {
+		script := `<?php namespace FOSSBilling; $pdo->exec('UPDATE client SET lang = NULL');` + release
+		if err := os.WriteFile(filepath.Join(dir, "test.php"), []byte(script), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		php(t, "testdata/fossbilling.php", dir, "CronRun", `[[1, "active", "", "shop"]]`)
+		want(shared.Profile{Account: "f-7", Name: "Client Seven", Email: "seven@example.net", Language: language})
+	}
 }

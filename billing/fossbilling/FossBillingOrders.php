@@ -42,6 +42,7 @@ final class PalisadeFossBillingOrders implements PalisadeServices
         return array_map(static fn (array $row): array => [
             'id' => (int) $row['id'], 'product' => (int) $row['product_id'], 'client' => (string) $row['client_id'],
             'suspended' => $row['status'] === 'suspended', 'ended' => !in_array($row['status'], self::CURRENT, true), 'vm' => (string) $row['vm'],
+            'unset' => $row['vm'] === null,
         ], $rows->fetchAll(PDO::FETCH_ASSOC));
     }
 
@@ -51,11 +52,24 @@ final class PalisadeFossBillingOrders implements PalisadeServices
         return $this->di['pdo']->query("SELECT id FROM client_order WHERE id = $id")->fetchAll() !== [];
     }
 
-    /** Returns the contact data of clients. */
+    /** Returns the contact data of clients. Signing up sets no language, so most clients get that of the system. */
     public function clients(array $ids): array
     {
-        return $this->di['pdo']->query('SELECT id, company, first_name, last_name, email, lang AS language
+        $default = $this->systemLanguage();
+        $rows = $this->di['pdo']->query('SELECT id, company, first_name, last_name, email, lang AS language
             FROM client WHERE id IN (' . implode(',', $ids) . ')')->fetchAll(PDO::FETCH_ASSOC);
+
+        return array_map(static fn (array $row): array => ['language' => $row['language'] ?: $default] + $row, $rows);
+    }
+
+    /** Releases before 0.6.10 do not have the class Config, and those from 0.7 on do not have $di['config']. */
+    private function systemLanguage(): string
+    {
+        if (class_exists(FOSSBilling\Config::class)) {
+            return (string) FOSSBilling\Config::getProperty('i18n.locale', '');
+        }
+
+        return (string) ($this->di['config']['i18n']['locale'] ?? '');
     }
 
     /** Returns the note for the block of an order. */

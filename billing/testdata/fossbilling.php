@@ -46,6 +46,9 @@ $pdo->exec("INSERT INTO client_order_meta SELECT NULL, id, 'server', 'kvm2' FROM
 $pdo->exec("CREATE TABLE client (id INTEGER PRIMARY KEY, company, first_name, last_name, email, lang);
     INSERT INTO client VALUES (7, NULL, 'Client', 'Seven', 'seven@example.net', 'de_DE')");
 $di = ['pdo' => $pdo, 'logger' => new Log()];
+if (is_file("$installation/test.php")) { // changes the database or $di
+    require "$installation/test.php";
+}
 if ($event === 'check') {
     touch("$installation/load.php");
     require "$installation/modules/Palisade/check.php";
