@@ -131,12 +131,15 @@ final class Palisade
      * Reports the states of services. The fleet blocks the VMs of suspended ones and unblocks those of active ones, as
      * docs/reference/billing-api.md describes. It needs Palisade 0.7.
      *
-     * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string}> $services
+     * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string, addresses?: string[]}> $services
      *     state: "active", "suspended", "ended" or "unmanaged".
+     *     addresses: send them only after an answer with "accepts_addresses", and send the states without them first. Palisade 0.9
+     *         refuses such a line, so its payment would lift nothing. Without the key they stay, and [] removes them.
      * @param array{queried_at: float, by: string, complete?: bool, set_owners?: bool, kind?: string, keep_debtors_blocked?: bool, allow_lifting?: int, dry_run?: bool} $options
      *     queried_at: microtime(true) from just before you read the services.
      *     complete: these are all active and suspended services.
-     *     set_owners: true makes the client of each service the owner of its VM. It needs Palisade 0.8.
+     *     set_owners: true makes the client of each service the owner of its VM. It needs Palisade 0.8. With "by" => "name", an admin
+     *         must trust the token's names; answers then have "trusts_names".
      *
      * @return array as for sync(), and "services" with each "problem", "missing" with the ids that you have left out, and "warnings"
      */
@@ -149,6 +152,9 @@ final class Palisade
         $lines = '';
         foreach ($services as $service) {
             $values = array_filter(array_map('strval', array_intersect_key($service, $fields)), 'strlen');
+            if (is_array($service['addresses'] ?? null)) {
+                $values['addresses'] = array_map('strval', array_values($service['addresses']));
+            }
             $lines .= json_encode($values, JSON_INVALID_UTF8_SUBSTITUTE) . "\n";
         }
         $options['queried_at'] = DateTime::createFromFormat('U.u', sprintf('%.6F', $options['queried_at']))->format('Y-m-d\TH:i:s.u\Z');

@@ -3,8 +3,8 @@
 require_once __DIR__ . '/Palisade.php';
 
 /**
- * Gives VMs the addresses that they lack. Where the billing system and the fleet disagree, either can be wrong, so the conflict is
- * reported and no value is replaced.
+ * Declares the addresses of VMs that have none, so that they get a payment page. Where the billing system and the fleet disagree, either
+ * can be wrong, so the conflict is reported and no value is replaced.
  */
 final class PalisadeAddresses
 {
@@ -26,17 +26,15 @@ final class PalisadeAddresses
      */
     public function __construct(array $config, array $services)
     {
-        if ($config['by'] === 'name') {
-            throw new PalisadeSetupError('no address is set while "by" is "name", because customers can rename their VMs');
-        }
         $this->config = $config;
         $needed = array_flip(['id', 'revision', 'owner', 'addresses', 'declared', 'do_not_block_until']); // PHP's memory is limited
-        $vms = $holders = $servicesOfVM = [];
+        $vms = $holders = $idsByName = $servicesOfVM = [];
         foreach ((new Palisade($config))->vms() as $vm) {
             if ($vm['state'] !== 'gone') {
                 // The API's "addresses" include hints, which customers can write. The NICs do not.
                 $vm['addresses'] = array_merge($vm['declared'], ...array_column($vm['nics'], 'addresses'));
                 $vms[$vm['id']] = array_intersect_key($vm, $needed);
+                $idsByName[$vm['name']][] = $vm['id'];
                 foreach ($vm['addresses'] as $address) {
                     $holders[self::bits($address)]["VM {$vm['id']}"] = $vm['id'];
                 }
@@ -44,7 +42,7 @@ final class PalisadeAddresses
         }
         $claims = $holders;
         foreach ($services as $service) {
-            $id = $config['by'] === 'id' ? $service['vm'] : $this->byAddress($service, $holders);
+            $id = $this->idOfVM($service, $idsByName, $holders);
             if (isset($vms[$id])) {
                 $servicesOfVM[$id][] = $service;
             }
@@ -107,6 +105,18 @@ final class PalisadeAddresses
         }
     }
 
+    /** Returns the id of the one VM that a service names, or ''. */
+    private function idOfVM(array $service, array $idsByName, array $holders): string
+    {
+        if ($this->config['by'] === 'name') {
+            $ids = $idsByName[$service['vm']] ?? [];
+
+            return count($ids) === 1 ? $ids[0] : '';
+        }
+
+        return $this->config['by'] === 'id' ? $service['vm'] : $this->byAddress($service, $holders);
+    }
+
     /** Returns the id of the one VM with the address that a service names, or ''. Any customer's network can have a private address. */
     private function byAddress(array $service, array $holders): string
     {
@@ -161,10 +171,7 @@ final class PalisadeAddresses
                 return "$address overlaps with an address of " . array_key_first($others);
             }
             if ($present !== []) {
-                return "VM {$vm['id']} has addresses, but not $address";
-            }
-            if ($this->config['address_token'] === '') {
-                return "VM {$vm['id']} lacks $address, and config.php has no \"address_token\"";
+                return "VM {$vm['id']} has addresses, but not $address. If they have changed, declare them with \"palisade vm set\"";
             }
         }
 

@@ -19,8 +19,8 @@ interface PalisadeServices
      * @param int[] $products
      * @param string|null $field has the VM of a service; null: none is read
      *
-     * @return array<array{id: int, product: int, client: string, suspended: bool, ended?: bool, vm: string, error?: string}>
-     *     ended: the service is neither active nor suspended. error: why its VM is unknown
+     * @return array<array{id: int, product: int, client: string, suspended: bool, ended?: bool, vm: string, unset?: bool, error?: string}>
+     *     ended: the service is neither active nor suspended. unset: it does not have the field. error: why its VM is unknown
      */
     public function services(array $products, ?string $field, ?int $id): array;
 }
@@ -79,6 +79,13 @@ final class PalisadeModule
         $this->reportEvent("to unblock service $id", $id, $paid ? 'active' : null);
     }
 
+    /** Reports that a service was created, and its addresses. */
+    public function begin(int $id): void
+    {
+        $report = fn (array $config) => $this->logResult($this->reporter($config)->one($id, 'active', '', true) ?? []);
+        $this->duringEvent("to begin service $id", $id, $report);
+    }
+
     /** Reports that a service was cancelled or terminated. */
     public function end(int $id): void
     {
@@ -118,15 +125,16 @@ final class PalisadeModule
         });
     }
 
-    /** Reports all services, which repairs what was missed. Then it sets their addresses, quotas and contact data. */
+    /** Reports all services, which repairs what was missed. Then it declares their addresses, and sets quotas and contact data. */
     public function sync(): void
     {
         $this->attempt('to compare the services', function (): void {
             [$services, $result] = $this->reporter($this->config)->all(false);
             $this->logResult($result);
             $services = self::withMatch($services, $result);
-            if ($this->config['set_owners'] && $this->config['address_fields'] !== []) {
-                $this->attempt('to set addresses', fn () => $this->addresses($services)->apply(fn (string $text) => $this->say($text)));
+            $say = fn (string $text) => $this->say($text);
+            if ($this->config['set_owners'] && $this->declaresAddresses($result)) {
+                $this->attempt('to declare addresses', fn () => $this->declarations($services, $result)->apply($say));
             }
             $this->attempt('to compare the traffic quotas', fn () => $this->setQuotas($this->config, $services, true));
             if ($this->config['send_contacts'] && method_exists($this->system, 'clients')) {
@@ -161,8 +169,9 @@ final class PalisadeModule
     private function reporter(array $config): PalisadeReporter
     {
         $exists = fn (int $id): bool => method_exists($this->system, 'exists') && $this->system->exists($id);
+        $fields = new PalisadeAddressFields($config, $this->system);
 
-        return new PalisadeReporter($config, fn (?int $id): array => $this->services($id), $exists);
+        return new PalisadeReporter($config, fn (?int $id): array => $this->services($id), $exists, $fields);
     }
 
     private function logResult(array $result): void
@@ -206,46 +215,56 @@ final class PalisadeModule
         return $services;
     }
 
-    /** Compares the addresses of services with those of their VMs. */
-    private function addresses(array $all): PalisadeAddresses
+    /** Whether the module declares addresses, given the answer to its report. Only a declared address has a payment page. */
+    private function declaresAddresses(array $result): bool
     {
-        $services = [];
-        foreach (array_filter($all, static fn (array $service): bool => $service['vm'] !== '') as $service) {
-            $services[$service['id']] = $service + ['addresses' => []];
-        }
-        foreach ($this->config['address_fields'] as $field) {
-            $values = $field instanceof Closure ? [] : $this->addressField($field);
-            foreach (array_keys($services) as $id) {
-                $text = implode(' ', (array) ($field instanceof Closure ? $field($id) : $values[$id] ?? ''));
-                array_push($services[$id]['addresses'], ...preg_split('/[\s,;]+/', $text, -1, PREG_SPLIT_NO_EMPTY));
-            }
-        }
+        $identifiesVMs = $this->config['by'] !== 'name' || !empty($result['trusts_names']);
+
+        return $identifiesVMs && $this->config['address_token'] !== '' && $this->config['address_fields'] !== [];
+    }
+
+    /** Compares the addresses of services with those that are declared for their VMs. */
+    private function declarations(array $all, array $result): PalisadeAddresses
+    {
+        $named = array_values(array_filter($all, static fn (array $service): bool => $service['vm'] !== ''));
+        $addresses = $result['addresses'] ?? (new PalisadeAddressFields($this->config, $this->system))->read(array_column($named, 'id'))[0];
+        $services = array_map(static fn (array $service): array => $service + ['addresses' => $addresses[$service['id']] ?? []], $named);
 
         return new PalisadeAddresses($this->config, $services);
     }
 
-    /** Returns the text of a field by the number of the service. */
-    private function addressField(string $field): array
+    /** Prints the addresses that a cron job would report. */
+    private function printAddresses(array $services, array $would): void
     {
-        try {
-            return array_column($this->system->services(array_map('intval', $this->config['products']), $field, null), 'vm', 'id');
-        } catch (PalisadeSetupError $e) {
-            throw new PalisadeSetupError("no address is set until each product has one field \"$field\" that only staff can write");
+        if ($this->config['address_fields'] === []) {
+            echo "\"address_fields\" is empty in config.php, so no address is reported.\n";
+        }
+        foreach (isset($would['addresses']) ? array_column($services, 'id') : [] as $id) {
+            $addresses = $would['addresses'][$id] ?? null;
+            if ($addresses === null) {
+                echo "service $id has no value in \"address_fields\", so its addresses stay as they are\n";
+            } else {
+                echo 'would report ', self::printable(implode(', ', $addresses) ?: 'no address'), " for service $id\n";
+            }
         }
     }
 
-    /** Prints the owners and addresses that a cron job would set, and returns whether something is wrong. */
-    private function printOwners(array $services): bool
+    /** Prints the owners that a cron job would set and the addresses that it would declare, and returns whether something is wrong. */
+    private function printOwners(array $services, array $would): bool
     {
         $say = static fn (string $text) => print(self::printable($text) . "\n");
-        if ($this->config['by'] === 'name') {
-            $say('No owner is set while "by" is "name", because customers can rename their VMs.');
+        if ($this->config['by'] === 'name' && empty($would['trusts_names'])) {
+            if (!in_array(PalisadeReporter::UNTRUSTED_NAMES, $would['warnings'] ?? [], true)) {
+                $say(PalisadeReporter::UNTRUSTED_NAMES);
+            }
+
+            return false;
         }
         foreach (array_filter($services, static fn (array $service): bool => isset($service['new_owner'])) as $service) {
             $say("would set the owner of {$service['vm']} to {$service['new_owner']}");
         }
         try {
-            return $this->config['address_fields'] !== [] && $this->addresses($services)->preview($say);
+            return $this->declaresAddresses($would) && $this->declarations($services, $would)->preview($say);
         } catch (Throwable $e) {
             echo 'Palisade: ', self::printable($e->getMessage()), "\n";
 
@@ -330,8 +349,9 @@ final class PalisadeModule
         foreach ($problems as $problem) {
             echo 'refused: ', self::printable($problem), "\n";
         }
+        $this->printAddresses($services, $would);
         if ($setOwners) {
-            $wrong = $this->printOwners(self::withMatch($services, $would)) || $wrong;
+            $wrong = $this->printOwners(self::withMatch($services, $would), $would) || $wrong;
         } else {
             echo "\"set_owners\" is off in config.php. With --owners, this check shows what it would set.\n";
         }

@@ -4,7 +4,7 @@ require_once __DIR__ . '/PalisadeModule.php';
 
 /**
  * The presets for 'panel' in config.php. A preset adds to the billing system's services the VMs that the panel's module has stored in its
- * own table, which customers can't write. See docs/guides/billing.md.
+ * own table, which customers can't write. See docs/guides/panels.md.
  */
 final class PalisadePanels implements PalisadeServices
 {
@@ -200,6 +200,6 @@ final class PalisadePanels implements PalisadeServices
 
     private static function refusal(string $reason): PalisadeSetupError
     {
-        return new PalisadeSetupError("nothing is blocked or unblocked, because $reason (see docs/guides/billing.md)");
+        return new PalisadeSetupError("nothing is blocked or unblocked, because $reason (see docs/guides/panels.md)");
     }
 }

@@ -31,16 +31,18 @@ func Bundles() map[string]Bundle {
 			"includes/palisade/check.php": "whmcs/check.php", "includes/palisade/PalisadeAddresses.php": "PalisadeAddresses.php",
 			"includes/palisade/PalisadeQuotas.php": "PalisadeQuotas.php", "includes/palisade/WhmcsUsage.php": "whmcs/WhmcsUsage.php",
 			"includes/palisade/PalisadeReporter.php": "PalisadeReporter.php", "includes/palisade/PalisadePanels.php": "PalisadePanels.php",
+			"includes/palisade/PalisadeAddressFields.php": "PalisadeAddressFields.php",
 		},
 		"fossbilling": {
 			"modules/Palisade/Service.php": "fossbilling/Service.php", "modules/Palisade/manifest.json": "fossbilling/manifest.json",
 			"modules/Palisade/Palisade.php": "Palisade.php", "modules/Palisade/config.sample.php": "config.php",
 			"modules/Palisade/PalisadeModule.php": "PalisadeModule.php", "modules/Palisade/check.php": "fossbilling/check.php",
-			"modules/Palisade/FossBillingOrders.php": "fossbilling/FossBillingOrders.php",
-			"modules/Palisade/PalisadeAddresses.php": "PalisadeAddresses.php",
-			"modules/Palisade/PalisadeQuotas.php":    "PalisadeQuotas.php",
-			"modules/Palisade/PalisadeReporter.php":  "PalisadeReporter.php",
-			"modules/Palisade/PalisadePanels.php":    "PalisadePanels.php",
+			"modules/Palisade/FossBillingOrders.php":     "fossbilling/FossBillingOrders.php",
+			"modules/Palisade/PalisadeAddresses.php":     "PalisadeAddresses.php",
+			"modules/Palisade/PalisadeQuotas.php":        "PalisadeQuotas.php",
+			"modules/Palisade/PalisadeReporter.php":      "PalisadeReporter.php",
+			"modules/Palisade/PalisadePanels.php":        "PalisadePanels.php",
+			"modules/Palisade/PalisadeAddressFields.php": "PalisadeAddressFields.php",
 		},
 	}
 }

@@ -18,7 +18,7 @@ return [
     'event_timeout' => 5,
 
     // The panel whose module creates your VMs: 'proxmox', or in WHMCS also 'virtfusion'.
-    // See docs/guides/billing.md, also for other panels.
+    // See docs/guides/panels.md, also for other panels.
     // "php check.php" in this folder shows what would be blocked.
     'panel' => '',
 
@@ -39,12 +39,13 @@ return [
     'account_prefix' => '',
 
     // true: the client of a service becomes the owner of its VM, unless your platform names owners. Blocks of that account then apply to
-    // the VM. "php check.php --owners" shows what would be set. It needs 'by' => 'id' or 'address'.
+    // the VM. "php check.php --owners" shows what would be set. With 'by' => 'name', it needs "palisade billing trust-names".
     'set_owners' => true,
-    // With set_owners, a VM without addresses gets those in these fields, which are named like 'field'. Customers must not be able to
-    // write them. For WHMCS: ['dedicatedip', 'assignedips'].
+    // The fields with a service's addresses, named like 'field'. Searches and abuse reports then find the VM. Customers must not be able
+    // to write them. For WHMCS: ['dedicatedip', 'assignedips']. Your own function must throw if it fails: '' removes the addresses.
     'address_fields' => [],
-    // Setting addresses needs a second token, of the scope operator. Read in docs/guides/billing.md what that allows.
+    // Only to show debtors' visitors the payment page: with set_owners, this second token, of the role operator, declares the addresses of
+    // VMs that have none. Read in docs/guides/panels.md what it allows.
     'address_token' => '',
 
     // true: each cron job sends the name, e-mail address and language of the clients who have a VM, so that staff see their names and

@@ -94,7 +94,7 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 	wantDeclared(t, f, "new", "[]")
 
 	configure(t, folder, "'unused' => false", ownersOn)
-	wantText(t, run("cron"), `has no "address_token"`)
+	run("cron")
 	wantDeclared(t, f, "new", "42[]")
 
 	f.Apply(fsm.DeclareVM{ID: "new", DoNotBlockUntil: grace})

@@ -96,9 +96,9 @@ func (s *panelShop) cron(wantBlocked, wantLog string) {
 }
 
 // example returns the first code block in a language below a heading of the manual.
-func (s *panelShop) example(heading, language string) string {
+func (s *panelShop) example(guide, heading, language string) string {
 	s.t.Helper()
-	page, err := os.ReadFile("../docs/guides/billing.md")
+	page, err := os.ReadFile("../docs/guides/" + guide)
 	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
 	_, rest, _ := strings.Cut(section, "```"+language+"\n")
 	code, _, found := strings.Cut(rest, "```")
@@ -114,7 +114,7 @@ func testProxmoxInWHMCS(s *panelShop) {
 		INSERT INTO tblservers VALUES (1, 'pvewhmcs'), (9, 'cpanel');
 		INSERT INTO tblhosting VALUES (100, 7, 2, 1, 'Suspended', ''), (101, 8, 2, 1, 'Active', ''), (102, 9, 1, 9, 'Suspended', '');
 		INSERT INTO mod_pvewhmcs_vms VALUES (100, 101, NULL, 7), (101, 100, NULL, 8)`)
-	s.install("whmcs", s.example("Which VM a service has", "php"))
+	s.install("whmcs", s.example("panels.md", "Which VM a service has", "php"))
 	s.cron("pve-101", "")
 
 	// A second server makes VM 100 ambiguous, but a payment still takes effect.
@@ -178,7 +178,7 @@ func testPanelsWithoutASafeMatch(s *panelShop) {
 		s.install("whmcs", `'vm_prefix' => 'pve-', 'panel' => '`+panel+`'`)
 		s.cron("", "there is no safe match for "+panel)
 	}
-	s.install("whmcs", s.example("Virtualizor and SolusVM", "php"))
+	s.install("whmcs", s.example("panels.md", "Virtualizor and SolusVM", "php"))
 	s.cron("vm-1 vm-2", "")
 }
 
@@ -204,7 +204,8 @@ func testBlesta(s *panelShop) {
 	sync := func(wantBlocked, wantAnswer string) {
 		s.t.Helper()
 		url := s.url + "/v1/sync/unpaid?by=id&column=vm&owner_column=client&allow_lifting=5"
-		r, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPut, url, strings.NewReader(s.sql(s.example("Blesta", "sql"))))
+		table := s.sql(s.example("billing.md", "Blesta", "sql"))
+		r, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPut, url, strings.NewReader(table))
 		r.Header.Set("Authorization", "Bearer "+token)
 		r.Header.Set("Content-Type", "text/plain")
 		res, err := http.DefaultClient.Do(r)

@@ -33,10 +33,10 @@ class Service
         self::unblock($event->getDi(), self::orderOf($event));
     }
 
-    /** A new order's VM may have the number of a debtor's deleted one. */
+    /** A new order's VM may have the number or the address of a debtor's VM. */
     public static function onAfterAdminOrderActivate(\Box_Event $event): void
     {
-        self::unblock($event->getDi(), self::orderOf($event));
+        self::with($event->getDi(), static fn (\PalisadeModule $module) => $module->begin(self::orderOf($event)));
     }
 
     public static function onAfterAdminOrderUncancel(\Box_Event $event): void

@@ -1,5 +1,5 @@
 -- The columns that the presets read, and those that could be mistaken for them. Names, types and keys are those of the modules' versions in
--- docs/guides/billing.md.
+-- docs/guides/panels.md.
 
 -- WHMCS. Virtualizor and SolusVM use its custom fields.
 CREATE TABLE tblproducts (id INT PRIMARY KEY, servertype TEXT);

@@ -42,6 +42,7 @@ final class PalisadeWhmcsServices implements PalisadeServices
             'suspended' => $row['domainstatus'] === 'Suspended',
             'ended' => !in_array($row['domainstatus'], ['Active', 'Suspended'], true),
             'vm' => (string) $row['value'],
+            'unset' => !$isColumn && $row['value'] === null,
         ], $rows->fetchAll(PDO::FETCH_ASSOC));
     }
 

@@ -30,10 +30,9 @@ if (!defined('WHMCS')) {
     $after('AfterModuleSuspend', static function (PalisadeModule $module, int $service, array $params): void {
         $module->block($service, rtrim("WHMCS service $service: " . ($params['suspendreason'] ?? ''), ': '));
     });
-    // A new service's VM may have the number of a debtor's deleted one.
-    foreach (['AfterModuleUnsuspend', 'AfterModuleCreate'] as $hook) {
-        $after($hook, static fn (PalisadeModule $module, int $service) => $module->unblock($service, true));
-    }
+    $after('AfterModuleUnsuspend', static fn (PalisadeModule $module, int $service) => $module->unblock($service, true));
+    // A new service's VM may have the number or the address of a debtor's VM.
+    $after('AfterModuleCreate', static fn (PalisadeModule $module, int $service) => $module->begin($service));
     $after('AfterModuleTerminate', static fn (PalisadeModule $module, int $service) => $module->end($service));
     $after('AfterModuleChangePackage', static fn (PalisadeModule $module, int $service) => $module->syncQuotas($service));
 

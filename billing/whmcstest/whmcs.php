@@ -3,11 +3,13 @@
 // A stand-in for WHMCS: it calls the module of the panel and the hooks in the order that its documentation gives, and keeps services in
 // tables with the documented columns. It prints what goes to the activity log.
 //
-//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|changePackage|status|usage|cron|daily [SERVICE [NAME=VALUE ...]]
+//     php whmcs.php DATABASE INSTALLATION create|suspend|unsuspend|terminate|changePackage|edit|status|usage|cron|daily [SERVICE [NAME=VALUE ...]]
 //
 // SERVICE is the domain that the customer has typed. With create, the options are client, product, server, ip, ips, and vmid for the custom field,
 // which has the domain by default. Product 1 has that field for admins only, 2 on the order form, and 3 does not have it. With the other
 // actions, addon=1 acts on an add-on of the service. Without an action, the file only does what init.php does.
+//
+// edit changes the options ip, ips and status in the database, and calls no hook.
 //
 // changePackage takes the option product. usage prints a service's bandwidth usage, after setting its date to the option lastupdate. daily
 // is the daily cron job on a month's last day: the panel's module writes its own usage, and overage billing prints what it finds.
@@ -106,6 +108,7 @@ namespace {
     }
     $domain = $argv[4];
     parse_str(implode('&', array_slice($argv, 5)), $options);
+    $edits = array_intersect_key($options, ['ip' => 1, 'ips' => 1, 'status' => 1]);
     $options += ['client' => 42, 'product' => 1, 'ip' => '', 'ips' => '', 'vmid' => $domain, 'addon' => 0, 'server' => 1];
     if ($action === 'create') {
         $pdo->exec("INSERT OR IGNORE INTO tblproducts VALUES (1, 'panel'), (2, 'panel'), (3, 'panel');
@@ -122,6 +125,12 @@ namespace {
     $find->closeCursor(); // ends the read lock: SQLite does not wait if two readers both want to write, and refuses one at once
     if ($action === 'status') {
         exit($service['domainstatus']);
+    }
+    if ($action === 'edit') {
+        $edits += ['ip' => $service['dedicatedip'], 'ips' => $service['assignedips'], 'status' => $service['domainstatus']];
+        $pdo->prepare('UPDATE tblhosting SET dedicatedip = :ip, assignedips = :ips, domainstatus = :status WHERE id = :id')
+            ->execute($edits + ['id' => $service['id']]);
+        exit;
     }
     if ($action === 'usage') {
         $pdo->prepare('UPDATE tblhosting SET lastupdate = ? WHERE id = ?')

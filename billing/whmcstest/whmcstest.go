@@ -68,6 +68,22 @@ func Install(dir string, b billing.Bundle, servers []string, token, ca string) e
 	return nil
 }
 
+// Configure overrides keys of config.php. settings are the elements of a PHP array, such as 'by' => 'id'.
+func (w *WHMCS) Configure(settings string) error {
+	path := filepath.Join(w.dir, "includes/palisade/config.php")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, []byte(strings.Replace(string(text), "return [", "return ["+settings+"] + [", 1)), 0o600)
+}
+
+// Check runs check.php, and returns what it prints. It is an error if the check finds something wrong.
+func (w *WHMCS) Check(ctx context.Context) (string, error) {
+	out, err := exec.CommandContext(ctx, "php", filepath.Join(w.dir, "includes/palisade/check.php")).CombinedOutput()
+	return string(out), err
+}
+
 // Run does what WHMCS does when a service is to be created, suspended, unsuspended or terminated, or when its cron job runs. It returns
 // what the hooks wrote into the activity log. With the action "status" it returns the status of a service instead.
 func (w *WHMCS) Run(ctx context.Context, action string, service ...string) (log string, err error) {
