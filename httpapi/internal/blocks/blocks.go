@@ -67,7 +67,10 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 		return nil, err
 	}
 	in.Actor = api.CallerOf(ctx).Named(in.Actor)
-	match := in.matcher(v, target, s.index.ForBlocks(ctx, in.Search))
+	query := *in
+	query.PageInput = api.PageInput{}
+	listing := lookup.NewListing(api.CallerOf(ctx), v, in.ReadInput, query)
+	match := in.matcher(v, target, s.searches.Get(listing, in.Cursor, func() lookup.BlockSearch { return s.index.ForBlocks(ctx, in.Search) }))
 	if in.Bans != "" {
 		filter, err := parseBanFilter("query.bans", in.Bans)
 		if err != nil {
@@ -78,29 +81,23 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 	if in.Waits {
 		match = both(match, s.waits(ctx))
 	}
-	total, counted := in.count(v)
-	counted = counted && api.ReadsAll(api.CallerOf(ctx).Scope) // callers with the scope billing do not see all blocks
-	last, isID := fsm.ParseBlockID(after)
-	begin := ""
-	if counted && isID {
-		begin = after
-	}
-	p, found, full := api.Page[*fsm.Block]{Kind: kind, Limit: in.Limit}, 0, false
-	for b := range in.candidates(v, target, begin) {
-		if !match(b) || !api.CallerMayRead(ctx, b) {
-			continue
-		}
-		found++
+	match = both(match, func(b *fsm.Block) bool { return api.CallerMayRead(ctx, b) })
+	p := api.Page[*fsm.Block]{Kind: kind, Limit: in.Limit}
+	last, _ := fsm.ParseBlockID(after)
+	for b := range in.candidates(v, target, after) {
 		number, _ := fsm.ParseBlockID(b.ID)
-		if past := after == "" || number > last && !desc || number < last && desc; past && !full {
-			full = !p.Add(b.ID, func() *fsm.Block { return b })
-		}
-		if full && counted { // if the state machine has no count, the loop must count the rest
+		past := after == "" || number > last && !desc || number < last && desc
+		if past && match(b) && !p.Add(b.ID, func() *fsm.Block { return b }) {
 			break
 		}
 	}
-	if !counted {
-		total = found
+	total, counted := in.count(v)
+	switch {
+	case counted && api.ReadsAll(api.CallerOf(ctx).Scope): // callers with the scope billing do not see all blocks
+	case after == "" && p.Next == nil:
+		total = len(p.Items)
+	default:
+		total = s.totals.Get(listing, in.Cursor, func() int { return countMatching(in.candidates(v, target, ""), match) })
 	}
 	out := &api.StateOutput[wire.CountedPage[wire.Block]]{ReadHeaders: h}
 	out.Body.Page = wire.Page[wire.Block]{Items: make([]wire.Block, len(p.Items)), Next: p.Next}
@@ -114,6 +111,15 @@ func (s *Resource) ListBlocks(ctx context.Context, in *ListBlocksInput) (*api.St
 		s.Tracker.Receipts(&out.Body.Items[i], b, replies)
 	}
 	return out, nil
+}
+
+func countMatching(blocks iter.Seq[*fsm.Block], match func(*fsm.Block) bool) (n int) {
+	for b := range blocks {
+		if match(b) {
+			n++
+		}
+	}
+	return n
 }
 
 // blockTarget returns the target of the filter, the zero Target if there is none.

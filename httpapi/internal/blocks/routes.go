@@ -13,7 +13,9 @@ import (
 // Resource answers the routes of blocks, bulk requests, syncs, protection and explanations. It is safe for concurrent use.
 type Resource struct {
 	*api.Shared
-	index *lookup.Index
+	index    *lookup.Index
+	searches lookup.Listings[lookup.BlockSearch]
+	totals   lookup.Listings[int]
 }
 
 // New returns the resource of a server.

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/text"
 )
@@ -25,6 +27,9 @@ type listAccountsInput struct {
 
 // PageAccount is the body of GET /v1/accounts. Generated clients know its schema by this name.
 type PageAccount wire.CountedPage[wire.Account]
+
+// accountRow is an account's place in a list.
+type accountRow struct{ id, key string }
 
 // listAccounts lists the accounts for which something is set, or all.
 func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*api.StateOutput[PageAccount], error) {
@@ -43,14 +48,16 @@ func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*ap
 	if err != nil {
 		return nil, err
 	}
-	type row struct{ id, key string }
-	rows := api.Each(s.accountIDs(v, in), func(id string) row { return row{id: id, key: in.sortKey(v, id)} })
-	slices.SortFunc(rows, func(a, b row) int { return direction * strings.Compare(a.key, b.key) })
+	query := *in
+	query.PageInput = api.PageInput{}
+	rows := s.accountListings.Get(lookup.NewListing(api.CallerOf(ctx), v, in.ReadInput, query), in.Cursor, func() []accountRow {
+		all := api.Each(s.accountIDs(v, in), func(id string) accountRow { return accountRow{id: id, key: in.sortKey(v, id)} })
+		slices.SortFunc(all, func(a, b accountRow) int { return direction * strings.Compare(a.key, b.key) })
+		return all
+	})
+	first := sort.Search(len(rows), func(i int) bool { return after == "" || direction*strings.Compare(rows[i].key, after) > 0 })
 	p := api.Page[wire.Account]{Kind: kind, Limit: in.Limit}
-	for _, r := range rows {
-		if after != "" && direction*strings.Compare(r.key, after) <= 0 {
-			continue
-		}
+	for _, r := range rows[first:] {
 		a, known := v.Account(r.id)
 		if !known {
 			a = &fsm.Account{ID: r.id}

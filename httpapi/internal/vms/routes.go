@@ -14,6 +14,9 @@ type Resource struct {
 	*api.Shared
 	index     *lookup.Index
 	overviews fleetOverview
+
+	accountListings lookup.Listings[[]accountRow]
+	vmListings      lookup.Listings[vmSelection]
 }
 
 // New returns the resource of a server.

@@ -3,6 +3,7 @@ package vms
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -131,6 +132,24 @@ func (p *vmPage) cut() {
 	if len(p.items) >= p.limit {
 		p.items = p.items[:p.limit]
 		p.bar, p.full = p.items[p.limit-1].vmPlace, true
+	}
+}
+
+// vmSelection has the VMs that a request selects, in order. For a first page, items may end with that page.
+type vmSelection struct {
+	items []placed
+	total int
+}
+
+// take fills the page from a selection, which may be older than the view.
+func (p *vmPage) take(v *fsm.View, s vmSelection) {
+	first := sort.Search(len(s.items), func(i int) bool { return !p.begun || p.order.compare(s.items[i].vmPlace, p.from) > 0 })
+	p.total, p.after = s.total, s.total-first
+	for _, at := range s.items[first:min(first+p.limit, len(s.items))] {
+		if current, ok := v.VM(at.id); ok {
+			at.vm = current
+		}
+		p.items = append(p.items, at)
 	}
 }
 

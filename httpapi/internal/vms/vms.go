@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/idscope"
@@ -53,22 +54,16 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 			}
 		}
 		p.total = v.CountVMs() - v.CountArchived()
+		p.cut()
 	} else {
-		candidates := in.candidates(v)
-		if in.Search != "" || candidates == nil {
-			var found []*fsm.VM
-			v, found = s.index.FindForList(ctx, in.Search) // a view that is as new or newer
-			holds.view, h.Index, candidates = v, v.Index(), slices.Values(found)
-		}
-		wantBlocked := in.Blocked == "true"
-		blocked := func(vm *fsm.VM) bool { return holds.of(vm) > 0 }
-		for vm := range candidates {
-			if in.keeps(vm) && (in.Blocked == "" || blocked(vm) == wantBlocked) {
-				p.add(vm)
-			}
-		}
+		query := *in
+		query.PageInput = api.PageInput{}
+		selection := s.vmListings.Get(lookup.NewListing(api.CallerOf(ctx), v, in.ReadInput, query), in.Cursor, func() vmSelection {
+			return s.selectVMs(ctx, in, order)
+		})
+		v, h.Index = holds.view, holds.view.Index()
+		p.take(v, selection)
 	}
-	p.cut()
 	out := &api.StateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
 	members := s.Tracker.Unasked()
 	s.Tracker.Refresh(v, api.Each(p.items, func(at placed) *fsm.VM { return at.vm }), members)
@@ -78,6 +73,30 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 		out.Body.Next = new(order.cursor(p.items[len(p.items)-1].vmPlace))
 	}
 	return out, nil
+}
+
+// selectVMs applies the filters and the order. A search replaces the view of order.holds by one that is as new or newer.
+func (s *Resource) selectVMs(ctx context.Context, in *ListVMsInput, order *vmOrder) vmSelection {
+	holds := order.holds
+	candidates := in.candidates(holds.view)
+	if in.Search != "" || candidates == nil {
+		var found []*fsm.VM
+		holds.view, found = s.index.FindForList(ctx, in.Search)
+		candidates = slices.Values(found)
+	}
+	p := vmPage{order: order, limit: in.Limit} // most callers want only the first page, which needs no full sort
+	if in.Cursor != "" {
+		p.limit = holds.view.CountVMs() + 1
+	}
+	wantBlocked := in.Blocked == "true"
+	blocked := func(vm *fsm.VM) bool { return holds.of(vm) > 0 }
+	for vm := range candidates {
+		if in.keeps(vm) && (in.Blocked == "" || blocked(vm) == wantBlocked) {
+			p.add(vm)
+		}
+	}
+	p.cut()
+	return vmSelection{items: p.items, total: p.total}
 }
 
 // all reports whether every VM is requested, by id. That is the order in which they are stored, so only one page is read.
