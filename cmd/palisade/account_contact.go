@@ -50,6 +50,7 @@ func printContact(ctx context.Context, t feature.Terminal, account string) error
 		Email, Language string
 		SentBy          string    `json:"sent_by"`
 		SetByStaff      []string  `json:"set_by_staff"`
+		Imported        []string  `json:"imported"`
 		EraseAt         time.Time `json:"erase_at"`
 	}
 	err := t.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/profile", nil, &p)
@@ -59,8 +60,11 @@ func printContact(ctx context.Context, t feature.Terminal, account string) error
 	}
 	for _, field := range []struct{ name, value string }{{"email", p.Email}, {"language", p.Language}} {
 		source := "from " + p.SentBy
-		if slices.Contains(p.SetByStaff, field.name) {
+		switch {
+		case slices.Contains(p.SetByStaff, field.name):
 			source = "set by staff"
+		case slices.Contains(p.Imported, field.name):
+			source = "imported"
 		}
 		if field.value != "" {
 			printf(t, "  %-8s %s (%s)\n", field.name, cell(field.value), cell(source))

@@ -3,6 +3,7 @@ package profiles
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 const (
 	profilesPath = "/v1/account-profiles"
 	erasePath    = profilesPath + "/erase"
+	frozenPath   = profilesPath + "/frozen"
 )
 
 func routes() []httpapi.Route {
@@ -37,6 +39,12 @@ func routes() []httpapi.Route {
 			Method: http.MethodPost, Path: erasePath, ID: "erase-account-profiles", Scope: httpapi.ScopeOperator,
 			Summary: "Erase the contact data of accounts", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, eraseProfiles),
+		httpapi.Get(frozenPath, "list-frozen-account-profiles", "List the contact data that overrides billing, but may come from an import",
+			httpapi.ScopeOperator, listFrozen),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: frozenPath, ID: "resolve-frozen-account-profiles", Scope: httpapi.ScopeOperator,
+			Summary: "Release frozen contact data to billing, or keep it", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
+		}, resolveFrozen),
 	}
 }
 
@@ -75,6 +83,7 @@ type accountProfile struct {
 	Email      string    `json:"email"`
 	Language   string    `json:"language" doc:"A tag in lower case"`
 	SetByStaff []string  `json:"set_by_staff,omitempty" doc:"The fields that billing does not overwrite"`
+	Imported   []string  `json:"imported,omitempty" doc:"The fields that an import has set, and billing may overwrite"`
 	SentBy     string    `json:"sent_by,omitempty" doc:"The billing system that maintains the other fields"`
 	EraseAt    time.Time `json:"erase_at,omitzero" doc:"When the data will be erased, if the account has no VM, app or service"`
 }
@@ -83,6 +92,7 @@ func getProfile(_ context.Context, f httpapi.Fleet, in *profileInput) (*feature.
 	view := f.View()
 	p, _ := kindProfile.Get(view, shared.ProfileID(text.Trim(in.ID)))
 	out := accountProfile{Name: p.Name, Email: p.Email, Language: p.Language, SetByStaff: p.SetByStaff, SentBy: p.SentBy}
+	out.Imported = slices.DeleteFunc(p.Imported, p.SetByStaff.has) // an older node edits a field without removing it from Imported
 	if !p.EraseAt.IsZero() && !inUse(view, p.Account) {
 		out.EraseAt = p.EraseAt
 	}

@@ -18,6 +18,7 @@ import (
 type profileChanges struct {
 	Items     []profileChange `json:"items" nullable:"false" maxItems:"500"`
 	CheckOnly bool            `json:"check_only,omitempty" doc:"true: change nothing, and answer what would happen"`
+	Import    bool            `json:"import,omitempty" doc:"true: the values are copies, which billing may overwrite. They replace neither staff's nor billing's"`
 }
 
 type setInput struct {
@@ -31,8 +32,10 @@ type profileProblem struct {
 }
 
 type profilesResult struct {
-	Changed  int              `json:"changed" doc:"The number of accounts whose data has changed"`
-	Problems []profileProblem `json:"problems" nullable:"false"`
+	Changed   int              `json:"changed" doc:"The number of accounts whose data has changed"`
+	Problems  []profileProblem `json:"problems" nullable:"false"`
+	Kept      []string         `json:"kept,omitempty" doc:"In an import by staff: the accounts that keep another value, from staff or billing"`
+	WithoutVM []string         `json:"without_vm,omitempty" doc:"In an import by staff: the accounts that own no VM, whose ids may be wrong"`
 }
 
 func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.Output[profilesResult], error) {
@@ -43,9 +46,14 @@ func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.O
 	if refused := kindProfile.CheckFormat(view, &profile{}); refused != nil {
 		return nil, httpapi.Refusal(refused, httpapi.Fields{})
 	}
-	p := plan{view: view}
-	if f.Needs(ctx, httpapi.ScopeOperator, "") != nil {
-		p.billing, in.Key = f.Caller(ctx), ""
+	p := plan{view: view, origin: fromEdit}
+	switch {
+	case f.Needs(ctx, httpapi.ScopeOperator, "") != nil:
+		p.origin, p.billing, in.Key = fromBilling, f.Caller(ctx), ""
+	case in.Body.Import:
+		p.origin = fromImport
+	case len(in.Body.Items) > 1: // an older command line imports like this
+		p.origin = frozen
 	}
 	problems := p.addAll(in.Body.Items)
 	if len(problems) > 0 && p.billing == "" {
@@ -54,7 +62,20 @@ func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.O
 	if !in.Body.CheckOnly {
 		err = commit(ctx, f, in.Key, p.ops)
 	}
-	return &feature.Output[profilesResult]{Body: profilesResult{Changed: len(p.ops), Problems: problems}}, err
+	out := profilesResult{Changed: p.changed, Problems: problems, Kept: p.kept}
+	if p.origin == fromImport {
+		out.WithoutVM = withoutVM(view, in.Body.Items)
+	}
+	return &feature.Output[profilesResult]{Body: out}, err
+}
+
+func withoutVM(view *fsm.View, changes []profileChange) (accounts []string) {
+	for _, c := range changes {
+		if account := text.Trim(c.Account); !ownsVM(view, account) {
+			accounts = append(accounts, account)
+		}
+	}
+	return accounts
 }
 
 // addAll plans the changes of a request. An invalid address clears the stored one, which may no longer be the customer's.
@@ -122,7 +143,7 @@ func eraseProfiles(ctx context.Context, f httpapi.Fleet, in *eraseInput) (*featu
 	if err != nil {
 		return nil, err
 	}
-	p, out := plan{view: view}, erasedProfiles{Erased: len(changes)}
+	p, out := plan{view: view, origin: fromEdit}, erasedProfiles{Erased: len(changes)}
 	for _, c := range changes {
 		if err := p.add(c); err != nil {
 			return nil, err

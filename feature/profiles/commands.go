@@ -2,68 +2,18 @@ package profiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/feature"
 )
 
 type commands struct {
 	Import importCmd `cmd:"" help:"Set the names, e-mail addresses and languages of accounts from a CSV file."`
+	Frozen frozenCmd `cmd:"" help:"List, release or keep contact data that overrides billing, but may come from an import by release 0.9."`
 	Erase  eraseCmd  `cmd:"" help:"Erase the name, e-mail address and language of accounts."`
-}
-
-type importCmd struct {
-	File   string `arg:"" help:"CSV with the column account, and any of name, email and language; - for standard input. Empty cells change nothing."`
-	DryRun bool   `help:"Change nothing; check the file, and count the accounts that would change."`
-}
-
-func (c *importCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
-	in := os.Stdin
-	if c.File != "-" {
-		if in, err = os.Open(c.File); err != nil {
-			return err
-		}
-		defer in.Close()
-	}
-	changes, ignored, err := readCSV(in)
-	if err != nil {
-		return fmt.Errorf("%s: %w; nothing was changed", c.File, err)
-	}
-	if len(ignored) > 0 {
-		t.Note("note: these columns are ignored: %q\n", ignored)
-	}
-	total := profilesResult{Problems: []profileProblem{}}
-	for items := range slices.Chunk(changes, batchSize) {
-		var result profilesResult
-		if err := t.Send(ctx, http.MethodPost, profilesPath, profileChanges{Items: items, CheckOnly: c.DryRun}, &result); err != nil {
-			if total.Changed > 0 && !c.DryRun {
-				t.Note("note: %d accounts were changed before this error; it is safe to import the file again\n", total.Changed)
-			}
-			return err
-		}
-		total.Changed += result.Changed
-		total.Problems = append(total.Problems, result.Problems...)
-	}
-	return c.print(t, total, len(changes))
-}
-
-func (c *importCmd) print(t feature.Terminal, result profilesResult, accounts int) error {
-	verb := "changed"
-	if c.DryRun {
-		verb = "would change"
-	}
-	summary := fmt.Sprintf("%s %d of %d accounts", verb, result.Changed, accounts)
-	switch {
-	case len(result.Problems) > 0: // only for the role billing
-		first := result.Problems[0]
-		return fmt.Errorf("%s, and refused %d; account %s: %s", summary, len(result.Problems), first.Account, first.Problem)
-	case t.JSON():
-		return t.PrintJSON(result)
-	}
-	return t.PrintText(summary + "\n")
 }
 
 type eraseCmd struct {
@@ -79,11 +29,52 @@ func (c *eraseCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if out.StillBilled > 0 {
 		t.Note("note: billing still has a service for %d of these accounts, and may send the data again; erase it there too\n", out.StillBilled)
 	}
+	if t.JSON() {
+		return t.PrintJSON(out)
+	}
+	return t.PrintText("erased the contact data of " + accountCount(out.Erased) + "\n")
+}
+
+type frozenCmd struct {
+	Accounts []string `arg:"" optional:"" sep:"none" help:"The accounts to release or keep."`
+	All      bool     `help:"Release or keep all frozen contact data."`
+	Release  bool     `xor:"decision" help:"The data was imported: let billing and imports overwrite it."`
+	Keep     bool     `xor:"decision" help:"The data was set on purpose: let it override billing."`
+}
+
+func (c *frozenCmd) Run(ctx context.Context, t feature.Terminal) error {
+	if !c.Release && !c.Keep {
+		return c.list(ctx, t)
+	}
+	var out resolvedProfiles
+	if err := t.Send(ctx, http.MethodPost, frozenPath, frozenDecision{Accounts: c.Accounts, All: c.All, Keep: c.Keep}, &out); err != nil {
+		return err
+	}
 	switch {
 	case t.JSON():
 		return t.PrintJSON(out)
-	case out.Erased == 1:
-		return t.PrintText("erased the contact data of 1 account\n")
+	case c.Keep:
+		return t.PrintText(fmt.Sprintf("kept the contact data of %s\n", accountCount(out.Resolved)))
 	}
-	return t.PrintText(fmt.Sprintf("erased the contact data of %d accounts\n", out.Erased))
+	return t.PrintText(fmt.Sprintf("released the contact data of %s; billing's next sync updates it\n", accountCount(out.Resolved)))
+}
+
+func (c *frozenCmd) list(ctx context.Context, t feature.Terminal) error {
+	if len(c.Accounts) > 0 || c.All {
+		return errors.New("add --release to let billing overwrite the contact data, or --keep")
+	}
+	return feature.Show(ctx, t, frozenPath, nil, func(out *frozenProfiles) error {
+		var rows [][]string
+		for _, p := range out.Items {
+			rows = append(rows, []string{p.Account, strings.Join(p.Fields, ","), strings.Join(p.Differs, ","), p.Email})
+		}
+		return t.PrintTable([]string{"ID", "FROZEN", "DIFFERS", "EMAIL"}, rows)
+	})
+}
+
+func accountCount(n int) string {
+	if n == 1 {
+		return "1 account"
+	}
+	return fmt.Sprintf("%d accounts", n)
 }

@@ -42,11 +42,18 @@ func expire(ctx context.Context, n *feature.Node) (time.Duration, error) {
 	return reconcile.Idle, nil
 }
 
-func inUse(view *fsm.View, account string) bool {
+func ownsVM(view *fsm.View, account string) bool {
 	for vm := range view.VMsOf(account) {
 		if vm.State != fsm.VMGone {
 			return true
 		}
+	}
+	return false
+}
+
+func inUse(view *fsm.View, account string) bool {
+	if ownsVM(view, account) {
+		return true
 	}
 	for range shared.Apps.OfAccount(view, account) {
 		return true

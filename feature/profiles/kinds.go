@@ -1,19 +1,93 @@
 package profiles
 
 import (
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/internal/objects"
 	"github.com/palisade/palisade/internal/objects/shared"
 )
 
-// profile is a shared.Profile with the origin of its values.
+// profile is a shared.Profile with the origin of its values. A field that is in none of the lists comes from billing.
 type profile struct {
 	shared.Profile
-	SetByStaff []string  `json:"set_by_staff,omitempty"` // the fields that billing must not overwrite
+	SetByStaff fieldSet  `json:"set_by_staff,omitempty"` // neither billing nor an import overwrites these
+	Edited     fieldSet  `json:"edited,omitempty"`       // those of SetByStaff that are known to be deliberate; the others are frozen
+	Differs    fieldSet  `json:"differs,omitempty"`      // frozen fields for which billing or an import has sent another value
+	Imported   fieldSet  `json:"imported,omitempty"`     // these stay until billing sends a value
 	SentBy     string    `json:"sent_by,omitempty"`      // the billing system that maintains the other fields
-	Changed    []string  `json:"changed,omitempty"`      // the fields that the last write changed, for the audit log
+	Changed    fieldSet  `json:"changed,omitempty"`      // the fields that the last write changed, for the audit log
 	EraseAt    time.Time `json:"erase_at,omitzero"`      // set while the account is unused
 }
 
 var kindProfile = objects.Extend[profile](shared.Profiles)
+
+// outdatedProfiles has, under the key outdated, the profiles with a frozen value that may be out of date.
+var outdatedProfiles = kindProfile.Index(func(_ string, p *profile) []string {
+	if slices.ContainsFunc(p.Differs, p.isFrozen) {
+		return []string{outdated}
+	}
+	return nil
+})
+
+const outdated = "outdated"
+
+// fieldSet has the names of fields, sorted.
+type fieldSet []string
+
+func (s fieldSet) has(name string) bool { return slices.Contains(s, name) }
+
+// put adds or removes a name.
+func (s *fieldSet) put(name string, in bool) {
+	*s = slices.DeleteFunc(slices.Clone(*s), func(other string) bool { return other == name })
+	if in {
+		*s = append(*s, name)
+	}
+	slices.Sort(*s)
+}
+
+// origin says where the value of a field comes from, and so who may overwrite it.
+type origin int
+
+const (
+	fromBilling origin = iota // also of an empty field
+	fromImport
+	fromEdit
+	// frozen values were set by staff, but maybe in bulk: release 0.9 stored imports like edits. They stay until staff decide.
+	frozen
+)
+
+func (p *profile) originOf(name string) origin {
+	switch {
+	case p.SetByStaff.has(name) && p.Edited.has(name):
+		return fromEdit
+	case p.SetByStaff.has(name):
+		return frozen
+	case p.Imported.has(name):
+		return fromImport
+	}
+	return fromBilling
+}
+
+func (p *profile) isFrozen(name string) bool { return p.originOf(name) == frozen }
+
+// setOrigin records the origin of a field, and notes a change for the audit log.
+func (p *profile) setOrigin(name string, o origin) {
+	if p.originOf(name) != o {
+		p.Changed.put(name, true)
+	}
+	p.SetByStaff.put(name, o == fromEdit || o == frozen)
+	p.Edited.put(name, o == fromEdit)
+	p.Imported.put(name, o == fromImport)
+	p.Differs.put(name, false)
+}
+
+// setDiffers records whether the latest value that was sent for a frozen field differs from it.
+func (p *profile) setDiffers(name string, differs bool) {
+	if p.Differs.has(name) != differs {
+		p.Differs.put(name, differs)
+		p.Changed.put(differsField, true)
+	}
+}
+
+const differsField = "differs"

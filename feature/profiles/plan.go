@@ -13,9 +13,12 @@ import (
 // plan turns the changes of one request into ops.
 type plan struct {
 	view    *fsm.View
+	origin  origin // of the request's values
 	billing string // the caller, if its role is billing
 	ops     []fsm.Op
 	created int
+	changed int      // the number of ops that change a value or its origin
+	kept    []string // the accounts that keep a value against an import
 }
 
 // add plans a normalized change. It adds no op if the profile already has the values.
@@ -29,15 +32,14 @@ func (p *plan) add(c profileChange) error {
 			return err
 		}
 	}
-	p.set(&next, "name", &next.Name, c.Name)
-	p.set(&next, "email", &next.Email, c.Email)
-	p.set(&next, "language", &next.Language, c.Language)
+	p.setAll(&next, c)
 	if p.billing != "" && next.SentBy != p.billing {
 		next.SentBy, next.Changed = p.billing, append(next.Changed, "sent_by")
 	}
 	empty := next.Name+next.Email+next.Language == ""
 	switch {
 	case len(next.Changed) == 0, empty && !exists:
+		return nil
 	case empty:
 		p.ops = append(p.ops, kindProfile.Delete(id, old.Revision))
 	case exists:
@@ -47,6 +49,9 @@ func (p *plan) add(c profileChange) error {
 	default:
 		p.created++
 		p.ops = append(p.ops, kindProfile.Put(id, next, nil))
+	}
+	if !slices.Equal(next.Changed, fieldSet{differsField}) {
+		p.changed++
 	}
 	return nil
 }
@@ -73,30 +78,97 @@ func (p *plan) maintains(stored *profile) (bool, error) {
 	return true, nil
 }
 
-// set changes one field of a profile. A value from staff stays until staff clear it.
-func (p *plan) set(next *profile, name string, field, value *string) {
-	if p.billing != "" {
-		if slices.Contains(next.SetByStaff, name) {
-			return
+// setAll applies those values of a change that the request may write.
+func (p *plan) setAll(next *profile, c profileChange) {
+	stored := map[string]*string{"name": &next.Name, "email": &next.Email, "language": &next.Language}
+	for _, f := range c.fields() {
+		name, field, value := f.name, stored[f.name], *f.value
+		switch p.origin {
+		case fromBilling:
+			value = p.billedValue(next, name, *field, value, c.invalid.has(name))
+		case fromImport:
+			value = p.importedValue(next, name, *field, value)
+		default:
+			value = p.editedValue(next, name, *field, value)
 		}
-		if value == nil && next.SentBy != p.billing { // nothing remains of an earlier system's client
-			value = new("")
+		if value == nil {
+			continue
+		}
+		if *value != *field {
+			*field = *value
+			next.Changed.put(name, true)
+		}
+		if *value == "" {
+			next.setOrigin(name, fromBilling)
+		} else {
+			next.setOrigin(name, p.origin)
 		}
 	}
-	if value == nil || *value == *field {
-		return
+}
+
+// billedValue returns the value to store when billing sends one, or nil if the field stays.
+func (p *plan) billedValue(next *profile, name, stored string, sent *string, invalid bool) *string {
+	// An invalid value counts as sent: the stored address may no longer be the customer's.
+	hasValue := invalid || sent != nil && *sent != ""
+	switch o := next.originOf(name); {
+	case o == fromEdit:
+		return nil
+	case o == frozen:
+		if hasValue {
+			next.setDiffers(name, *sent != stored)
+		}
+		return nil
+	case o == fromImport && !hasValue:
+		return nil
+	case sent == nil && next.SentBy != p.billing: // nothing remains of an earlier system's client
+		return new("")
 	}
-	*field, next.Changed = *value, append(next.Changed, name)
-	next.SetByStaff = slices.DeleteFunc(next.SetByStaff, func(s string) bool { return s == name })
-	if p.billing == "" && *value != "" {
-		next.SetByStaff = append(next.SetByStaff, name)
+	return sent
+}
+
+// importedValue is billedValue for an import. A file may be old, so it replaces neither an edit nor what billing still maintains.
+func (p *plan) importedValue(next *profile, name, stored string, sent *string) *string {
+	if sent == nil || *sent == "" {
+		return nil
 	}
+	switch o := next.originOf(name); {
+	case stored == "", o == fromImport:
+		return sent
+	case o == frozen && *sent == stored: // this import vouches for the value's origin
+		return sent
+	case o == frozen:
+		next.setDiffers(name, true)
+	case *sent == stored:
+		return nil
+	case o == fromBilling && !p.isMaintained(next):
+		return sent
+	}
+	if !slices.Contains(p.kept, next.Account) {
+		p.kept = append(p.kept, next.Account)
+	}
+	return nil
+}
+
+func (p *plan) isMaintained(stored *profile) bool {
+	_, bills := syncstate.SystemsBilling(p.view, stored.Account)[stored.SentBy]
+	return bills
+}
+
+// editedValue is billedValue for staff. Repeating a value overrides nothing, except that an edit confirms an imported or frozen one.
+func (p *plan) editedValue(next *profile, name, stored string, sent *string) *string {
+	switch {
+	case sent == nil, *sent != stored:
+		return sent
+	case p.origin == fromEdit && next.originOf(name) != fromBilling:
+		return sent
+	}
+	return nil
 }
 
 // withoutBilling returns the change that clears the fields that came from billing.
 func (p *profile) withoutBilling() profileChange {
 	cleared := func(name string) *string {
-		if slices.Contains(p.SetByStaff, name) {
+		if p.originOf(name) != fromBilling {
 			return nil
 		}
 		return new("")

@@ -21,6 +21,9 @@ func New() feature.Feature {
 			Node: &n, Every: time.Hour, While: func(v *fsm.View) bool { return kindProfile.Count(v) > 0 },
 			Reconcile: func(ctx context.Context) (time.Duration, error) { return expire(ctx, &n) },
 		}
-		return feature.Parts{Leading: []feature.Loop{{Name: "expire", Run: loop.Run}}, Routes: routes()}
+		check, problem := checkFrozen(&n)
+		return feature.Parts{
+			Leading: []feature.Loop{{Name: "expire", Run: loop.Run}, check}, Problems: []feature.Problem{problem}, Routes: routes(),
+		}
 	}}
 }

@@ -26,6 +26,19 @@ type profileChange struct {
 	Name     *string `json:"name,omitempty" doc:"Control characters are removed, and the text is cut off after 200 characters"`
 	Email    *string `json:"email,omitempty" doc:"One address, without a name"`
 	Language *string `json:"language,omitempty" doc:"A tag such as de or pt_BR, or a name such as german"`
+
+	invalid fieldSet // the fields that normalize has emptied
+}
+
+// changeField is a field of a profileChange.
+type changeField struct {
+	name  string
+	value **string
+	parse func(string) (string, error)
+}
+
+func (c *profileChange) fields() []changeField {
+	return []changeField{{"name", &c.Name, parseName}, {"email", &c.Email, parseEmail}, {"language", &c.Language, parseLanguage}}
 }
 
 var (
@@ -37,15 +50,27 @@ var (
 // normalize brings the values into their stored form. An invalid one becomes empty; the error describes the first.
 func (c *profileChange) normalize() error {
 	c.Account = text.Trim(c.Account)
-	if c.Account == "" || len(c.Account) > fsm.MaxNameBytes || text.OneLine(c.Account, -1) != c.Account {
+	if !isAccountID(c.Account) {
 		c.Account = ""
 		return errAccount
 	}
-	if c.Name != nil {
-		name := []rune(strings.Join(strings.Fields(text.OneLine(*c.Name, -1)), " "))
-		*c.Name = strings.TrimSpace(string(name[:min(len(name), maxNameLength)]))
+	var first error
+	for _, f := range c.fields() {
+		if err := parseInPlace(*f.value, f.parse); err != nil {
+			c.invalid.put(f.name, true)
+			first = cmp.Or(first, err)
+		}
 	}
-	return cmp.Or(parseInPlace(c.Email, parseEmail), parseInPlace(c.Language, parseLanguage))
+	return first
+}
+
+func isAccountID(s string) bool {
+	return s != "" && len(s) <= fsm.MaxNameBytes && text.OneLine(s, -1) == s
+}
+
+func parseName(s string) (string, error) {
+	name := []rune(strings.Join(strings.Fields(text.OneLine(s, -1)), " "))
+	return strings.TrimSpace(string(name[:min(len(name), maxNameLength)])), nil
 }
 
 func parseInPlace(value *string, parse func(string) (string, error)) (err error) {
@@ -76,14 +101,16 @@ func parseEmail(s string) (string, error) {
 	return s, nil
 }
 
-// languageNames has the names that billing systems use, with WHMCS's spellings. x/text/language/display would add megabytes for them.
+// languageNames has the names that billing systems use, with WHMCS's spellings, and common ones in German and Russian.
+// x/text/language/display would add megabytes for them.
 //
 //nolint:misspell // WHMCS spells Ukrainian without its first i
 const languageNames = " arabic=ar azerbaijani=az bulgarian=bg catalan=ca chinese=zh croatian=hr czech=cs danish=da deutsch=de dutch=nl" +
 	" english=en estonian=et farsi=fa finnish=fi french=fr german=de greek=el hebrew=he hindi=hi hungarian=hu indonesian=id italian=it" +
 	" japanese=ja korean=ko latvian=lv lithuanian=lt macedonian=mk norwegian=no persian=fa polish=pl portuguese=pt romanian=ro" +
 	" russian=ru serbian=sr slovak=sk slovenian=sl spanish=es swedish=sv thai=th turkish=tr ukrainian=uk ukranian=uk vietnamese=vi" +
-	" русский=ru"
+	" englisch=en französisch=fr italienisch=it niederländisch=nl polnisch=pl russisch=ru spanisch=es türkisch=tr ukrainisch=uk" +
+	" английский=en испанский=es итальянский=it китайский=zh немецкий=de польский=pl русский=ru украинский=uk французский=fr"
 
 // parseLanguage turns "de_DE", "German" or "portuguese-br" into a tag in lower case.
 func parseLanguage(s string) (string, error) {

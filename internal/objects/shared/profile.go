@@ -25,7 +25,7 @@ var Profiles = objects.Declare(objects.Spec[Profile]{
 	Owner:   func(_ string, p *Profile) objects.Owner { return objects.Owner{Account: p.Account} },
 	Restore: &objects.Restore[Profile]{
 		Title: func(_ string, _ *Profile, o objects.Owner) string { return "the contact data of " + o.String() },
-		Rules: objects.RestoreRules{Compared: []string{"name", "email", "language"}},
+		Rules: objects.RestoreRules{Compared: []string{"name", "email", "language", "set_by_staff"}},
 	},
 })
 

@@ -22,6 +22,10 @@
   let dialog = $state<'' | 'edit' | 'erase'>('');
   let original = { name: '', email: '', language: '' };
   let form = $state({ ...original });
+  function origin(current: AccountProfile, field: string) {
+    if (current.set_by_staff?.includes(field)) return texts.byStaff;
+    return current.imported?.includes(field) ? texts.byImport : texts.byBilling;
+  }
   function edit(current: AccountProfile) {
     original = current;
     form = { ...current };
@@ -55,7 +59,7 @@
           <dt>{texts.fields[field]}</dt>
           <dd>
             <Name text={profile[field]} max={254} />
-            <span class="small muted">({profile.set_by_staff?.includes(field) ? texts.byStaff : texts.byBilling})</span>
+            <span class="small muted">({origin(profile, field)})</span>
           </dd>
         {/each}
       </dl>

@@ -1,0 +1,108 @@
+// Package clientlist reads lists of clients as billing systems, database clients and spreadsheets export them. Its errors never repeat a
+// cell, because cells are personal data.
+package clientlist
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/text/table"
+)
+
+// maxTitleLines is how many lines, such as a title and a date, can be above the header.
+const maxTitleLines = 30
+
+var errNoHeader = errors.New("the first lines have no header such as account,name,email,language; name other titles as in --column account=TITLE")
+
+// Options has what a file does not tell by itself.
+type Options struct {
+	Encoding string            // used if the file is not Unicode
+	Columns  map[string]string // titles of columns, by field
+}
+
+// List is the content of a file.
+type List struct {
+	Rows    []Row    // those that have contact data, or an error
+	Ignored []string // the titles of the columns that were not read
+}
+
+// Row has the cells of a row, which are not validated.
+type Row struct {
+	Line                           int // from 1
+	Account, Name, Email, Language string
+	Err                            error // the row does not fit the header
+}
+
+// Read reads a whole file.
+func Read(in io.Reader, o Options) (*List, error) {
+	known, err := knownTitles(o.Columns)
+	if err != nil {
+		return nil, err
+	}
+	content, err := decode(in, o.Encoding)
+	if err != nil {
+		return nil, err
+	}
+	number, rest := 0, content
+	var problem error // of the first line that is meant as a header
+	for line := range strings.Lines(content) {
+		if number++; number > maxTitleLines {
+			break
+		}
+		rest = rest[len(line):]
+		for _, separator := range []byte(table.Separators) {
+			h, err := readHeader(split(line, separator), known)
+			if err != nil {
+				problem = cmp.Or(problem, fmt.Errorf("line %d: %w", number, err))
+			}
+			if h != nil {
+				return &List{Rows: h.rows(newDialect(rest, separator, len(h.titles)), rest, number+1), Ignored: h.ignored()}, nil
+			}
+		}
+	}
+	return nil, cmp.Or(problem, errNoHeader)
+}
+
+// rows reads the text below the header, which begins at a line.
+func (h *header) rows(d dialect, body string, line int) (rows []Row) {
+	for source := range d.rows(body) {
+		if row := h.row(source, d.cells(source)); row.Err != nil || row.Name+row.Email+row.Language != "" {
+			row.Line = line
+			rows = append(rows, row)
+		}
+		line += 1 + strings.Count(source, "\n")
+	}
+	return rows
+}
+
+// row returns the zero Row for a line that has no data.
+func (h *header) row(source string, cells []string) Row {
+	// A separator in an unquoted cell shifts the later cells. Unused columns at the end may be missing.
+	fits := len(cells) <= len(h.titles) && len(cells) > h.lastUsed
+	switch {
+	case strings.Join(cells, "") == "", slices.Equal(cells, h.titles):
+		return Row{}
+	case (h.ofServices || !fits) && isRemark(source):
+		return Row{}
+	case !fits:
+		return Row{Err: fmt.Errorf("the header has %d cells, and this row has %d", len(h.titles), len(cells))}
+	}
+	cell := func(field string) string {
+		if i, ok := h.columns[field]; ok {
+			return value(cells[i], h.escapesHTML)
+		}
+		return ""
+	}
+	person := text.Trim(cell(firstName) + " " + cell(lastName))
+	return Row{Account: cell(account), Name: cmp.Or(cell(company), cell(name), person), Email: cell(email), Language: cell(language)}
+}
+
+// isRemark reports whether the reader of other tables skips a line, as it does comments and the rules of a frame.
+func isRemark(line string) bool {
+	return len(table.Read(line, func(string) bool { return true }).Rows) == 0
+}
