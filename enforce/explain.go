@@ -24,7 +24,7 @@ const (
 //
 // Only the given fields of the packet can match. A packet with the address of a VM is taken to be from or to that VM: it is matched by the
 // VM's interfaces if the VM is on this node, and otherwise by its addresses. The cost is that of looking up the two addresses, however many
-// blocks there are, and two searches in each blocked list.
+// blocks there are, two searches in each blocked list, and a look at each VM of this node.
 func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	e := explainer{view: v, local: l, packet: p, guards: newGuards(v, l)}
 	e.device = e.onDevice(p.Src) || e.onDevice(p.Dst)
@@ -47,6 +47,12 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 			}
 		}
 		out.Holds = append(out.Holds, h.ExplainedHold)
+	}
+	if out.Verdict != fsm.VerdictPass {
+		return out
+	}
+	if why := e.whyUnknown(); why != "" {
+		out.Verdict, out.Why = fsm.VerdictUnknown, why
 	}
 	return out
 }
@@ -124,34 +130,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	}
 	e.sayExemptions(single, d)
 	for vm := range e.vmsAt(single) {
-		if note, ok := e.guards.vms[vm.ID]; ok {
-			if e.heldVM(vm) {
-				e.say("VM " + vm.ID + ": " + cmp.Or(note, "guard"))
-			}
-			continue
-		}
-		here, known := e.links(vm)
-		// The VM's customer may have invented an address (see fsm.NIC.Hinted). Packets with such an address are dropped only on the VM's own
-		// interfaces. So are those with an assigned address.
-		_, assigned := vm.Assigned(single)
-		own := !assigned && !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.Hinted() && slices.Contains(n.Addresses, addr) }) ||
-			slices.ContainsFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Contains(addr) })
-		e.muted = slices.ContainsFunc(e.local.NICs.Get(vm.ID), func(n fsm.NIC) bool { return n.Network == fsm.NetworkUserspace })
-		for b := range e.onVM(vm) {
-			// An interface is blocked even if its address is protected. A rate limit matches only interfaces if any is known, so that it counts each
-			// packet once.
-			counts := e.local.kindOf(b) == fsm.Limit && known
-			exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, effectiveTarget(b, vm.ID), vm.ID))
-			e.byInterface, e.only = !own || !exclusive, guestAddress{}
-			if !exclusive {
-				e.only = guestAddress{vm.ID, addr}
-			}
-			if (here || !guarded && !counts && !e.byInterface) && (!b.PublicOnly || e.filtered(vm)) {
-				e.add(b, d, addr.String()+" of VM "+vm.ID)
-			}
-		}
-		e.muted, e.byInterface, e.only = false, false, guestAddress{}
-		e.ofAllVMs(vm, addr, d)
+		e.ofVM(vm, addr, d)
 	}
 	if guarded {
 		return
@@ -171,6 +150,39 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			}
 		}
 	}
+}
+
+// ofVM finds the blocks that apply to a VM that has the address at one end of the packet.
+func (e *explainer) ofVM(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
+	single := netip.PrefixFrom(addr, addr.BitLen())
+	if note, ok := e.guards.vms[vm.ID]; ok {
+		if e.heldVM(vm) {
+			e.say("VM " + vm.ID + ": " + cmp.Or(note, "guard"))
+		}
+		return
+	}
+	here, known := e.links(vm)
+	// The VM's customer may have invented an address (see fsm.NIC.Hinted). Packets with such an address are dropped only on the VM's own
+	// interfaces. So are those with an assigned address.
+	_, assigned := vm.Assigned(single)
+	own := !assigned && !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.Hinted() && slices.Contains(n.Addresses, addr) }) ||
+		slices.ContainsFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Contains(addr) })
+	e.muted = slices.ContainsFunc(e.local.NICs.Get(vm.ID), func(n fsm.NIC) bool { return n.Network == fsm.NetworkUserspace })
+	for b := range e.onVM(vm) {
+		// An interface is blocked even if its address is protected. A rate limit matches only interfaces if any is known, so that it counts
+		// each packet once.
+		counts := e.local.kindOf(b) == fsm.Limit && known
+		exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, effectiveTarget(b, vm.ID), vm.ID))
+		e.byInterface, e.only = !own || !exclusive, guestAddress{}
+		if !exclusive {
+			e.only = guestAddress{vm.ID, addr}
+		}
+		if (here || !e.guarded && !counts && !e.byInterface) && (!b.PublicOnly || e.filtered(vm)) {
+			e.add(b, d, addr.String()+" of VM "+vm.ID)
+		}
+	}
+	e.muted, e.byInterface, e.only = false, false, guestAddress{}
+	e.ofAllVMs(vm, addr, d)
 }
 
 // filtered reports whether a VM is on this node, and its packets pass the rules of features.
