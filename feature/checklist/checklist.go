@@ -71,6 +71,10 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	if !hasProtectedPrefix(view) {
 		add("no_protected_prefixes", "No prefix, such as your office's, is protected from blocks", "palisade protected add --help")
 	}
+	if len(shared.OwnPrefixes(view)) == 0 {
+		add("no_own_networks", "Your own networks are not listed; abuse reports and addresses from billing need them",
+			"palisade network set --help")
+	}
 	if possibleVoters(view) < 3 {
 		add("few_nodes", "With fewer than three voters, one failed node can stop all changes", "palisade join-token create")
 	}

@@ -87,6 +87,8 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	b.until("the network is offered", says("#target-0[aria-selected=true]", "198.51.100.0/24"))
 	b.press(kb.Enter)
 	b.click("Add protection")
+	b.click("Add your network")
+	b.write("#network-prefix", "203.0.113.0/24"+kb.Enter)
 	b.until("the checklist is empty", says("[data-backups=ok]", "Last")+` && !document.querySelector('[data-advice]')`)
 	return key
 }

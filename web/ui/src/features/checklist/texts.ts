@@ -21,6 +21,7 @@ const en = {
     mail: 'Mail customers',
     policies: 'Choose policies',
     protect: 'Protect a network',
+    networks: 'Add your network',
     join: 'Add a node',
   },
   enterAddresses: 'Open the accounts',
@@ -49,6 +50,7 @@ const ru: typeof en = {
       'Ни у одного клиента нет адреса почты. Включите send_contacts в config.php модуля биллинга или импортируйте адреса',
     no_policies: 'Нет общей политики реагирования на атаки и нарушения',
     no_protected_prefixes: 'Ни одна сеть, например офисная, не защищена от блокировок',
+    no_own_networks: 'Не указаны ваши сети: они нужны для разбора жалоб и для адресов из биллинга',
     few_nodes: 'Узлов с голосом меньше трёх: отказ одного может остановить все изменения',
   },
   buttons: {
@@ -57,6 +59,7 @@ const ru: typeof en = {
     mail: 'Писать клиентам',
     policies: 'Выбрать политики',
     protect: 'Защитить сеть',
+    networks: 'Добавить свою сеть',
     join: 'Добавить узел',
   },
   enterAddresses: 'Открыть список клиентов',
