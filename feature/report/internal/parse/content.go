@@ -29,6 +29,7 @@ func (c *content) report(subject string, now time.Time) Report {
 		}
 	}
 	prose, body = c.limited(prose), c.limited(body)
+	own, sites := cutSites(prose)
 	var r Report
 	switch {
 	case c.xarf != nil:
@@ -36,20 +37,24 @@ func (c *content) report(subject string, now time.Time) Report {
 		r.Routine = r.Routine && all.rows == 0 && !allegesAbuse(subject+"\n"+prose)
 		body = cmp.Or(r.Text, body)
 	case c.feedback != nil:
-		r = readARF(c.feedback, c.enclosed, readPlain("", prose, now).Mentions)
+		r = readARF(c.feedback, c.enclosed, readPlain("", own, now).Mentions)
 	default:
-		r = readPlain(subject, prose, now)
+		r = readPlain(subject, own, now)
+		r.Text = prose
 		if all.rows > 0 { // the text around a table is the sender's standard text
 			r.Kind = kindIn(subject)
 		}
 		if c.inner != nil && c.isForward(&r, all.rows) {
-			return c.forwarded(&r, now)
+			r = c.forwarded(&r, now)
+			r.addSites(sites, now)
+			return r
 		}
 		r.markExposures(&all)
 		r.Routine = c.isRoutineScan(subject, prose, &all)
 		r.addOrigin(c.enclosed)
 	}
 	all.addTo(&r)
+	r.addSites(sites, now)
 	r.Text, r.Subject = body, cmp.Or(subject, r.Subject)
 	if notice := c.enclosedNotice(); notice != "" {
 		r.NamesChildAbuse = true

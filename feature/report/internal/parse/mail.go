@@ -52,6 +52,7 @@ type content struct {
 	feedback                *textproto.Header // the fields of ARF
 	enclosed                *textproto.Header // of the first enclosed mail
 	inner                   *content          // of that mail, unless it follows the fields of ARF
+	flaggedOriginal         bool              // see unwrapped
 	bounce, cut, incomplete bool
 }
 
@@ -77,19 +78,22 @@ func readMail(data []byte, now time.Time) Report {
 	if e == nil {
 		return readBare(data, now)
 	}
-	c := content{budget: &budget{}, header: e.Header}
+	c := &content{budget: &budget{}, header: e.Header}
 	c.walk(e, 0)
 	if c.parts == 1 && c.incomplete && len(c.attachments) == 0 { // its boundary is wrong
 		c.text.Write(data)
 	}
-	header := mail.Header{Header: e.Header}
+	c = c.unwrapped()
+	header := mail.Header{Header: c.header}
 	subject, _ := header.Subject() // after an error, subject is the undecoded text
-	r := c.report(c.limited(subject), now)
+	subject = c.limited(subject)
+	r := c.report(ownWords(subject), now)
 	if from, err := header.AddressList("From"); err == nil && len(from) > 0 {
 		r.Sender = from[0].Address
 	}
 	sent, _ := header.Date() // zero if it is missing
 	r.Sent, r.Automatic = earlier(r.Sent, sent), c.automatic(&r)
+	r.Subject = cmp.Or(subject, r.Subject)
 	return r
 }
 
@@ -115,7 +119,7 @@ func (c *content) walk(e *message.Entity, depth int) {
 }
 
 func (c *content) addPart(e *message.Entity, depth int) {
-	kind, _, _ := e.Header.ContentType() // after an error, kind is the whole field
+	kind, params, _ := e.Header.ContentType() // after an error, kind is the whole field
 	kind, _, _ = strings.Cut(strings.ToLower(kind), ";")
 	name, _ := (&mail.AttachmentHeader{Header: e.Header}).Filename() // "" if it has none
 	data, err := io.ReadAll(e.Body)
@@ -140,6 +144,7 @@ func (c *content) addPart(e *message.Entity, depth int) {
 		a.Unread = "reports of delivery are not read"
 	case kind == "message/rfc822", strings.Contains(kind, "/rfc822-header"),
 		strings.HasSuffix(strings.ToLower(name), ".eml") && isMail(data):
+		c.flaggedOriginal = params["x-spam-type"] == "original"
 		a.Unread = c.enclose(bytes.NewReader(data), depth)
 	default:
 		c.attach(a, data)

@@ -43,6 +43,7 @@ type Report struct {
 	Port    uint16 // of the victim; 0 if it is not named
 	// Mentions are the addresses that may be the source. ARF and XARF name at most one. A plain text also has those of the victim.
 	Mentions []Mention
+	Sites    []Mention // the addresses of sites that the spam links to, which its sender has chosen
 	Ranges   []netip.Prefix
 	Origins  []netip.Addr        // from where its forwarded mails were sent
 	InCells  map[netip.Addr]bool // addresses that appear only in other columns of a table than source and destination
@@ -57,6 +58,8 @@ type Report struct {
 	Automatic   bool // it is an automatic reply or a bounce
 	Cut         bool // a text or a table exceeded a limit
 	Incomplete  bool // a part that may name addresses could not be read
+	// UnresolvedSite means that the report is about an advertised site, and does not give its address.
+	UnresolvedSite bool
 	// NamesChildAbuse means that the report is of another kind, but the mail that it complains about speaks of child abuse.
 	NamesChildAbuse bool
 	// Routine means that the report has no free text that could hide a complaint about its exposed addresses.
