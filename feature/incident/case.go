@@ -61,6 +61,16 @@ type Case struct {
 	PastDays    int       `json:"past_days,omitempty" doc:"Number of days that show what is normal for the VM; missing if too few are known"`
 	Reporters   int       `json:"reporters,omitempty" doc:"Number of domains whose reports were needed to confirm it"`
 	MovedAt     time.Time `json:"moved_at,omitzero" doc:"When the case followed its VM to another id"`
+
+	AddressSource string `json:"address_source,omitempty" enum:"billing" doc:"billing: only the billing system says that the VM had the address in one of its reports"`
+}
+
+// AddressSourceText says in English what Case.AddressSource means for staff. It returns "" if there is nothing to say.
+func AddressSourceText(source string) string {
+	if source == "" {
+		return ""
+	}
+	return "only " + source + " says that this VM had the reported address; a typo there can point at the wrong VM"
 }
 
 // Founded reports whether an incident rests on a measurement or on a person's decision. Policies answer only such incidents.

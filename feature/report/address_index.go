@@ -16,6 +16,8 @@ type addressIndex struct {
 	lengths  map[int]bool  // of the prefixes
 	starts   []netip.Addr  // of the prefixes, sorted
 	networks *netipx.IPSet // the hoster's own
+
+	hasNetworks bool
 }
 
 // addresses returns the index of the history, which it builds at the first call.
@@ -36,6 +38,7 @@ func (r *registry) addresses() *addressIndex {
 	var networks netipx.IPSetBuilder
 	for _, p := range shared.OwnPrefixes(r.view) {
 		networks.AddPrefix(p)
+		x.hasNetworks = true
 	}
 	x.networks, _ = networks.IPSet() // it leaves out what is not valid
 	r.index = x

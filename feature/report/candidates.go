@@ -42,10 +42,9 @@ func periodCandidates(periods []tenancy.Period) string {
 
 // behindNAT lists those of some VMs that had no public address of the claim's family at its time, and so sent through a shared one.
 func (r *registry) behindNAT(vms iter.Seq[*fsm.VM], c claim) string {
-	public := func(p netip.Prefix) bool { return p.Addr().Is4() == c.address.Is4() && !r.view.Private(p) }
 	var periods []tenancy.Period
 	for vm := range vms {
-		if p, existed := r.history.Then(vm.ID, c.last); existed && !slices.ContainsFunc(p.Addresses, public) {
+		if p, existed := r.history.Then(vm.ID, c.last); existed && !r.hasPublicAddress(&p, c) {
 			periods = append(periods, p)
 		}
 	}

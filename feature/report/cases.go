@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ type filing struct {
 	Pages           []string
 	Sender          string // see senderOf; "" from a node of an earlier release
 	ByStaff         bool   // a person has assigned the report
+	AddressSource   string // see record.Finding
 }
 
 // filed is the answer to a filing.
@@ -126,7 +128,7 @@ func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 		same := known.VM == f.VM && known.Owner == f.Owner && known.Kind == f.Kind
 		switch {
 		case same && known.Ended == nil:
-			return c.join(ctx, known.changed(), &f.Measurement, now)
+			return c.join(ctx, known.changed(), f, now)
 		case same && f.Measurement.To.Before(*known.Ended) && !better(f.Measurement.Check, known.Case.Check):
 			return &filed{Case: known.id} // reports keep coming for days after the abuse is over
 		}
@@ -138,6 +140,7 @@ func (c *cases) addToCase(ctx context.Context, f *filing) *filed {
 	made := storedCase{id: unusedCaseID(view, now, f)}
 	made.Incident = incident.Incident{VM: vm.ID, Node: vm.Node, Kind: f.Kind, Began: now, Case: &incident.Case{LastReport: now}}
 	made.SetVM(vm)
+	made.Case.AddressSource = f.AddressSource
 	c.openedBy[made.id] = f.Sender
 	f.Measurement.enter(&made.Incident)
 	return c.write(ctx, &made)
@@ -153,14 +156,18 @@ func unusedCaseID(view *fsm.View, at time.Time, f *filing) string {
 	}
 }
 
-func (c *cases) join(ctx context.Context, open storedCase, m *measurement, now time.Time) *filed {
+func (c *cases) join(ctx context.Context, open storedCase, f *filing, now time.Time) *filed {
+	m := &f.Measurement
+	// A later report never removes the source, because anybody can send one.
+	newSource := open.Case.AddressSource == "" && f.AddressSource != ""
+	open.Case.AddressSource = cmp.Or(open.Case.AddressSource, f.AddressSource)
 	// The watcher checks the time of a case again until its minutes are counted. A fresh report must get that chance, too.
 	pending := func(to time.Time) bool { return now.Before(to.Add(reportDelay)) }
 	fresh := open.Case.Check != incident.Confirmed && m.Enough > 0 && pending(m.To) && !pending(open.Case.To)
 	endsCheck := m.Check != incident.Confirmed && open.Ceiling > 0 && pending(open.Case.To) && !pending(m.To)
 	if fresh || better(m.Check, open.Case.Check) && !endsCheck {
 		m.enter(&open.Incident)
-	} else if now.Sub(open.Case.LastReport) < time.Hour {
+	} else if !newSource && now.Sub(open.Case.LastReport) < time.Hour {
 		return &filed{Case: open.id}
 	}
 	open.Case.LastReport = now

@@ -38,7 +38,7 @@ func TestWhichMeasurementACaseKeeps(t *testing.T) {
 		all := &cases{node: featuretest.Node(fleet, feature.Node{})}
 		stored := storedCase{id: "c1", Incident: incident.Incident{VM: "vm-1", Kind: "report_mail", Case: &incident.Case{}}}
 		c.first.enter(&stored.Incident)
-		all.join(t.Context(), stored, &c.second, now)
+		all.join(t.Context(), stored, &filing{Measurement: c.second}, now)
 		want := c.first.Check
 		if c.replaces {
 			want = c.second.Check

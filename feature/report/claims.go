@@ -30,7 +30,7 @@ type reading struct {
 	text    string // for a table: its heading and the rows of this address
 }
 
-// readingsOf returns at least one reading. Only a table has several, in the order of its rows.
+// readingsOf returns at least one reading. A table has several, in the order of its rows, and advertised sites have their own.
 func (r *registry) readingsOf(read *parse.Report) []reading {
 	if read.Automatic {
 		return []reading{withoutClaim(read, record.Dismissed, "it is an automatic reply or a bounce")}
@@ -43,27 +43,44 @@ func (r *registry) readingsOf(read *parse.Report) []reading {
 		return []reading{withoutClaim(read, record.Unclear, why)}
 	}
 	ours := slices.DeleteFunc(slices.Clone(read.Mentions), func(m parse.Mention) bool { return !r.everOurs(m.Address) })
+	sites := r.readingsOfSites(read)
 	switch {
-	case len(ours) == 0:
+	case len(ours) == 0 && len(sites) == 0:
 		return []reading{r.withoutOurAddress(read)}
-	case read.Table:
-		return r.readingsOfTable(read, ours)
+	case read.Table, len(ours) == 0:
+		return append(sites, r.readingsOfTable(read, ours)...)
 	}
+	return append([]reading{r.readingOfText(read, ours)}, sites...)
+}
+
+// readingsOfSites returns a reading for each of our addresses that spam links to, unless it has sent the spam itself. A spammer can link
+// to anybody, so these have a kind that no count confirms, and never change the reading for the sender.
+func (r *registry) readingsOfSites(read *parse.Report) (all []reading) {
+	for i := range read.Sites {
+		site := &read.Sites[i]
+		sends := func(m parse.Mention) bool { return m.Address == site.Address }
+		if r.everOurs(site.Address) && !slices.ContainsFunc(read.Mentions, sends) {
+			c := r.claimFor(read, site)
+			c.advertised = true
+			all = append(all, reading{kind: parse.Other, claim: c})
+		}
+	}
+	return all
+}
+
+// readingOfText returns the reading of a report without a table.
+func (r *registry) readingOfText(read *parse.Report, ours []parse.Mention) reading {
 	if slices.ContainsFunc(ours, inField) {
 		ours = slices.DeleteFunc(ours, func(m parse.Mention) bool { return !m.InField && !m.Victim })
 	}
 	if len(ours) > 1 {
-		var names []string
-		for i := range ours {
-			names = append(names, ours[i].Address.String())
-		}
-		return []reading{withoutClaim(read, record.Unclear, "it names several of our addresses: "+text.FirstFew(names, 5, ", "))}
+		return withoutClaim(read, record.Unclear, "it names several of our addresses: "+listAddresses(ours))
 	}
 	one := r.readingOf(read, &ours[0])
 	if why := cmp.Or(whyIncomplete(read), whyNotRoutine(read, ours)); why != "" {
 		one.finding = &record.Finding{Result: record.Unclear, Address: ours[0].Address.String(), Why: why}
 	}
-	return []reading{one}
+	return one
 }
 
 func inField(m parse.Mention) bool { return m.InField }
@@ -76,7 +93,8 @@ func (r *registry) readingsOfTable(read *parse.Report, ours []parse.Mention) (al
 	for i := range ours {
 		all = append(all, r.readingOf(read, &ours[i]))
 	}
-	if why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read), whyNotRoutine(read, ours)); why != "" {
+	why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read), whyNotRoutine(read, ours), r.whyUnknownOffenders(read))
+	if why != "" {
 		all = append(all, withoutClaim(read, record.Unclear, why))
 	}
 	return all
@@ -87,12 +105,27 @@ func (r *registry) withoutOurAddress(read *parse.Report) reading {
 	switch why := cmp.Or(whyIncomplete(read), r.whyOurCells(read), r.whyOurRange(read)); {
 	case why != "":
 		return withoutClaim(read, record.Unclear, why)
-	case len(read.Mentions) == 0:
+	case read.UnresolvedSite:
+		return withoutClaim(read, record.Unclear, "it is about a site that spam advertises, and does not give the site's address")
+	case len(read.Mentions)+len(read.Sites) == 0:
 		return withoutClaim(read, record.Unclear, "it names no address")
 	case !slices.ContainsFunc(read.Mentions, inField):
 		return withoutClaim(read, record.Unclear, "it names none of our addresses, but no field says who the offender is")
 	}
-	return withoutClaim(read, record.NotOurs, "no VM has had an address that it names")
+	result, why := r.notOurs("no VM has had an address that it names")
+	out := withoutClaim(read, result, why)
+	if named := r.unknownOffenders(read); len(named) == 1 { // so that staff need not search the text for them
+		out.finding.Address, out.finding.At = named[0].Address.String(), exactTime(&named[0])
+	}
+	return out
+}
+
+// exactTime returns the first time of a mention; zero if it has none, or no zone.
+func exactTime(m *parse.Mention) time.Time {
+	if m.NoZone {
+		return time.Time{}
+	}
+	return m.First.UTC()
 }
 
 func whyIncomplete(read *parse.Report) string {

@@ -19,6 +19,7 @@ import (
 func registryOfThree(t *testing.T, now time.Time) *registry {
 	fleet, since := apitest.New(t), now.AddDate(0, -1, 0)
 	fleet.Form()
+	fleet.Apply(ownNetwork().Put())
 	var history []tenancy.Change
 	for n := range uint64(3) {
 		id, address := fmt.Sprint("vm-", n+1), fmt.Sprint("192.0.2.", n+1)

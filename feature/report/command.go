@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -118,6 +119,7 @@ func printReport(t feature.Terminal, r *record.AbuseReport) error {
 	var out strings.Builder
 	for _, line := range [][2]string{
 		{"report", r.ID}, {"from", r.Sender}, {"subject", r.Subject}, {"kind", r.Kind}, {"address", r.Address}, {"time", at}, {"VM", whom(r)},
+		{"source", incident.AddressSourceText(r.AddressSource)},
 		{"result", strings.TrimSuffix(resultText(r)+": "+r.Why, ": ")}, {"decided by", r.DecidedBy}, {"case", r.Case}, {"next", next},
 	} {
 		if line[1] != "" {

@@ -71,7 +71,7 @@ func (d *desk) take(ctx context.Context, data []byte, s submission) (record.Abus
 		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
-	holders, err := d.registry(ctx, s.leader, read.Mentions)
+	holders, err := d.registry(ctx, s.leader, slices.Concat(read.Mentions, read.Sites))
 	if err != nil {
 		return record.AbuseReport{}, err
 	}

@@ -39,11 +39,15 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 	}
 	checked := filing{VM: f.VM, Owner: f.Owner, Kind: kindOfCase(kind), Reporter: reporterOf(e.reporter)}
 	checked.Sender, checked.ByStaff = senderOf(e.reporter), e.byStaff
+	checked.AddressSource = f.AddressSource
 	if kind != string(parse.ChildAbuse) {
 		checked.Pages = e.pages
 	}
 	checked.Measurement = measurement{
 		Check: incident.NotMeasurable, Why: "counts of packets can't show this kind of abuse", From: e.first, To: e.last,
+	}
+	if e.advertised {
+		checked.Measurement.Why = "spam links to a site at this address, but a spammer can link to any site"
 	}
 	if counted(kind) || kind == string(parse.Flood) {
 		span := usage.Span{VM: f.VM, Kind: kind, From: e.first.Add(-window / 2), To: e.last.Add(window / 2), Past: true}

@@ -25,6 +25,7 @@ type claim struct {
 	first, last time.Time
 	vague       bool   // the report has no time or no zone: first and last include every time that it could mean
 	port        uint16 // of the victim; 0 if it is not known
+	advertised  bool   // spam only links to the address
 }
 
 // registry says who had an address when.
@@ -91,14 +92,20 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 	latest := c
 	latest.last = c.last.Add(lag)
 	periods := r.holders(latest, margin)
+	later := r.laterHolder(c, periods)
+	if margin == 0 && later != nil { // a person who names the time may know more than the history
+		periods, later = later, nil
+	}
 	why := r.whyUnclear(c, periods, margin)
 	switch {
 	case unread:
 		f.Result, f.Why = record.Unclear, "the platform could not be read at that time"+periodCandidates(periods)
+	case later != nil:
+		f.Result, f.Why = record.Unclear, "the address became known only later, for a VM that had none at that time"+periodCandidates(later)
 	case why != "":
 		f.Result, f.Why = record.Unclear, why
 	case len(periods) == 0:
-		f.Result, f.Why = record.NotOurs, "no VM had the address at that time"
+		f.Result, f.Why = r.notOurs("no VM had the address at that time")
 	case lag > 0 && !periods[0].Includes(latest.last):
 		f.Result, f.Why = record.Unclear, "the address was released at about that time"+periodCandidates(periods)
 	case margin > 0 && r.contradicted(&periods[0], c.address):
@@ -112,6 +119,9 @@ func (r *registry) holder(c claim, margin time.Duration) (f record.Finding, held
 	}
 	held = periods[0]
 	f.VM, f.Name, f.Owner = held.VM, held.Name, held.Owner
+	if r.onlyByBilling(&held, c.address) {
+		f.AddressSource = fsm.SourceBilling
+	}
 	if vm, known := r.view.VM(held.VM); known && vm.Owner == held.Owner {
 		f.Label, f.OwnerLabel = vm.Label, vm.OwnerLabel
 	}

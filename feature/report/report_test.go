@@ -70,6 +70,7 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		change(3, "buyer", "192.0.2.3", time.Hour)
 		change(4, "alice", "10.0.0.4", 24*time.Hour)
 		b.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
+		b.Apply(ownNetwork().Put())
 		b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
 		b.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: time.Now().AddDate(0, 0, -7)}, 0))
 
@@ -89,6 +90,11 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		}
 		test(t, b)
 	})
+}
+
+// ownNetwork is a network of the hoster that has none of the VMs' addresses.
+func ownNetwork() fsm.Network {
+	return fsm.Network{Prefix: netip.MustParsePrefix("2001:db8:ffff::/48"), Shared: true, Ours: true}
 }
 
 // parseSmallInProcess saves the tests hundreds of child processes.

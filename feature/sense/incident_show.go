@@ -107,6 +107,9 @@ func (d *Detailed) text() string {
 	line("ended", "%s", lasted)
 	if d.Case != nil {
 		line("check", "%s", d.CheckText())
+		if source := incident.AddressSourceText(d.Case.AddressSource); source != "" {
+			line("source", "%s", source)
+		}
 		line("reports", "palisade report ls --case %s", d.ID)
 	} else {
 		line("peak", "%s %s; from %s on it is an incident", figure(d.Peak), kind.Unit, figure(d.Ceiling))

@@ -13,7 +13,7 @@ func (m *machine) parsesReports() {
 	m.write("/root/mail", "From: a@example.net\nSubject: "+rand.Text()+"\n\nSource IP: 192.0.2.1\n")
 	m.eventually("a report is parsed", func() error {
 		out, err := m.Try("palisade", "report", "add", "/root/mail", "-o", "json")
-		return errors.Join(err, wants(out, `"not_ours"`))
+		return errors.Join(err, wants(out, `"address": "192.0.2.1"`))
 	})
 }
 

@@ -40,6 +40,8 @@ type Finding struct {
 	Label      string    `json:"label,omitempty" doc:"Its name on the platform when the report was checked"`
 	OwnerLabel string    `json:"owner_label,omitempty" doc:"The name of its project there"`
 	Case       string    `json:"case,omitempty" doc:"Id of the incident that has the report"`
+
+	AddressSource string `json:"address_source,omitempty" enum:"billing" doc:"billing: only the billing system says that the VM had the address"`
 }
 
 // WholeReport is a report with its text.

@@ -54,6 +54,7 @@
       {#if of.confirmed_by}<p><strong><Name text={t().incidents.confirmedBy(who(of.confirmed_by))} /></strong></p>{/if}
       {#if unfounded}<p class="muted">{texts.unfounded}</p>{/if}
     </dd>
+    {#if of.address_source}<dt>{texts.address}</dt><dd data-address-source>{texts.byBilling}</dd>{/if}
     {#if showsCount}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
     {#if !reports.value?.items.length}<dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>{/if}
     {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />{#if !answer.deadline && !answer.on_trial}: {t().policies.states[answer.state]}{/if}<Deadline {answer} /></dd>{/if}

@@ -30,6 +30,7 @@
   {onclose}
 >
   {#if !confirmed}<p>{texts.confirmAsk}</p>{/if}
+  {#if !confirmed && incident.case?.address_source}<p>{texts.byBilling}</p>{/if}
   {#if !restricted}
     <div class="field">
       <label for="c-kind">{t().incidents.kind}</label>

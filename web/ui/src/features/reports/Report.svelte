@@ -52,7 +52,7 @@
     <section class="panel"><dl class="facts body">
       {#if r.why}<dt>{texts.result}</dt><dd lang="en"><Name text={r.why} max={400} /></dd>{/if}
       {#if r.case}<dt>{texts.case}</dt><dd><a class="mono" href={href('incidents', r.case)}>{r.case}</a></dd>{/if}
-      {#if r.address}<dt>{texts.address}</dt><dd><Name text={r.address} mono /></dd>{/if}
+      {#if r.address}<dt>{texts.address}</dt><dd><Name text={r.address} mono />{#if r.address_source}<p class="muted">{texts.byBilling}</p>{/if}</dd>{/if}
       {#if r.at}<dt>{texts.at}</dt><dd><Time at={r.at} /></dd>{/if}
       {#if r.vm}<dt>{t().targets.vm}</dt><dd><a href={href('vms', r.vm)}><Name text={labelled(r.name || r.vm, r.label)} /></a></dd>{/if}
       {#if r.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', r.owner)}><AccountName id={r.owner} /></a></dd>{/if}
