@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/internal/outbound"
@@ -24,7 +25,11 @@ type Chat struct {
 
 	document func(m gateway.Message) any // what is posted
 	gone     *regexp.Regexp              // finds answers that say that the chat, or the right to write there, is gone
+	agent    string                      // the header User-Agent, if the service requires one
 }
+
+// maxWait bounds the wait that a chat can ask for. Staff get their alerts there, and a request too many is the smaller harm.
+const maxWait = 10 * time.Minute
 
 // Find returns the chat with this address: the URL that its service shows, or one of the form SERVICE://….
 func Find(address string) (*Chat, error) {
@@ -54,8 +59,14 @@ func (c *Chat) Send(ctx context.Context, m gateway.Message) (answer string, err 
 		return "", gateway.WithoutURL(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	if c.agent != "" {
+		req.Header.Set("User-Agent", c.agent)
+	}
 	server := outbound.Server{Host: c.URL.Hostname(), Inner: c.Inner, Plain: c.URL.Scheme == "http"}
 	answer, _, err = gateway.Request(c.Net, server, req, c.gone)
+	if later, ok := errors.AsType[*gateway.LaterError](err); ok {
+		later.After = min(later.After, maxWait)
+	}
 	return answer, err
 }
 

@@ -3,6 +3,7 @@ package chat
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -31,6 +32,7 @@ type service struct {
 	answer answer
 	path   string
 	user   string
+	agent  string
 	got    string
 }
 
@@ -43,8 +45,9 @@ func newService(t *testing.T) *service {
 		}
 		name, password, _ := r.BasicAuth()
 		s.path, s.got, s.user = r.URL.RequestURI(), string(body), name+":"+password
+		s.agent = r.UserAgent()
 		if s.answer.after > 0 {
-			w.Header().Set("Retry-After", "35")
+			w.Header().Set("Retry-After", fmt.Sprint(s.answer.after.Seconds()))
 		}
 		w.WriteHeader(s.answer.status)
 		_, _ = io.WriteString(w, s.answer.text)
@@ -100,7 +103,7 @@ func TestWhatServicesGet(t *testing.T) {
 			`{"chat_id":"@noc","link_preview_options":{"is_disabled":true},"text":"` + text + `"}`,
 		},
 		{
-			discordURL, "discord", "/api/webhooks/17/canary?thread_id=5&wait=true", ":",
+			discordURL, "discord", "/api/v10/webhooks/17/canary?thread_id=5&wait=true", ":",
 			`{"allowed_mentions":{"parse":[]},"content":"` + text + `","flags":4}`,
 		},
 		{"https://ntfy.sh/noc", "ntfy", "/", ":", `{"message":"` + text + `","title":"2 changes","topic":"noc"}`},
@@ -114,6 +117,26 @@ func TestWhatServicesGet(t *testing.T) {
 		if s.path != c.path || s.user != c.user || s.got != c.body {
 			t.Errorf("%s: %s got, as %s,\n%s, want\n%s", c.address, s.path, s.user, s.got, c.body)
 		}
+	}
+}
+
+func TestDiscordIsCalledAtItsCurrentVersion(t *testing.T) {
+	s := newService(t)
+	s.answer = answer{status: http.StatusOK}
+	for _, version := range []string{"", "/v6", "/v10"} {
+		_, _, err := s.send(t, "https://discordapp.com/api"+version+"/webhooks/17/canary", "x")
+		if err != nil || s.path != "/api/v10/webhooks/17/canary?wait=true" || !strings.HasPrefix(s.agent, "DiscordBot (") {
+			t.Errorf("%q: %s asks for %s: %v", version, s.agent, s.path, err)
+		}
+	}
+}
+
+func TestAChatCannotAskForALongWait(t *testing.T) {
+	s := newService(t)
+	s.answer = answer{status: http.StatusTooManyRequests, after: 5 * time.Hour}
+	_, _, err := s.send(t, slackURL, "x")
+	if _, after := meaning(err); after != 10*time.Minute {
+		t.Errorf("the wait is %s: %v", after, err)
 	}
 }
 
