@@ -89,7 +89,24 @@ func (e *RefusedError) Error() string {
 type LaterError struct {
 	Answer string
 	After  time.Duration
+	Cause  Cause
 }
+
+// Cause says whether other messages would fail as well.
+type Cause int
+
+const (
+	// Unclear means that the answer does not tell.
+	Unclear Cause = iota
+	// BadRecipient means that the channel works, but the recipient's domain or mailbox does not.
+	BadRecipient
+	// ChannelDown means that the server can't be reached, or refuses the connection, the login or the sender.
+	ChannelDown
+	// RateLimit means that the server takes no more messages for now.
+	RateLimit
+	// ConnectionLimit means that the server takes no further connection.
+	ConnectionLimit
+)
 
 func (e *LaterError) Error() string { return e.Answer }
 

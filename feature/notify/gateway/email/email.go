@@ -12,7 +12,6 @@ import (
 	netmail "net/mail"
 	"net/url"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +33,8 @@ type Server struct {
 	Hurry bool
 	// AccessToken, if set, is the OAuth token for a login with XOAUTH2. The account is the URL's user, or else the sender.
 	AccessToken string
+	// Sessions, if set, keeps the connection open for further mails. All its users must have the same server and login.
+	Sessions *Sessions
 }
 
 // mailTimeout bounds the whole conversation with a mail server. Even a server that uses the full time for each answer needs less.
@@ -42,72 +43,61 @@ const mailTimeout = time.Hour
 // Send implements gateway.Channel. The server must encrypt, unless the scheme is smtp+plain: that is for a server in your own
 // network, such as a relay on the node.
 func (s *Server) Send(ctx context.Context, m gateway.Message) (string, error) {
+	return s.send(ctx, m, s.dial)
+}
+
+func (s *Server) dial(ctx context.Context) (net.Conn, error) {
 	port := s.URL.Port()
 	if port == "" {
 		port = map[string]string{"smtp": "587", "smtps": "465", "smtp+plain": "25"}[s.URL.Scheme]
 	}
 	server := outbound.Server{Host: s.URL.Hostname(), Inner: s.Inner, Plain: s.URL.Scheme == "smtp+plain"}
-	conn, err := s.Net.Dial(ctx, server, port, false)
-	if err != nil {
-		return "", err
-	}
-	return s.converse(ctx, conn, m)
+	return s.Net.Dial(ctx, server, port, false)
 }
 
-// converse sends an e-mail over a new connection, and closes it.
-func (s *Server) converse(ctx context.Context, conn net.Conn, m gateway.Message) (string, error) {
+// send sends an e-mail over an idle connection, or else over a new one.
+func (s *Server) send(ctx context.Context, m gateway.Message, dial func(context.Context) (net.Conn, error)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 	defer cancel()
-	defer conn.Close() // the library leaves it open after a failed login, or without encryption
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	server := &patientConn{Conn: conn, patience: answerTimeout}
-	if s.Hurry {
-		server.patience = gateway.Timeout
-	}
-	msg, err := s.compose(m, server.textBegins)
+	var c *session
+	msg, err := s.compose(m, func() { c.conn.textBegins() })
 	if err != nil {
 		return "", err
 	}
-	c, err := s.mailClient(server)
+	if c = s.Sessions.take(); c != nil {
+		if c.alive(ctx) {
+			if answer, err := c.send(ctx, msg, m.To, s.patience()); !c.usedUp() {
+				s.release(c)
+				return answer, err
+			}
+		}
+		c.drop()
+	}
+	conn, err := dial(ctx)
+	if err == nil {
+		c, err = s.login(ctx, conn)
+	}
 	if err != nil {
-		return "", err
+		return "", connectFailure(err)
 	}
-	err = c.DialAndSendWithContext(ctx, msg)
-	if msg.IsDelivered() { // an error after the delivery, for example of QUIT, is not a reason to send the e-mail again
-		return gateway.Brief(msg.ServerResponse()), nil
-	}
-	if failed := (*mail.SendError)(nil); errors.As(err, &failed) {
-		answer := errors.New(gateway.Brief(strings.TrimSuffix(failed.Error(), ", affected message ID: "+msg.GetMessageID())))
-		if addressRefused(failed) {
-			return "", &gateway.RefusedError{Answer: answer.Error()}
-		}
-		if senderQuota.MatchString(failed.Error()) {
-			return "", &gateway.LaterError{Answer: "the sender's quota is used up: " + answer.Error(), After: quotaPause}
-		}
-		if failed.Reason == mail.ErrSMTPDataClose && failed.ErrorCode() >= 500 { // the answer to the text
-			return "", &gateway.RefusedError{Answer: answer.Error(), Reaction: gateway.GoOn}
-		}
-		return "", answer
-	}
-	return "", err
+	defer s.release(c)
+	return c.send(ctx, msg, m.To, s.patience())
 }
 
-// senderQuota finds the replies with which Microsoft 365 and Google report the sender's daily limit or full mailbox. They have the codes of
-// permanent failures, 554 and 550, although the same mail is accepted later.
-var senderQuota = regexp.MustCompile(`Submission\.Exception:\w*QuotaExceeded|\b5\d\d[ "-]+5\.4\.5\b`)
+func (s *Server) release(c *session) {
+	if c.broken {
+		c.drop()
+		return
+	}
+	s.Sessions.put(c)
+}
 
-// quotaPause is the wait between attempts while the sender's quota is used up.
-const quotaPause = 10 * time.Minute
-
-// unknownAddress finds the codes of RFC 3463 and RFC 7505 that are about the recipient's address. Other codes that begin with 5.1 are about
-// the sender's address.
-var unknownAddress = regexp.MustCompile(`\b5\d\d[ "-]+5\.1\.(1|2|3|6|10)\b`)
-
-// addressRefused says that the server does not know the recipient. Other refusals, such as "relay access denied", end when somebody
-// corrects a configuration.
-func addressRefused(e *mail.SendError) bool {
-	// The library also has a field with the code, but it is empty unless the server has announced that it sends such codes.
-	return e.Reason == mail.ErrSMTPRcptTo && unknownAddress.MatchString(e.Error())
+// patience returns how long the server may take for each answer before the text.
+func (s *Server) patience() time.Duration {
+	if s.Hurry {
+		return gateway.Timeout
+	}
+	return answerTimeout
 }
 
 // mailClient returns a client that uses a connection.
@@ -122,7 +112,7 @@ func (s *Server) mailClient(conn net.Conn) (*mail.Client, error) {
 	}
 	options := []mail.Option{
 		mail.WithTLSPolicy(policy), mail.WithTLSConfig(config), mail.WithHELO(greeting(s.From)),
-		mail.WithoutNoop(), mail.WithTimeout(mailTimeout),
+		mail.WithoutNoop(), mail.WithoutRset(), mail.WithTimeout(mailTimeout),
 		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return conn, nil }),
 	}
 	if s.AccessToken != "" {

@@ -1,7 +1,9 @@
 package email
 
 import (
+	"errors"
 	"net"
+	"os"
 	"time"
 )
 
@@ -10,8 +12,9 @@ import (
 const (
 	answerTimeout = 5 * time.Minute
 	textTimeout   = 10 * time.Minute
-	// endTimeout is for the end of the conversation, after the server has answered to the text.
-	endTimeout = 10 * time.Second
+	// endTimeout is for what follows the answer to the text, until the next mail begins.
+	endTimeout  = 10 * time.Second
+	quitTimeout = time.Second
 )
 
 // patientConn is a connection to a mail server that has a time limit for each answer. The mail library has only one limit for all of them,
@@ -21,6 +24,12 @@ type patientConn struct {
 	patience time.Duration // for each answer before the text
 	text     bool          // the text of the e-mail is being sent, or was sent
 	answered bool          // the server has answered to the text
+	timedOut bool
+}
+
+// expect begins a new exchange, in which the server has this long for each answer.
+func (c *patientConn) expect(patience time.Duration) {
+	c.patience, c.text, c.answered = patience, false, false
 }
 
 // textBegins makes the connection wait longer for the next answer, which is the answer to the text.
@@ -39,6 +48,7 @@ func (c *patientConn) Read(b []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(b)
 	c.answered = c.answered || c.text && n > 0
+	c.timedOut = c.timedOut || errors.Is(err, os.ErrDeadlineExceeded)
 	return n, err
 }
 

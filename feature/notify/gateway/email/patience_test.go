@@ -2,6 +2,7 @@ package email
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"net"
 	"strings"
@@ -69,7 +70,8 @@ func TestASlowMailServerGetsOneMail(t *testing.T) {
 				done <- [2]string{greeted, to}
 			}()
 			g := Server{URL: gatewaytest.URL(t, "smtp+plain://mail"), From: "palisade@bücher.example", Hurry: c.hurry}
-			answer, err := g.converse(t.Context(), client, gateway.Message{ID: "m1", To: "ann@müller.example", Text: "x"})
+			dial := func(context.Context) (net.Conn, error) { return client, nil }
+			answer, err := g.send(t.Context(), gateway.Message{ID: "m1", To: "ann@müller.example", Text: "x"}, dial)
 			got := <-done
 			if sent := err == nil && strings.Contains(answer, "queued as 17"); sent != c.sent {
 				t.Errorf("a server that takes %s, and %s after the text: %q, %v", c.wait, c.text, answer, err)
