@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
 )
@@ -31,8 +34,9 @@ type channelStates struct {
 	byID map[string]*channelState
 }
 
-// get returns the state of a channel, and forgets the states of deleted channels.
-func (c *channelStates) get(view *fsm.View, id string) *channelState {
+// get returns the state of a channel, which starts anew when the channel changes. It forgets the states of deleted channels, whose idle
+// connections expire by themselves.
+func (c *channelStates) get(view *fsm.View, channel *fsm.Object) *channelState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byID == nil {
@@ -43,21 +47,30 @@ func (c *channelStates) get(view *fsm.View, id string) *channelState {
 			delete(c.byID, other)
 		}
 	}
-	if c.byID[id] == nil {
-		c.byID[id] = &channelState{freed: make(chan struct{})}
+	if state := c.byID[channel.ID]; state == nil || state.revision != channel.Revision {
+		c.byID[channel.ID] = &channelState{revision: channel.Revision, freed: make(chan struct{})}
 	}
-	return c.byID[id]
+	return c.byID[channel.ID]
 }
 
-// channelState is shared by all messages that go through one channel.
+func (c *channelStates) all() []*channelState {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Values(c.byID))
+}
+
+// channelState is shared by all messages that go through one revision of a channel.
 type channelState struct {
+	revision uint64
+	throttle throttle
+	sessions email.Sessions
+
 	mu        sync.Mutex
 	open      int           // connections in use
 	urgent    int           // messages that wait for a connection, except bulk mail
 	freed     chan struct{} // closed and replaced when a connection ends
 	delivered time.Time     // when the server last accepted a message
 	tokens    *oauth.Source // nil without OAuth
-	revision  uint64        // the revision of the channel that tokens belongs to
 }
 
 // stopKey is the context key of a <-chan struct{} that is closed when the sender stops. Open connections then have a grace period, but
@@ -124,18 +137,47 @@ func (c *channelState) wakeWaiters() {
 	c.freed = make(chan struct{})
 }
 
-// limitedChannel sends at most limit messages at once through a channel.
+// limitedChannel sends one message through a channel, within the channel's limit of connections and as its throttle allows.
 type limitedChannel struct {
 	channel gateway.Channel
 	state   *channelState
 	limit   int
+	attempt attempt
+	now     func() time.Time
 }
 
 // Send implements gateway.Channel.
 func (c *limitedChannel) Send(ctx context.Context, m gateway.Message) (answer string, err error) {
-	if err := c.state.acquire(ctx, c.limit, m.Bulk); err != nil {
+	limit, err := c.state.throttle.check(c.now(), &c.attempt, c.limit)
+	if err != nil {
+		return "", err
+	}
+	if err := c.state.acquire(ctx, limit, m.Bulk); err != nil {
 		return "", err
 	}
 	defer func() { c.state.release(err == nil) }()
-	return c.channel.Send(ctx, m)
+	if err := c.state.throttle.begin(c.now(), &c.attempt); err != nil {
+		return "", err
+	}
+	failure := &gateway.LaterError{} // a panic must end the probe too
+	defer func() { c.state.throttle.end(c.now(), &c.attempt, failure) }()
+	answer, err = c.channel.Send(ctx, m)
+	if ctx.Err() == nil { // otherwise this node has given up, and not the server
+		failure = channelFailure(err, m.To)
+	}
+	return answer, err
+}
+
+// channelFailure returns what an error says about the channel, or nil if the channel works. The result has no address, because it is shown
+// with the messages to other recipients.
+func channelFailure(err error, to string) *gateway.LaterError {
+	refusal, refused := errors.AsType[*gateway.RefusedError](err)
+	if err == nil || causeOf(err) == gateway.BadRecipient || refused && refusal.Reaction == gateway.GiveUp {
+		return nil
+	}
+	failure := &gateway.LaterError{Answer: withoutAddress(err.Error(), to)}
+	if later, ok := errors.AsType[*gateway.LaterError](err); ok {
+		failure.After, failure.Cause = later.After, later.Cause
+	}
+	return failure
 }

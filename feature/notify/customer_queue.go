@@ -25,11 +25,9 @@ const (
 	// customerQueueLimit is the number of stored messages at which mails to customers wait to be queued. The rest of the kind's limit is for
 	// the staff's alerts.
 	customerQueueLimit = 3000
-	// customerLanes is the number of accounts for which the sender works at once.
+	// customerLanes is the largest number of accounts for which the sender works at once.
 	customerLanes = 50
 	planPause     = 3 * time.Second
-	// backlogAfter is the age at which a queued mail counts as late.
-	backlogAfter = 30 * time.Minute
 )
 
 // customerMessage is a message with the topic customer.
@@ -39,6 +37,27 @@ type customerMessage struct {
 }
 
 func isCustomer(recipient string) bool { return strings.HasPrefix(recipient, shared.AccountRecipient) }
+
+// customerWindow is the number of accounts for which the sender works at once. It shrinks while their channel holds mails back, so that
+// the leader does not compose many mails in each round only to learn that. The zero value is the full window.
+type customerWindow struct {
+	shrunk int
+	held   *heldError // why it has shrunk
+}
+
+func (w *customerWindow) size() int { return customerLanes - w.shrunk }
+
+// record notes how the round of a customer's lane has ended. Without held mails, the window doubles in each round.
+func (w *customerWindow) record(err error) {
+	if held, ok := errors.AsType[*heldError](err); ok {
+		w.shrunk, w.held = min(customerLanes-1, w.shrunk+1), held
+		return
+	}
+	w.shrunk = max(0, w.shrunk-1)
+	if w.shrunk == 0 {
+		w.held = nil
+	}
+}
 
 func mailChannels(view *fsm.View) (names []string) {
 	for o, g := range kindGateway.All(view) {
@@ -121,6 +140,8 @@ func (s *sender) deliverToCustomer(ctx context.Context, id string, first bool) (
 		refusal.Answer = withoutAddress(refusal.Answer, address)
 	} else if later, ok := errors.AsType[*gateway.LaterError](err); ok {
 		later.Answer = withoutAddress(later.Answer, address)
+	} else if held, ok := errors.AsType[*heldError](err); ok && held.attempted {
+		held.reason = withoutAddress(held.reason, address)
 	}
 	return result, err
 }
@@ -136,6 +157,9 @@ func hasNewerMail(view *fsm.View, m *Message) bool {
 
 // withoutAddress removes a customer's address, and its parts, from a server's answer, which goes into the log and the audit.
 func withoutAddress(answer, address string) string {
+	if answer == "" {
+		return ""
+	}
 	local, domain, _ := strings.Cut(address, "@")
 	ascii, _ := idna.Lookup.ToASCII(domain)
 	patterns := []string{`[^\s<]*@[^\s>]*`, `[^\s<]+…`} // a shortened answer can end within the address
@@ -149,37 +173,4 @@ func withoutAddress(answer, address string) string {
 		return feature.Hidden
 	}
 	return parts.ReplaceAllString(answer, feature.Hidden)
-}
-
-// customerProblem returns the text for status if mails to customers are stuck, late or lost, and "" otherwise. It ignores a failing
-// address while other mails get through. The caller holds s.mu.
-func (s *sender) customerProblem(view *fsm.View, now time.Time) string {
-	var lastSent time.Time
-	stuck, lost, late := 0, 0, 0
-	for _, m := range s.messages(view) {
-		if m.Topic == topicCustomer && m.State == sent && m.Done.After(lastSent) {
-			lastSent = m.Done
-		}
-	}
-	for _, m := range s.messages(view) {
-		if m.Topic != topicCustomer {
-			continue
-		}
-		l := s.lanes[m.Recipient]
-		switch {
-		case m.State == waiting && l != nil && l.failingSince().After(lastSent) && now.Sub(l.failingSince()) >= alarmAfter:
-			stuck++
-		case m.State == waiting && (l == nil || l.failingSince().IsZero()) && now.Sub(m.dueSince()) >= backlogAfter:
-			late++
-		case m.State == failed && m.Created.After(lastSent) && m.Done.Sub(m.dueSince()) > refusedTime && now.Sub(m.Done) < giveUp:
-			lost++
-		}
-	}
-	switch {
-	case stuck+lost > 0:
-		return fmt.Sprintf("mails to customers fail: %d wait, and %d were given up in the last day", stuck, lost)
-	case late > customerLanes: // after an election, mails to bad addresses look late until they are retried
-		return fmt.Sprintf("the mail server is too slow: %d mails to customers have waited for over %.0f minutes", late, backlogAfter.Minutes())
-	}
-	return ""
 }

@@ -59,7 +59,8 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 		}
 		return result, err
 	}
-	return s.sendThroughGateways(ctx, letter, gatewayChoice{channel: to.Channel, first: first})
+	letter.Bulk = slices.ContainsFunc(m.Events, func(e Occurrence) bool { return e.ToOwner })
+	return s.sendThroughGateways(ctx, letter, gatewayChoice{channel: to.Channel, first: first, test: m.Topic == test})
 }
 
 // gatewayChoice says which gateways may take a message.
@@ -67,6 +68,14 @@ type gatewayChoice struct {
 	channel string
 	only    string // the id of one gateway; "" for all of the channel
 	first   bool   // messages to this recipient have not failed before
+	test    bool
+}
+
+// attempt describes a message to a channel. An alert that has no other gateway gets one early attempt during a pause, because that may be
+// long and its cause gone.
+func (c gatewayChoice) attempt(view *fsm.View, bulk bool) attempt {
+	early := c.first && !bulk && !several(view, c.channel)
+	return attempt{bulk: bulk, first: c.first, test: c.test, early: early, hurry: c.hurries(view)}
 }
 
 // hurries reports whether a slow mail server gets less time, because this is the first attempt and another gateway can take the message.
@@ -79,13 +88,11 @@ func (c gatewayChoice) hurries(view *fsm.View) bool {
 func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message, choice gatewayChoice) (delivery, error) {
 	view, result := s.node.View(), delivery{subject: letter.Subject}
 	var failures []error
-	hurry := choice.hurries(view)
-	refused, reaction, after := true, gateway.GiveUp, giveUp
 	for o, g := range kindSealedGateway.All(view) {
 		if g.channel() != choice.channel || choice.only != "" && o.ID != choice.only {
 			continue
 		}
-		way, err := s.wayThrough(ctx, o, &g, hurry)
+		way, err := s.wayThrough(ctx, o, &g, choice.attempt(view, letter.Bulk))
 		if err == nil {
 			result.gateway = way.name
 			result.answer, err = way.send(ctx, letter)
@@ -93,18 +100,14 @@ func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message
 		if err == nil {
 			return result, nil
 		}
-		refusal := (*gateway.RefusedError)(nil)
-		if errors.As(err, &refusal) && refusal.Reaction == gateway.Ask {
-			return delivery{}, fmt.Errorf("%s: %w", o.ID, err) // another gateway could send it a second time
+		err = fmt.Errorf("%s: %w", o.ID, err)
+		if refusal, ok := errors.AsType[*gateway.RefusedError](err); ok && refusal.Reaction == gateway.Ask {
+			return delivery{}, err // another gateway could send it a second time
 		}
-		refused = refused && refusal != nil && refusal.Reaction != gateway.Pause // only webhooks can be paused
-		if refusal != nil && refusal.Reaction == gateway.GoOn {
-			reaction = gateway.GoOn
+		failures = append(failures, err)
+		if held := asHeld(err); letter.Bulk && held != nil && held.limited {
+			break // bulk mail would use up the limit of the staff's fallback as well
 		}
-		later := &gateway.LaterError{}
-		_ = errors.As(err, &later)
-		after = min(after, later.After)
-		failures = append(failures, fmt.Errorf("%s: %w", o.ID, err))
 	}
 	if failures == nil && choice.only != "" {
 		return delivery{}, fmt.Errorf("the channel %s is gone: an admin has to choose another one", choice.only)
@@ -112,11 +115,7 @@ func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message
 	if failures == nil {
 		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", choice.channel)
 	}
-	answer := errors.Join(failures...).Error()
-	if refused {
-		return delivery{}, &gateway.RefusedError{Answer: answer, Reaction: reaction}
-	}
-	return delivery{}, &gateway.LaterError{Answer: answer, After: after} // a gateway that has not refused the message may take it later
+	return delivery{}, combine(failures)
 }
 
 // withLinks returns a copy of a message in which the events for a customer have their facts, and the link to his page if there is one.

@@ -100,8 +100,15 @@ func (s *sender) Waiting(context.Context, struct{}) *map[string]failure {
 		for message, d := range l.refused {
 			out[message] = failure{Why: line(d.err, maxText), Next: d.next.UTC()}
 		}
+		if held := s.window.held; held != nil && isCustomer(id) {
+			out[id] = failure{Why: line(held.reason, maxText), Next: held.until.UTC()}
+		}
 		if l.err != "" {
-			out[id] = failure{Why: line(l.err, maxText), Next: l.next.UTC()}
+			next := l.next
+			if l.resumes.After(next) {
+				next = l.resumes
+			}
+			out[id] = failure{Why: line(l.err, maxText), Next: next.UTC()}
 		}
 		if l.paused != 0 {
 			out[id] = failure{Why: line("the recipient is paused: "+l.answer, maxText)}

@@ -80,13 +80,18 @@ func (s secretTexts) hide(text string) string {
 // hideIn returns an error without the secrets. It keeps the type of the error, by which callers decide when to try again.
 func (s secretTexts) hideIn(err error) error {
 	refusal, later := (*gateway.RefusedError)(nil), (*gateway.LaterError)(nil)
+	held := (*heldError)(nil)
 	switch {
 	case err == nil:
 		return nil
+	case errors.As(err, &held):
+		hidden := *held
+		hidden.reason = s.hide(held.reason)
+		return &hidden
 	case errors.As(err, &refusal):
 		return &gateway.RefusedError{Answer: s.hide(refusal.Answer), Reaction: refusal.Reaction}
 	case errors.As(err, &later):
-		return &gateway.LaterError{Answer: s.hide(later.Answer), After: later.After}
+		return &gateway.LaterError{Answer: s.hide(later.Answer), After: later.After, Cause: later.Cause}
 	}
 	return errors.New(s.hide(err.Error()))
 }

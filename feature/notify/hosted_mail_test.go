@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
@@ -63,6 +64,7 @@ func newHostedMail(t *testing.T) *hostedMail {
 	running.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			running.Go(func() { h.converse(conn) })
+			context.AfterFunc(t.Context(), func() { _ = conn.Close() }) // the sender keeps idle connections
 		}
 	})
 	t.Cleanup(func() {

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,10 @@ import (
 // at the same time, so that a slow gateway delays nobody else.
 type lane struct {
 	delay // after a failure that concerns all messages
+
+	tried        bool      // an attempt has failed since the last success
+	badRecipient bool      // the last attempt failed because of the address
+	resumes      time.Time // when its paused or slowed channel allows the next attempt
 
 	busy    bool
 	refused map[string]*delay // by id: messages that are refused while others may be sent
@@ -35,13 +40,12 @@ func (d *delay) fail(now time.Time, err error) {
 	if d.since.IsZero() {
 		d.since = now
 	}
-	d.pause = min(maxPause, max(firstPause, 2*d.pause))
-	wait := d.pause
+	d.pause = min(maxPause*2/3, max(firstPause, 2*d.pause))
+	// Jitter keeps messages that failed together from being retried together. With it, the wait is maxPause at most.
+	wait := d.pause + rand.N(d.pause/2)
 	if later := (*gateway.LaterError)(nil); errors.As(err, &later) {
 		wait = max(wait, min(later.After, giveUp))
 	}
-	// Jitter keeps messages that failed together from being retried together. It only adds time, because a server's wait is a minimum.
-	wait += rand.N(d.pause / 2)
 	d.next, d.err = now.Add(wait), err.Error()
 }
 
@@ -72,7 +76,7 @@ func (l *lane) problem(recipient string, now time.Time) string {
 	if since.IsZero() || now.Sub(since) < alarmAfter {
 		return ""
 	}
-	return fmt.Sprintf("notifications to %s have failed since %s", recipient, since.UTC().Format("2006-01-02 15:04:05Z"))
+	return fmt.Sprintf("notifications to %s have failed since %s", recipient, since.UTC().Format(problemTime))
 }
 
 // failingSince returns the time of the earliest failure that no success has followed, or the zero time.
@@ -127,11 +131,29 @@ func (s *sender) send(ctx context.Context, l *lane, messages []stored) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.busy = false
-	if err == nil {
-		l.delay = delay{}
-		return
+	customer := isCustomer(messages[0].Recipient)
+	l.record(s.node.Now(), err, customer)
+	if customer {
+		s.window.record(err)
 	}
-	l.fail(s.node.Now(), err)
+}
+
+// record notes how a round of the lane has ended. A lane whose channel holds it back has no backoff of its own: it asks the channel again
+// in each round. That is no failure of a customer's lane, because customers are expected to wait for their turn.
+func (l *lane) record(now time.Time, err error, customer bool) {
+	held, isHeld := errors.AsType[*heldError](err)
+	switch {
+	case err == nil:
+		l.delay, l.tried, l.badRecipient, l.resumes = delay{}, false, false, time.Time{}
+	case isHeld:
+		l.tried = l.tried || held.attempted
+		if !customer {
+			l.since, l.err, l.resumes = cmp.Or(l.since, now), err.Error(), held.until
+		}
+	default:
+		l.tried, l.badRecipient, l.resumes = true, causeOf(err) == gateway.BadRecipient, time.Time{}
+		l.fail(now, err)
+	}
 }
 
 // next sends a message if it is due. passed says that later messages about the same VM may be sent. An error concerns all messages to this
@@ -139,7 +161,7 @@ func (s *sender) send(ctx context.Context, l *lane, messages []stored) {
 func (s *sender) next(ctx context.Context, l *lane, o stored) (passed bool, err error) {
 	now := s.node.Now()
 	s.mu.Lock()
-	paused, first, refused := l.paused != 0, l.since.IsZero(), delay{}
+	paused, first, refused := l.paused != 0, !l.tried, delay{}
 	if d := l.refused[o.ID]; d != nil {
 		refused = *d
 	}
@@ -160,7 +182,7 @@ func (s *sender) next(ctx context.Context, l *lane, o stored) (passed bool, err 
 		s.finish(ctx, o, m)
 		return true, nil
 	}
-	err = s.one(ctx, o, refused.since, first)
+	err = s.one(ctx, o, refused.since, first && refused.since.IsZero())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	refusal := (*gateway.RefusedError)(nil)

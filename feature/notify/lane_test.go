@@ -1,6 +1,8 @@
 package notify
 
 import (
+	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -137,6 +139,42 @@ func TestABusyServerIsLeftAlone(t *testing.T) {
 	s.round(t, now)
 	if want := []string{"1-shop", "2-web"}; !slices.Equal(p.took, want) {
 		t.Errorf("it took %q, want %q", p.took, want)
+	}
+}
+
+func TestNoAnswerOfAChatDelaysAlertsByMoreThanTenMinutes(t *testing.T) {
+	for name, refuse := range map[string]func(http.ResponseWriter){
+		"a refused text": func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadRequest) },
+		"a long wait": func(w http.ResponseWriter) {
+			w.Header().Set("Retry-After", "65000")
+			w.WriteHeader(http.StatusTooManyRequests)
+		},
+	} {
+		m := newMailRoom(t)
+		chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "canary") && m.clock().Sub(m.now) < maxPause {
+				refuse(w)
+			}
+		}))
+		t.Cleanup(chat.Close)
+		m.set("recipients/chat", Recipient{Channel: gateway.Chat, Address: chat.URL + "/hooks/secret"})
+		m.wait("chat", m.clock(), "1-shop", "2-shop")
+		first := m.messages()[0].Message
+		first.Events[0].Name = "canary"
+		m.Apply(kindMessage.Put("1-shop", first, nil))
+		m.run(time.Minute)
+		m.want("chat waiting 1, chat waiting 1")
+		m.until(9*time.Minute+time.Second, name, func() bool { return m.messages()[1].State == sent })
+	}
+}
+
+func TestRetriesAreAtMostTenMinutesApart(t *testing.T) {
+	var d delay
+	for now, i := time.Now(), 0; i < 100; i++ {
+		d.fail(now, errors.New("down"))
+		if d.next.Sub(now) > 10*time.Minute {
+			t.Fatalf("the wait is %s", d.next.Sub(now))
+		}
 	}
 }
 

@@ -71,11 +71,11 @@ func (s *sender) withOAuth(o *fsm.Object, g *sealedGateway, server email.Server)
 	if err != nil {
 		return nil, err
 	}
-	state := s.channels.get(s.node.View(), o.ID)
+	state := s.channels.get(s.node.View(), o)
 	state.mu.Lock()
 	defer state.mu.Unlock()
-	if state.tokens == nil || state.revision != o.Revision {
-		state.tokens, state.revision = oauth.NewSource(credentials, g.mailbox(), s.network), o.Revision
+	if state.tokens == nil {
+		state.tokens = oauth.NewSource(credentials, g.mailbox(), s.network)
 	}
 	return &oauthMail{server: server, tokens: state.tokens, secrets: credentials.Secrets()}, nil
 }
@@ -91,7 +91,7 @@ type oauthMail struct {
 func (c *oauthMail) Send(ctx context.Context, m gateway.Message) (string, error) {
 	token, err := c.tokens.Token(ctx)
 	if err != nil {
-		return "", c.secrets.hideIn(err)
+		return "", &gateway.LaterError{Answer: c.secrets.hide(err.Error()), Cause: gateway.ChannelDown}
 	}
 	server := c.server
 	server.AccessToken = token

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway/sms"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/outbound"
 	"github.com/palisade/palisade/internal/reconcile"
 	"github.com/palisade/palisade/internal/supervise"
@@ -29,12 +30,16 @@ const (
 	// refusedTime is how long the sender tries again with a message that a gateway refuses while it takes others. Messages about the same VM
 	// wait for that message.
 	refusedTime = time.Hour
+	// chatRefusedTime is refusedTime for a chat. With the last retry, the alerts behind the message wait for less than maxPause.
+	chatRefusedTime = 4 * time.Minute
 	// markTimeout limits the attempts to write the outcome of a message.
 	markTimeout = time.Minute
 	// gracePeriod is how long an attempt may go on after this node has lost the leadership, or is told to stop.
 	gracePeriod = 10 * time.Second
 	// alarmAfter is how long messages to a recipient may fail before that is a problem.
 	alarmAfter = 30 * time.Second
+	// problemTime is the form of times in problems. It has a zone, so that the web page can show them in that of the reader.
+	problemTime = "2006-01-02 15:04:05Z"
 )
 
 // sender sends the messages in the replicated state, on the leader.
@@ -50,11 +55,12 @@ type sender struct {
 
 	mu       sync.Mutex
 	leading  bool
-	lanes    map[string]*lane          // by id of the recipient
+	lanes    map[string]*lane // by id of the recipient
+	window   customerWindow
 	handled  map[string]*fsm.PutObject // by id: messages that this node sends (nil), or whose outcome is not in the state yet
 	skip     map[string]bool           // ids of messages that another node handles, until skipEnd
 	skipEnd  time.Time
-	setup    version   // version of the gateways and recipients at the last look
+	setup    version   // version of the gateways, recipients and customers' settings at the last look
 	stored   []stored  // messages in the state
 	storedAt version   // version of the messages when stored was read
 	tidied   time.Time // when old messages were deleted last; used by Run only
@@ -77,6 +83,9 @@ func (s *sender) Run(ctx context.Context) error {
 	inUse := reconcile.HasObjects(kindMessage.Name(), kindRecipient.Name(), kindPause.Name())
 	err := reconcile.Loop{Node: &s.node, Wake: s.wake, Every: sendEvery, While: inUse, Reconcile: s.reconcile}.Run(ctx)
 	s.work.Wait()
+	for _, c := range s.channels.all() { // the next leader needs the connections
+		c.sessions.Close()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leading = false
@@ -134,11 +143,17 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := pending(s.messages(view), now)
-	setup := versionOf(view, kindGateway.Name(), kindRecipient.Name())
+	setup := versionOf(view, kindGateway.Name(), kindRecipient.Name(), shared.CustomerMails.Name())
 	changed := setup != s.setup
 	s.setup = setup
-	busyCustomers := 0
+	if changed {
+		for _, c := range s.channels.all() {
+			c.throttle.hurry(now)
+		}
+	}
+	busyCustomers, anyCustomer := 0, false
 	for id, l := range s.lanes {
+		anyCustomer = anyCustomer || isCustomer(id)
 		if l.busy && isCustomer(id) {
 			busyCustomers++
 		}
@@ -152,6 +167,9 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 			l.hurry()
 		}
 	}
+	if !anyCustomer {
+		s.window = customerWindow{}
+	}
 	for id, messages := range due {
 		l := s.lanes[id]
 		if l == nil {
@@ -163,7 +181,7 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 		}
 		if isCustomer(id) {
 			busyCustomers++
-			if busyCustomers > customerLanes {
+			if busyCustomers > s.window.size() {
 				continue
 			}
 		}
@@ -196,15 +214,23 @@ func (s *sender) one(ctx context.Context, o stored, refused time.Time, first boo
 	refusal, now := (*gateway.RefusedError)(nil), s.node.Now()
 	final := false
 	if errors.As(err, &refusal) {
-		refusedLong := !refused.IsZero() && now.Sub(refused) > refusedTime
+		patience := refusedTime
+		if to, _ := kindRecipient.Get(s.node.View(), m.Recipient); to.Channel == gateway.Chat {
+			patience = chatRefusedTime
+		}
+		refusedLong := !refused.IsZero() && now.Sub(refused) > patience
 		final = refusal.Reaction == gateway.GiveUp || refusal.Reaction == gateway.Ask || refusal.Reaction == gateway.GoOn && refusedLong
 	}
+	held, isHeld := errors.AsType[*heldError](err)
 	switch {
 	case err == nil:
 		m.State, m.Gateway, m.Answer, m.Subject = sent, result.gateway, result.answer, line(result.subject, maxText)
 	case final || now.Sub(m.dueSince()) > giveUp:
-		m.State, m.Answer = failed, line(err.Error(), maxText)
+		m.State, m.Answer = failed, line(lastAnswer(err), maxText)
 		s.node.Log.Warn("a notification is given up", "message", o.ID, "recipient", m.Recipient, "err", err)
+	case isHeld && !held.attempted: // thousands of mails may wait like this, and each asks again and again
+		s.release(o.ID)
+		return err
 	default:
 		s.node.Log.Warn("a notification could not be sent yet", "message", o.ID, "recipient", m.Recipient, "err", err)
 		s.release(o.ID)

@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// wayThrough returns the way through a gateway. hurry says that another gateway may take a message sooner.
-func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway, hurry bool) (*way, error) {
+// wayThrough returns the way through a gateway for one message.
+func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway, a attempt) (*way, error) {
 	u, err := parse(s.node.Secrets, o.ID, g)
 	if err != nil {
 		return nil, err
@@ -33,8 +33,13 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 		return nil, err
 	}
 	out := &way{name: o.ID, secrets: secretsOf(u, body)}
+	state := s.channels.get(s.node.View(), o)
 	if g.channel() == gateway.Email {
-		server := email.Server{URL: u, From: g.From, Net: s.network, Inner: inner, Hurry: hurry}
+		server := email.Server{URL: u, From: g.From, Net: s.network, Inner: inner, Hurry: a.hurry, Sessions: &state.sessions}
+		if a.test { // it has to check the login, and idle connections count toward the server's limit
+			state.sessions.Close()
+			server.Sessions = nil
+		}
 		out.Channel = &server
 		if g.OAuth != "" {
 			if out.Channel, err = s.withOAuth(o, g, server); err != nil {
@@ -55,7 +60,7 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 		}
 	}
 	if limit := g.connectionLimit(); limit > 0 {
-		out.Channel = &limitedChannel{channel: out.Channel, state: s.channels.get(s.node.View(), o.ID), limit: limit}
+		out.Channel = &limitedChannel{channel: out.Channel, state: state, limit: limit, attempt: a, now: s.node.Now}
 	}
 	return out, nil
 }
