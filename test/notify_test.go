@@ -77,14 +77,15 @@ func (p *post) certify(t *testing.T) {
 }
 
 // startPostfix starts a mail server outside of the fleet. It puts all mail to example.com into one mailbox.
-func (p *post) startPostfix(t *testing.T, l *lab) *postfixtest.Server {
+func (p *post) startPostfix(t *testing.T, l *lab, settings ...string) *postfixtest.Server {
 	t.Helper()
 	s := &postfixtest.Server{
 		Dir: p.dir, Address: mailHost + ":587",
 		Settings: fmt.Sprintf(`virtual_mailbox_maps = static:all/
 smtpd_tls_cert_file = %[1]s/cert.pem
 smtpd_tls_key_file = %[1]s/key.pem
-smtpd_tls_security_level = encrypt`, p.dir),
+smtpd_tls_security_level = encrypt
+%[2]s`, p.dir, strings.Join(settings, "\n")),
 		Command: func(ctx context.Context, argv ...string) (*exec.Cmd, error) {
 			return l.Command(ctx, fleet.Outside, argv...)
 		},
