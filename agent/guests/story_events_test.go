@@ -16,8 +16,20 @@ type storyEvent struct {
 	do         func(*play)
 }
 
-func storyEvents() []*storyEvent {
+func storyEvents() []*storyEvent { return slices.Concat(commonEvents(), panelEvents()) }
+
+func commonEvents() []*storyEvent {
 	return slices.Concat(staffEvents(), orderEvents(), ownerEvents(), machineEvents("same-id"), machineEvents("new-id"))
+}
+
+// eventNamed returns nil if there is no such event.
+func eventNamed(name string) *storyEvent {
+	for _, e := range storyEvents() {
+		if e.name == name {
+			return e
+		}
+	}
+	return nil
 }
 
 func anyTime(*truth) bool     { return true }
@@ -48,6 +60,9 @@ func staffEvents() []*storyEvent {
 			p.ask("PUT /v1/quotas/vm:"+p.guest.ID, `{"bytes":1000000,"then":"block"}`)
 			p.use(2_000_000)
 		}, "spent", "quota"),
+		{name: "lift", keepsOrder: true, // not with a case, whose block has the same reason
+			possible: func(t *truth) bool { return t.exists && t.facts["abuse"] != absent && t.facts["case"] == absent },
+			means:    (*truth).lift, do: func(p *play) { p.ask("DELETE /v1/blocks?reason=abuse&vm="+p.guest.ID, "") }},
 		{name: "block-account", possible: func(t *truth) bool { return hasOwner(t) && !t.blocked[t.client] },
 			means: func(t *truth) { t.blocked[t.client] = true },
 			do: func(p *play) {

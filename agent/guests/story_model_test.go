@@ -9,7 +9,8 @@ import (
 // world is a kind of hoster.
 type world struct {
 	name      string
-	numbered  bool // ids are reused, deletions are seen, and billing has the id. Otherwise ids are UUIDs, and billing has the address
+	numbered  bool // ids are reused, and deletions are seen. Otherwise ids are UUIDs, and a VM is gone while it is off
+	byID      bool // billing has the VM's id, not its address
 	setOwners bool
 	pools     bool // the platform names the owners
 	cronEvery time.Duration
@@ -18,11 +19,16 @@ type world struct {
 const oneDay = 24 * time.Hour
 
 var worlds = []world{
-	{name: "proxmox", numbered: true, setOwners: true, cronEvery: 5 * time.Minute},
+	{name: "proxmox", numbered: true, byID: true, setOwners: true, cronEvery: 5 * time.Minute},
 	{name: "libvirt", setOwners: true, cronEvery: 5 * time.Minute},
-	{name: "no-owners", numbered: true, cronEvery: 5 * time.Minute},
-	{name: "pools", numbered: true, setOwners: true, pools: true, cronEvery: 5 * time.Minute},
-	{name: "daily", numbered: true, setOwners: true, cronEvery: oneDay},
+	{name: "no-owners", numbered: true, byID: true, cronEvery: 5 * time.Minute},
+	{name: "pools", numbered: true, byID: true, setOwners: true, pools: true, cronEvery: 5 * time.Minute},
+	{name: "daily", numbered: true, byID: true, setOwners: true, cronEvery: oneDay},
+	{name: "panel", byID: true, setOwners: true, cronEvery: 5 * time.Minute},
+}
+
+func worldNamed(name string) world {
+	return worlds[slices.IndexFunc(worlds, func(w world) bool { return w.name == name })]
 }
 
 // expectation says whether a fact must hold for a machine.
@@ -42,12 +48,13 @@ var machineFacts = []string{"abuse", "case", "mail", "quota", "spent", "home"}
 // Each place that leaves an outcome open says why.
 type truth struct {
 	world
-	exists        bool
+	exists, off   bool
 	client, state string // of the machine's newest service
 	owner         string
 	ownerRemoved  bool
 	hasNewVM      bool // the panel has created a VM in this story
 	endedInDebt   bool
+	endedUnclear  bool            // it is open whether the VM has a block once its service has ended
 	lapsedOrder   bool            // an older service of the machine is still suspended
 	blocked       map[string]bool // accounts
 	facts         map[string]expectation
@@ -68,6 +75,7 @@ func newTruth(w world) truth {
 func (t *truth) after(e *storyEvent) truth {
 	next := *t
 	next.blocked, next.facts = maps.Clone(t.blocked), maps.Clone(t.facts)
+	next.off = t.off && e.happensWhileOff()
 	e.means(&next)
 	next.assignOwner()
 	if t.pending && next.bothClientsOwe() {
@@ -85,6 +93,9 @@ func (t *truth) after(e *storyEvent) truth {
 				next.facts[fact] = eitherWay
 			}
 		}
+	}
+	if next.off && t.pending && !t.byID && next.state == "ended" {
+		next.endedUnclear = true // the new order has ended before anything showed that it was for this VM
 	}
 	next.pending = t.pending || e.needsCron
 	return next
@@ -122,6 +133,8 @@ func (t *truth) leaveOpen(facts ...string) {
 
 func (t *truth) unpaid() expectation {
 	switch {
+	case t.state == "ended" && t.endedUnclear:
+		return eitherWay
 	case t.state == "suspended", t.state == "ended" && t.endedInDebt:
 		return present
 	case t.state == "ended" && t.lapsedOrder:
@@ -134,6 +147,11 @@ func (t *truth) end() {
 	if t.state != "ended" {
 		t.endedInDebt, t.state = t.state == "suspended", "ended"
 	}
+}
+
+func (t *truth) lift() {
+	t.expect(absent, "abuse")
+	t.tellStaff = false // they have looked at the machine
 }
 
 func (t *truth) nextClient() {

@@ -26,6 +26,8 @@ type play struct {
 	token           string
 	guest           inventory.VM
 	running         bool
+	offFor          time.Duration
+	address         byte   // of the machine, among those of the story
 	second, foreign string // the ids of the client's second VM, and of the one in the second billing system
 	serial          int
 	service         *order
@@ -67,7 +69,8 @@ func (p *play) createToken(name string) string {
 func (p *play) perform(story func()) {
 	p.polling.add(1)
 	defer p.polling.add(-1)
-	p.token, p.guest = p.createToken("shop"), p.build("new-id", 1)
+	p.address = 1
+	p.token, p.guest = p.createToken("shop"), p.build("new-id", p.address)
 	p.start()
 	story()
 }
@@ -128,7 +131,7 @@ func (p *play) send(token string, complete bool, orders ...*order) {
 		_ = json.NewEncoder(&body).Encode(o)
 	}
 	by := "address"
-	if p.numbered {
+	if p.byID {
 		by = "id"
 	}
 	const request = "POST /v1/billing/services?by=%s&keep_debtors_blocked=true&allow_lifting=5&set_owners=%t&complete=%t&queried_at=%s"
@@ -155,11 +158,17 @@ func (p *play) set(o *order, state string) {
 
 // orderFor returns a new order of the present client, which has not been reported yet.
 func (p *play) orderFor(vm *inventory.VM) *order {
-	o := &order{ID: strconv.Itoa(len(p.orders) + 1), Client: p.account(p.client), VM: vm.ID}
-	if !p.numbered {
+	o := &order{ID: strconv.Itoa(len(p.orders) + 1), Client: p.account(p.client)}
+	p.describe(o, vm)
+	return o
+}
+
+// describe fills the fields of an order that the panel writes.
+func (p *play) describe(o *order, vm *inventory.VM) {
+	o.VM = vm.ID
+	if !p.byID {
 		o.VM = vm.NICs[0].Addresses[0].String()
 	}
-	return o
 }
 
 func (p *play) newOrder() {
@@ -199,7 +208,7 @@ func (p *play) build(id string, address byte) inventory.VM {
 	}
 	vm := machine(id, "", serial)
 	vm.Name, vm.NICs[0].Tap = p.account("web"), "tap-"+id[:8]
-	vm.NICs[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, 4*byte(p.number) + address})}
+	vm.NICs[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, 16*byte(p.number) + address})}
 	return vm
 }
 
@@ -228,9 +237,9 @@ func (p *play) remove() {
 
 func (p *play) reinstall(id string, gap time.Duration) {
 	p.remove()
-	p.guest = p.build(id, 1)
+	p.guest = p.build(id, p.address)
 	field := p.service.VM
-	p.service.VM = p.orderFor(&p.guest).VM
+	p.describe(p.service, &p.guest)
 	p.idle(gap)
 	p.start()
 	if gap < time.Hour || p.service.VM != field {
@@ -252,7 +261,7 @@ func (p *play) orderMachine(id string, orderFirst bool) {
 		p.set(p.service, "ended")
 		p.idle(2 * time.Minute)
 	}
-	p.guest = p.build(id, 1)
+	p.guest = p.build(id, p.address)
 	if orderFirst {
 		p.newOrder()
 		p.start()

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,9 +12,11 @@ import (
 // These stories need events that the generated ones lack, or a billing system with a past.
 
 // playScript runs a story that begins with a running VM, of which billing has reported nothing yet.
-func playScript(t *testing.T, script func(*play)) {
+func playScript(t *testing.T, script func(*play)) { playScriptIn(t, "proxmox", script) }
+
+func playScriptIn(t *testing.T, world string, script func(*play)) {
 	withStoryFleet(t, func(f *storyFleet) {
-		p := &play{storyFleet: f, truth: newTruth(worlds[0]), used: map[string]uint64{}}
+		p := &play{storyFleet: f, truth: newTruth(worldNamed(world)), used: map[string]uint64{}}
 		p.perform(func() { script(p) })
 		if len(p.faults) > 0 {
 			p.t.Error(strings.Join(p.faults, "; "))
@@ -131,5 +134,34 @@ func TestABuyerInDebtGetsTheVMByPaying(t *testing.T) {
 		p.expect("after the payment", "ann", false)
 		p.idle(p.cronEvery)
 		p.expect("after the next cron run", "bob", false)
+	})
+}
+
+func TestADebtorWhoseVMWasOffAtTheFirstReport(t *testing.T) {
+	t.Run("by its last address", func(t *testing.T) {
+		playScriptIn(t, "libvirt", func(p *play) {
+			p.remove()
+			p.off, p.state, p.service = true, "suspended", p.orderFor(&p.guest)
+			p.set(p.service, "suspended")
+			p.powerOn()
+		})
+	})
+	t.Run("by an id that no node has seen", func(t *testing.T) {
+		playScriptIn(t, "panel", func(p *play) {
+			p.guest = p.build("new-id", p.nextAddress())
+			p.off, p.state, p.service = true, "suspended", p.orderFor(&p.guest)
+			for query, want := range map[string]int{"by=id&dry_run=true": 1, "by=name": 0} {
+				var answer struct{ Blocked int }
+				line := fmt.Sprintf(`{"id":"9","vm":%q,"state":"suspended"}`, p.guest.ID)
+				err := p.call(p.token, "POST /v1/billing/services?queried_at=2000-01-02T00:00:00Z&"+query, line, &answer)
+				if err != nil || answer.Blocked != want || p.vm(p.guest.ID) != nil {
+					p.fault("%s blocks %d VMs, and leaves %+v: %v", query, answer.Blocked, p.vm(p.guest.ID), err)
+				}
+			}
+			p.set(p.service, "suspended")
+			p.powerOn()
+			p.send(p.token, true, p.service)
+			p.expect("after its start", "ann", true)
+		})
 	})
 }

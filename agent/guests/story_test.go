@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"cmp"
 	"flag"
 	"math/rand/v2"
 	"runtime/debug"
@@ -46,17 +45,17 @@ func (s story) String() string {
 
 // parseStory is the reverse of story.String.
 func parseStory(t *testing.T, title string) (s story) {
-	events, pause := storyEvents(), time.Duration(0)
+	var pause time.Duration
 	for word := range strings.FieldsSeq(title) {
 		if d, err := time.ParseDuration(word); err == nil {
 			pause = d
 			continue
 		}
-		i := slices.IndexFunc(events, func(e *storyEvent) bool { return e.name == word })
-		if i < 0 {
+		e := eventNamed(word)
+		if e == nil {
 			t.Fatalf("there is no event %q", word)
 		}
-		s, pause = append(s, storyStep{events[i], pause}), 0
+		s, pause = append(s, storyStep{e, pause}), 0
 	}
 	return s
 }
@@ -96,12 +95,18 @@ func sampleStories(w world, count int) (all []story) {
 	return all
 }
 
-func shortStories(w world) []story { return allStories(newTruth(w), storyEvents(), 2) }
-
 // TestSlowAllShortStories checks the rules of docs/reference/lifecycle.md on every sequence of up to two events, with the shipped settings.
-func TestSlowAllShortStories(t *testing.T) { playStories(t, worlds[:1], shortStories) }
+func TestSlowAllShortStories(t *testing.T) {
+	playStories(t, worlds[:1], func(w world) []story { return allStories(newTruth(w), commonEvents(), 2) })
+}
 
-func TestReleaseAllShortStoriesOfOtherHosters(t *testing.T) { playStories(t, worlds[1:], shortStories) }
+func TestReleaseAllShortStoriesOfOtherHosters(t *testing.T) {
+	playStories(t, worlds[1:], func(w world) []story { return allStories(newTruth(w), storyEvents(), 2) })
+}
+
+func TestReleaseStoriesWhileOff(t *testing.T) { playStories(t, worlds, storiesWhileOff) }
+
+func TestReleaseStoriesWithALift(t *testing.T) { playStories(t, worlds, storiesWithALift) }
 
 func TestReleaseLongerAndHastierStories(t *testing.T) {
 	playStories(t, worlds, func(w world) []story { return sampleStories(w, *storyCount) })
@@ -115,8 +120,7 @@ func TestStoriesThatPassAlone(t *testing.T) {
 		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {
-			i := slices.IndexFunc(worlds, func(w world) bool { return w.name == c.world })
-			playInOneFleet(t, worlds[i], parseStory(t, c.title))
+			playInOneFleet(t, worldNamed(c.world), parseStory(t, c.title))
 		})
 	}
 }
@@ -156,10 +160,16 @@ func (p *play) tell(s story) {
 	p.newOrder()
 	p.startCron()
 	for i, step := range s {
-		if step.pause > 0 || p.pending {
-			p.pause(cmp.Or(step.pause, p.catchUpTime()))
+		if step.pause > 0 {
+			p.pause(step.pause)
 		}
-		if p.live() && !p.pending {
+		if !step.happensWhileOff() {
+			p.powerOn()
+		}
+		if step.pause == 0 && p.pending {
+			p.pause(p.catchUpTime())
+		}
+		if p.live() && !p.pending && !p.off {
 			p.use(1 << i)
 		}
 		if p.electionDue {
@@ -175,6 +185,7 @@ func (p *play) tell(s story) {
 			p.checkPremise()
 		}
 	}
+	p.powerOn()
 	p.pause(35 * time.Minute)
 	p.check("after 35 minutes")
 	p.pause(2*oneDay + time.Hour)
@@ -191,7 +202,10 @@ func (p *play) tell(s story) {
 
 func (p *play) pause(d time.Duration) {
 	p.idle(d)
-	p.pending = p.pending && d < p.catchUpTime()
+	p.pending = p.pending && (d < p.catchUpTime() || p.off) // a VM that is off gets no other owner
+	if p.off {
+		p.stayOff(d)
+	}
 	p.told = p.told || p.tellStaff && p.namedIn("vm_sold_blocked", "vm_changed_client")
 	if time.Now().Month() != time.January {
 		p.leaveOpen("spent") // the quota has begun another period
