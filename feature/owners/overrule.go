@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/syncstate"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -34,6 +36,9 @@ func (o *overruler) run(ctx context.Context) error {
 	return reconcile.Loop{
 		Node: o.node, Kinds: []string{shared.PlatformPrefixes.Name(), shared.AccountAddresses.Name()},
 		Events: func(e *fsm.Event) bool {
+			if syncstate.ChangesService(e) { // it may no longer have an address of a VM that is off
+				return o.problem(e.Time) != ""
+			}
 			return e.VM != nil && (len(e.VM.Declared)+len(e.VM.Assignments)+len(e.VM.Overruled) > 0 || o.problem(e.Time) != "")
 		},
 		Pause:     time.Second, // each round reads all VMs
@@ -66,8 +71,9 @@ func (o *overruler) round(ctx context.Context) (time.Duration, error) {
 
 // platforms has what all platforms say about addresses.
 type platforms struct {
-	view  *fsm.View
-	pools map[string]*netipx.IPSet // by source
+	view     *fsm.View
+	pools    map[string]*netipx.IPSet // by source
+	reported func() []reportedAddress
 }
 
 func newPlatforms(view *fsm.View) *platforms {
@@ -81,6 +87,7 @@ func newPlatforms(view *fsm.View) *platforms {
 		}
 	}
 	p := &platforms{view: view, pools: map[string]*netipx.IPSet{}}
+	p.reported = sync.OnceValue(func() []reportedAddress { return reportedAddresses(view) })
 	for source, b := range builders {
 		p.pools[source], _ = b.IPSet() // it leaves out what is not valid
 	}
@@ -100,6 +107,7 @@ func (p *platforms) overrule(vm *fsm.VM) (overruled []fsm.Overruled, conflict st
 			continue // other customers may have the same
 		}
 		found := p.assignedWithin(vm, declared)
+		found = append(found, p.keptForOffVMs(vm, declared, found)...)
 		for _, f := range append(found, p.freeWithin(declared, found)...) {
 			overruled = append(overruled, f.Overruled)
 			if conflict == "" && f.holder != "" {
