@@ -50,7 +50,8 @@ func givenToOffVM(view *fsm.View, p netip.Prefix, known *fsm.VM) bool {
 		if sameCustomer || !other.GoneAt.After(known.GoneAt) {
 			continue
 		}
-		if slices.ContainsFunc(other.Declared, p.Overlaps) && retention.Absent(view, other, view.Time()) {
+		running := fsm.VM{Declared: other.Declared, Overruled: other.Overruled}
+		if slices.ContainsFunc(running.DeclaredInUse(), p.Overlaps) && retention.Absent(view, other, view.Time()) {
 			return true
 		}
 	}

@@ -130,6 +130,7 @@ func TestAReturningVMLeavesAnAddressToANextHolderThatIsOff(t *testing.T) {
 		owners             [2]string
 		declared           [2][]netip.Prefix
 		nextIsDeleted      bool
+		nextIsOverruled    bool
 		nextReturns, keeps bool
 	}{
 		"another customer":   {owners: [2]string{"ann", "bob"}, declared: [2][]netip.Prefix{annsAddress, annsAddress}},
@@ -138,6 +139,7 @@ func TestAReturningVMLeavesAnAddressToANextHolderThatIsOff(t *testing.T) {
 		"another address":    {declared: [2][]netip.Prefix{annsAddress, private}, keeps: true},
 		"a private address":  {declared: [2][]netip.Prefix{private, private}, keeps: true},
 		"a deleted holder":   {declared: [2][]netip.Prefix{annsAddress, annsAddress}, nextIsDeleted: true, keeps: true},
+		"a stale holder":     {declared: [2][]netip.Prefix{annsAddress, annsAddress}, nextIsOverruled: true, keeps: true},
 		"the holder returns": {declared: [2][]netip.Prefix{annsAddress, annsAddress}, nextReturns: true, keeps: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,6 +155,9 @@ func TestAReturningVMLeavesAnAddressToANextHolderThatIsOff(t *testing.T) {
 				if c.nextIsDeleted {
 					h.wait(time.Hour)
 					h.Apply(fsm.ArchiveVM{ID: "next"})
+				}
+				if c.nextIsOverruled {
+					h.Apply(fsm.OverruleAddresses{ID: "next", Overruled: []fsm.Overruled{{Prefix: annsAddress[0], Source: fsm.SourceBilling}}})
 				}
 				returning := vms[0]
 				if c.nextReturns {
