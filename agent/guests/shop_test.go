@@ -36,6 +36,8 @@ type order struct {
 	Client string `json:"client"`
 	VM     string `json:"vm"`
 	State  string `json:"state"`
+
+	Addresses []string `json:"addresses,omitempty"`
 }
 
 func withShop(t *testing.T, test func(*shop)) {

@@ -87,7 +87,8 @@ func (p *play) checkPremise() {
 // check compares the fleet with the truth.
 func (p *play) check(when string) {
 	p.record(when)
-	wrong := p.checkBystanders()
+	p.checkNewcomerIsOnline(when)
+	wrong := append(p.checkBystanders(), p.checkAddresses()...)
 	if p.exists {
 		wrong = append(wrong, p.checkMachine()...)
 	}
@@ -171,7 +172,8 @@ func (p *play) checkCustomers() {
 		w := httptest.NewRecorder()
 		p.page(w, httptest.NewRequest(http.MethodGet, link.URL, nil))
 		shown := strings.Contains(w.Body.String(), p.guest.NICs[0].Addresses[0].String()+"<")
-		if shown != (p.exists && client == p.owner) {
+		hasAddress := p.live() || !p.reportsAddresses || !p.hasNewcomer // a reported address ends with its service
+		if shown != (p.exists && client == p.owner) && hasAddress {
 			p.fault("the page of %s shows the machine: %t", client, shown)
 		}
 		if client > p.caseClient && strings.Contains(w.Body.String(), "phishing") {
@@ -205,6 +207,7 @@ func (p *play) trySuspension() {
 	}
 	for _, state := range []string{"suspended", "active"} {
 		p.set(p.service, state)
+		p.checkNewcomerIsOnline("after a trial report")
 		if p.observe(p.guest.ID)["unpaid"] != (state == "suspended") {
 			p.fault("a trial report %q has no effect", state)
 		}

@@ -16,7 +16,9 @@ type storyEvent struct {
 	do         func(*play)
 }
 
-func storyEvents() []*storyEvent { return slices.Concat(commonEvents(), panelEvents()) }
+func storyEvents() []*storyEvent {
+	return slices.Concat(commonEvents(), panelEvents(), addressEvents())
+}
 
 func commonEvents() []*storyEvent {
 	return slices.Concat(staffEvents(), orderEvents(), ownerEvents(), machineEvents("same-id"), machineEvents("new-id"))

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -147,6 +148,7 @@ func withStoryFleet(t *testing.T, test func(*storyFleet)) {
 		f.staff("PUT /v1/customer-site", `{"url":"https://status.example.net","name":"Example"}`, nil)
 		f.staff("PUT /v1/quotas/account:counted", `{"bytes":1000000}`, nil) // any quota turns the counting on
 		f.staff("PUT /v1/policies/cases", `{"on":["report_phishing"],"mode":"act","max_vms":1000,"lasts":"24h","steps":[{"kind":"drop"}]}`, nil)
+		f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("203.0.113.0/24"), Shared: true, Ours: true}.Put())
 		test(f)
 		f.leader.add(-1)
 		everyNode.add(-1)
@@ -172,7 +174,7 @@ func (f *storyFleet) wire(dir string) *loopGroup {
 		for _, l := range p.Leading {
 			switch {
 			case l.Name == "statements": // no story reads them
-			case slices.Contains([]string{"billing", "report", "move"}, each.Name), l.Name == "quotas":
+			case slices.Contains([]string{"billing", "report", "move"}, each.Name) && l.Name != "addresses", l.Name == "quotas":
 				f.polling.loops = append(f.polling.loops, l)
 			default:
 				f.leader.loops = append(f.leader.loops, l)

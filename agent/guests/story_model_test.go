@@ -8,12 +8,14 @@ import (
 
 // world is a kind of hoster.
 type world struct {
-	name      string
-	numbered  bool // ids are reused, and deletions are seen. Otherwise ids are UUIDs, and a VM is gone while it is off
-	byID      bool // billing has the VM's id, not its address
-	setOwners bool
-	pools     bool // the platform names the owners
-	cronEvery time.Duration
+	name     string
+	numbered bool // ids are reused, and deletions are seen. Otherwise ids are UUIDs, and a VM is gone while it is off
+	byID     bool // billing has the VM's id, not its address
+	// reportsAddresses is true if the hypervisor knows no address. The module then declares a VM's first one, and reports the current one.
+	reportsAddresses bool
+	setOwners        bool
+	pools            bool // the platform names the owners
+	cronEvery        time.Duration
 }
 
 const oneDay = 24 * time.Hour
@@ -24,7 +26,7 @@ var worlds = []world{
 	{name: "no-owners", numbered: true, byID: true, cronEvery: 5 * time.Minute},
 	{name: "pools", numbered: true, byID: true, setOwners: true, pools: true, cronEvery: 5 * time.Minute},
 	{name: "daily", numbered: true, byID: true, setOwners: true, cronEvery: oneDay},
-	{name: "panel", byID: true, setOwners: true, cronEvery: 5 * time.Minute},
+	{name: "panel", byID: true, reportsAddresses: true, setOwners: true, cronEvery: 5 * time.Minute},
 }
 
 func worldNamed(name string) world {
@@ -61,6 +63,7 @@ type truth struct {
 	caseClient    string // the only client who may read the case
 	tellStaff     bool   // the machine has taken a block or an exemption to another client
 	secondVM      string // the client who has ordered another VM
+	hasNewcomer   bool   // another client's VM has got the machine's former address
 	otherSystem   string // the client number that a second billing system uses too
 	// pending is true while billing's cron job has not had time for the last change. unclear is set once another change overtakes it.
 	pending, unclear bool

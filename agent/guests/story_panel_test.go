@@ -32,7 +32,7 @@ func panelEvents() []*storyEvent {
 func (e *storyEvent) happensWhileOff() bool {
 	return slices.Contains([]string{
 		"abuse", "lift", "mail", "block-account", "suspend", "pay", "cancel", "reorder", "second-vm", "election", "sell", "same-customer",
-		"move", "takeover", "takeover:old-ends-later", "takeover:old-lapses",
+		"move", "takeover", "takeover:old-ends-later", "takeover:old-lapses", "change-address", "change-address:newcomer-off",
 	}, e.name)
 }
 
@@ -92,11 +92,6 @@ func (p *play) stayOff(d time.Duration) {
 		p.leaveOpen("case")
 		p.endedUnclear = true
 	}
-}
-
-func (p *play) nextAddress() byte {
-	p.address = max(p.address+1, 4) // 2 and 3 are those of the bystanders
-	return p.address
 }
 
 // storiesWhileOff returns the stories in which two things happen while the VM is off.

@@ -29,6 +29,8 @@ type play struct {
 	offFor          time.Duration
 	address         byte   // of the machine, among those of the story
 	second, foreign string // the ids of the client's second VM, and of the one in the second billing system
+	newcomer        *inventory.VM
+	newcomerOff     bool
 	serial          int
 	service         *order
 	orders          []*order
@@ -169,6 +171,9 @@ func (p *play) describe(o *order, vm *inventory.VM) {
 	if !p.byID {
 		o.VM = vm.NICs[0].Addresses[0].String()
 	}
+	if p.reportsAddresses {
+		o.Addresses = []string{vm.NICs[0].Addresses[0].String()}
+	}
 }
 
 func (p *play) newOrder() {
@@ -208,16 +213,31 @@ func (p *play) build(id string, address byte) inventory.VM {
 	}
 	vm := machine(id, "", serial)
 	vm.Name, vm.NICs[0].Tap = p.account("web"), "tap-"+id[:8]
-	vm.NICs[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, 16*byte(p.number) + address})}
+	vm.NICs[0].Addresses = []netip.Addr{p.addressNumbered(address)}
 	return vm
 }
 
-func (p *play) run(vm inventory.VM) {
+func (p *play) addressNumbered(n byte) netip.Addr {
+	return netip.AddrFrom4([4]byte{203, 0, 113, 16*byte(p.number) + n})
+}
+
+func (p *play) run(vm inventory.VM) { p.runFor(p.client, vm) }
+
+func (p *play) runFor(client string, vm inventory.VM) {
 	if p.pools {
-		vm.Owner = p.account(p.client)
+		vm.Owner = p.account(client)
+	}
+	address, isNew := addressOf(&vm), p.vm(vm.ID) == nil
+	if p.reportsAddresses {
+		vm.NICs = slices.Clone(vm.NICs)
+		vm.NICs[0].Addresses = nil
 	}
 	p.list(func() { p.listed[vm.ID] = vm })
+	p.checkNewcomerIsOnline("at a start")
 	time.Sleep(time.Second) // virtual
+	if p.reportsAddresses && isNew {
+		p.ask("PATCH /v1/vms/"+vm.ID, `{"addresses":[%q]}`, address)
+	}
 }
 
 func (p *play) start() {

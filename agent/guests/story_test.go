@@ -181,11 +181,13 @@ func (p *play) tell(s story) {
 		step.do(p)
 		p.work()
 		p.record(step.name)
+		p.checkNewcomerIsOnline("after " + step.name)
 		if i == 0 {
 			p.checkPremise()
 		}
 	}
 	p.powerOn()
+	p.startNewcomer()
 	p.pause(35 * time.Minute)
 	p.check("after 35 minutes")
 	p.pause(2*oneDay + time.Hour)
