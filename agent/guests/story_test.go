@@ -116,7 +116,8 @@ func TestReleaseLongerAndHastierStories(t *testing.T) {
 func TestStoriesThatPassAlone(t *testing.T) {
 	for _, c := range []struct{ world, title string }{
 		{"proxmox", "own-order:same-id:vm-first spent"},
-		{"daily", "same-customer +29m takeover:old-lapses"},
+		{"daily", "suspend same-customer +29m takeover:old-lapses"},
+		{"panel", "change-address:newcomer-off suspend:off"},
 		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {

@@ -49,6 +49,10 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		Find: func(name string) []*fsm.VM {
 			return api.Each(names.meanings(name), func(t fsm.Target) *fsm.VM { vm, _ := v.VM(t.VM); return vm })
 		},
+		OwnerAt: func(vm *fsm.VM, at time.Time) string {
+			then, _ := r.s.Opts.Past.Then(v, vm.ID, at)
+			return then.Owner
+		},
 		NotFound:         func(name string) string { return names.unknown(name).Detail },
 		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
 	}

@@ -31,6 +31,7 @@ type testFleet struct {
 	platformOwns map[string]bool
 	addresses    map[string][]string // the last ones of each VM
 
+	history  []*fsm.View   // after each step
 	plan     *Plan         // of the last report
 	refusals []string      // of the changes of owners in that plan
 	unseen   int           // how many VMs that report has added to the archive
@@ -55,6 +56,7 @@ func steps(all ...step) step {
 	return func(f *testFleet) {
 		for _, s := range all {
 			s(f)
+			f.history = append(f.history, f.View())
 			time.Sleep(time.Second)
 		}
 	}
@@ -188,6 +190,7 @@ func (f *testFleet) report(complete bool, lines []string) {
 			View: f.View(), Now: time.Now(), State: state, Blocks: f.blocks(), PlatformOwns: f.platformOwns, Find: f.find,
 			NotFound:         func(name string) string { return "no VM is called " + name },
 			LastAddresses:    func(gone *fsm.VM) []string { return f.addresses[gone.ID] },
+			OwnerAt:          f.ownerAt,
 			IsPrivateAddress: func(name string) bool { return strings.HasPrefix(name, "10.") },
 		}, &report)
 		if len(f.plan.Unseen) > 0 && f.unseen == 0 {
@@ -231,6 +234,15 @@ func (f *testFleet) find(name string) []*fsm.VM {
 		return present
 	}
 	return vms
+}
+
+func (f *testFleet) ownerAt(vm *fsm.VM, at time.Time) (owner string) {
+	for _, view := range f.history {
+		if then, known := view.VM(vm.ID); known && !view.Time().After(at) {
+			owner = then.Owner
+		}
+	}
+	return owner
 }
 
 func (f *testFleet) changeOwners() (changed bool) {

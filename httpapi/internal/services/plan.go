@@ -31,6 +31,8 @@ type Fleet struct {
 	NotFound func(name string) string
 	// LastAddresses returns the addresses that a gone VM had last. It is nil unless the services name their VMs by address.
 	LastAddresses func(gone *fsm.VM) []string
+	// OwnerAt returns who owned a VM at a time, or "" if that is not known.
+	OwnerAt func(vm *fsm.VM, at time.Time) string
 	// IsPrivateAddress reports whether a name is an address that VMs of different customers may have.
 	IsPrivateAddress func(name string) bool
 	// PlatformOwns says, by id, whether the hypervisor names a VM's owner. It has only the VMs whose nodes have answered.

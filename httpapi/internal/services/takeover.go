@@ -101,9 +101,18 @@ func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
 func (p *planner) isNewerOrder(s *service, vm *fsm.VM) bool {
 	justNamed := s.Name != s.stored.Name && !p.State.QueriedAt.IsZero()
 	return slices.ContainsFunc(p.byVM[vm.ID], func(old *service) bool {
-		ofOwner := old.Client == vm.Owner || vm.ServiceMove != nil && vm.ServiceMove.Seller == old.Client
+		ofOwner := old.Client == vm.Owner || vm.ServiceMove != nil && vm.ServiceMove.Seller == old.Client || p.hasCorrectedAccount(old, vm)
 		return ofOwner && (justNamed || s.hasHigherID(old))
 	})
+}
+
+// hasCorrectedAccount reports whether a service's client has owned a VM, and it was not sold since. If it has another owner now, staff
+// have corrected the account, which billing may report only at its next cron run.
+func (p *planner) hasCorrectedAccount(s *service, vm *fsm.VM) bool {
+	if s.object == nil || s.Client == "" || vm.Sale != nil && vm.Sale.Index > s.object.Revision {
+		return false
+	}
+	return p.OwnerAt(vm, s.object.ChangedAt) == s.Client
 }
 
 // hasHigherID is false unless both ids are numbers.

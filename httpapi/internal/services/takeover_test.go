@@ -28,6 +28,13 @@ func TestClaims(t *testing.T) {
 		annPays, moveByBilling("pve-1", "eve"), order, claims)
 	rule(t, "a third client's service does not",
 		ownersOff, annPays, setOwner("pve-1", "dan"), moveByBilling("pve-1", "eve"), ownersOn, order, noClaim)
+	corrected := apply(fsm.DeclareVM{ID: "pve-1", Owner: "eve", OwnerOnly: true, SameCustomer: true})
+	rule(t, "the owner's service also counts after staff have corrected its account", annOwes, corrected, order, claims, wantNoBlock)
+	rule(t, "also if its client had bought the VM",
+		create("pve-1"), setOwner("pve-1", "dan"), setOwner("pve-1", "ann"), cron("1 ann pve-1 active"), corrected, order, claims)
+	rule(t, "not after a sale", annPays, setOwner("pve-1", "eve"), order, noClaim)
+	rule(t, "not if it has no client", create("pve-1"), cron("1 - pve-1 active"), corrected, order, noClaim)
+	rule(t, "not if it is new", create("pve-1"), corrected, cron("1 - pve-1 active", "2 bob pve-1 active"), noClaim)
 	rule(t, "a service whose own VM is deleted can claim another",
 		annOwes, create("pve-2"), event("2 bob pve-2 active"), remove("pve-2"), wait(time.Hour), order, claims)
 	rule(t, "one with a running VM looks like a typo, which keeps the other VM blocked",
