@@ -47,7 +47,8 @@ func (c *importCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
 	total := profilesResult{Problems: []profileProblem{}}
 	for items := range slices.Chunk(file.changes, batchSize) {
 		var result profilesResult
-		if err := t.Send(ctx, http.MethodPost, profilesPath, profileChanges{Items: items, CheckOnly: c.DryRun, Import: true}, &result); err != nil {
+		request := profileChanges{Items: items, CheckOnly: c.DryRun, Import: true}
+		if err := t.Send(ctx, http.MethodPost, profilesPath, request, &result); err != nil {
 			if total.Changed > 0 && !c.DryRun {
 				t.Note("note: %d accounts were changed before this error; it is safe to import the file again\n", total.Changed)
 			}
@@ -68,7 +69,8 @@ func (c *importCmd) print(t feature.Terminal, result importResult, accounts int)
 			accountCount(len(result.Kept)), text.FirstFew(result.Kept, named, ", "))
 	}
 	if len(result.WithoutVM) > 0 {
-		t.Note("warning: no VM belongs to %d of %s: %s\n", len(result.WithoutVM), accountCount(accounts), text.FirstFew(result.WithoutVM, named, ", "))
+		t.Note("warning: no VM belongs to %d of %s: %s\n",
+			len(result.WithoutVM), accountCount(accounts), text.FirstFew(result.WithoutVM, named, ", "))
 		t.Note("  Compare the ids with the owners in palisade vm ls. If the billing module has an account_prefix, pass it as --account-prefix.\n")
 	}
 	verb := "changed"

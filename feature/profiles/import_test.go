@@ -131,6 +131,7 @@ func TestImportRefusesWhatIsUnclear(t *testing.T) {
 		{file: "id,name,email\n1,Quux", want: "this row has 2"},
 		{file: "id,name\n1\x01,Quux", want: "line 2: account"},
 		{file: "id,email\n1,quux", want: "--skip-invalid"},
+		{file: "id,name\n1,Quux\x00", want: "zero byte"},
 		{file: "id,name\n1,Quux\xfc", want: "line 2 is not UTF-8; name the file's encoding: --encoding windows-1252"},
 		{flags: importCmd{AccountPrefix: "f-"}, file: "id,name\n,Quux", want: "line 2: account"},
 		{flags: importCmd{Encoding: "ansi"}, file: "id,name", want: "is unknown"},

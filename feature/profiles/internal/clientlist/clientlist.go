@@ -17,7 +17,8 @@ import (
 // maxTitleLines is how many lines, such as a title and a date, can be above the header.
 const maxTitleLines = 30
 
-var errNoHeader = errors.New("the first lines have no header such as account,name,email,language; name other titles as in --column account=TITLE")
+var errNoHeader = errors.New("the first lines have no header such as account,name,email,language; " +
+	"name other titles as in --column account=TITLE")
 
 // Options has what a file does not tell by itself.
 type Options struct {

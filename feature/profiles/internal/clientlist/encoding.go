@@ -36,7 +36,7 @@ func decode(in io.Reader, encodingName string) (string, error) {
 	content, err := readText(data)
 	wrong, notUnicode := errors.AsType[*text.EncodingError](err)
 	switch {
-	case !notUnicode:
+	case !notUnicode, wrong.Byte == 0: // no legacy encoding has zero bytes
 		return content, err
 	case legacy == nil:
 		return "", fmt.Errorf("line %d is not UTF-8; name the file's encoding: %s", wrong.Line, usualEncodings)
