@@ -102,6 +102,30 @@ func TestExportsImportAsTheyAre(t *testing.T) {
 	}
 }
 
+func TestFurtherTitlesDoNotChangeWhatPlainOnesMean(t *testing.T) {
+	for file, want := range map[string]string{
+		"account,name,company,email\n1,A,Shop,\n2,,Shop,b@example.net": "1/A//\n2//b@example.net/",
+		"id,name,surname,nachname,first_name\n1,,B,C,D\n2,A,,,":        "2/A//",
+		"id,client_id,name\n1,2,A":                                     "1/A//",
+		"id,mail,email_address\n1,yes,a@example.net":                   "1//a@example.net/",
+		"id,name,service\n1,A,Cloud":                                   "1/A//",
+		"id,name,\"Notes\nof staff\"\n1,A,":                            "1/A//",
+		"id,service,client_id,name\n1,Cloud,2,A":                       "2/A//",
+		"id,Firma,Vorname,Name\n1,Shop,A,B\n2,,A,B":                    "1/Shop//\n2/A B//",
+		"Kundennummer,Firma,Name\n1,Shop,A":                            "1/Shop//",
+		"id,company,full_name\n1,Shop,A":                               "1/Shop//",
+	} {
+		if got := imported(importCmd{}, file); got != want {
+			t.Errorf("%q gives %q, want %q", file, got, want)
+		}
+	}
+	for field, want := range map[string]string{"name": "1/A//", "company": "1/A//", "first_name": "1/Shop//", "last_name": "1/Shop//"} {
+		if got := imported(importCmd{Column: map[string]string{field: "Kunde"}}, "id,Kunde,name,company\n1,A,,Shop"); got != want {
+			t.Errorf("the chosen %s gives %q, want %q", field, got, want)
+		}
+	}
+}
+
 func TestImportReadsEveryFormOfATable(t *testing.T) {
 	rows := [][]string{{"account", "name", "email"}, {"1", `"Шоп", Inc.; Ltd`, "a@example.net"}, {"2", texttest.Name, ""}}
 	variants, want := texttest.Table(rows), "1/"+rows[1][1]+"/a@example.net/\n2/"+texttest.Name+"//"
@@ -122,11 +146,12 @@ func TestImportRefusesWhatIsUnclear(t *testing.T) {
 		{file: "", want: "no header"},
 		{file: "42,Quux", want: "no header"},
 		{file: strings.Repeat("title\n", 30) + "id,name\n1,Quux", want: "no header"},
-		{file: "id,client_id,name\n1,2,vm", want: "line 1: the columns \"id\" and \"client_id\" could both be the account"},
-		{file: "id,service,email\n1,2,quux@example.net", want: "no column has the account"},
+		{file: "user_id,client_id,name\n1,2,vm", want: "line 1: the columns \"user_id\" and \"client_id\" could both be the account"},
+		{file: "id,service,state,email\n1,2,active,quux@example.net", want: "no column has the account"},
 		{file: "client,name,email\n1,Quux,", want: "no column has the account"},
 		{file: "service,account,vm,state\n1,2,3,active", want: "no column has a name"},
 		{file: "id,name\n1,\"a\nb\"\n1,Quux", want: "line 4: name: differs from line 2"},
+		{file: "id,\"a\nb\",name\n,,Quux", want: "line 3: account"},
 		{file: "id,name\n1,Quux, Inc.", want: "line 2: the header has 2 cells"},
 		{file: "id,name,email\n1,Quux", want: "this row has 2"},
 		{file: "id,name\n1\x01,Quux", want: "line 2: account"},

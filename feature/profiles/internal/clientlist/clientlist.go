@@ -55,16 +55,18 @@ func Read(in io.Reader, o Options) (*List, error) {
 		if number++; number > maxTitleLines {
 			break
 		}
-		rest = rest[len(line):]
 		for _, separator := range []byte(table.Separators) {
-			h, err := readHeader(split(line, separator), known)
+			titles := rest[:table.RowEnd(rest, separator)] // a quoted title can have line breaks
+			h, err := readHeader(split(titles, separator), known)
 			if err != nil {
 				problem = cmp.Or(problem, fmt.Errorf("line %d: %w", number, err))
 			}
 			if h != nil {
-				return &List{Rows: h.rows(newDialect(rest, separator, len(h.titles)), rest, number+1), Ignored: h.ignored()}, nil
+				body, first := strings.TrimPrefix(rest[len(titles):], "\n"), number+1+strings.Count(titles, "\n")
+				return &List{Rows: h.rows(newDialect(body, separator, len(h.titles)), body, first), Ignored: h.ignored()}, nil
 			}
 		}
+		rest = rest[len(line):]
 	}
 	return nil, cmp.Or(problem, errNoHeader)
 }

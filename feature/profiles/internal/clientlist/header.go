@@ -51,7 +51,9 @@ type meaning struct {
 }
 
 const (
-	rankSynonym = iota
+	rankLastResort = iota
+	rankSynonym
+	rankUsual // the titles id and emailaddress
 	rankOwnName
 	rankChosen
 )
@@ -65,6 +67,9 @@ func knownTitles(chosen map[string]string) (map[string]meaning, error) {
 		}
 		for title := range strings.FieldsSeq(titles) {
 			known[title] = meaning{field, rankSynonym}
+			if title == "id" || title == "emailaddress" {
+				known[title] = meaning{field, rankUsual}
+			}
 		}
 		known[titleKey(field)] = meaning{field, rankOwnName}
 	}
@@ -85,7 +90,7 @@ type header struct {
 	titles      []string
 	columns     map[string]int // by field
 	lastUsed    int            // the highest of columns
-	ofServices  bool           // the rows are services, so the column id is not the account
+	ofServices  bool           // the rows are services, so the column id may not be the account
 	escapesHTML bool           // the columns are those of WHMCS's database, which stores "&" as "&amp;"
 }
 
@@ -134,16 +139,33 @@ func (h *header) candidates(keys []string, known map[string]meaning) map[string]
 		if !ok && key == "client" && h.ofServices { // as in a report of services. Elsewhere it may be a name
 			m, ok = meaning{account, rankSynonym}, true
 		}
+		if key == "id" && h.ofServices && m.rank == rankUsual { // a list of clients may name their VMs too, but has no state of them
+			m.rank, ok = rankLastResort, !slices.Contains(keys, "state")
+		}
 		switch {
 		case !ok, m.rank < ranks[m.field]:
-		case key == "id" && h.ofServices && m.rank != rankChosen:
 		case m.rank > ranks[m.field]:
 			columns[m.field], ranks[m.field] = []int{i}, m.rank
 		default:
 			columns[m.field] = append(columns[m.field], i)
 		}
 	}
+	if hasWholeName(keys, ranks) {
+		maps.DeleteFunc(columns, func(field string, _ []int) bool { return field == company || field == firstName || field == lastName })
+	}
 	return columns
+}
+
+// hasWholeName reports whether the user has meant the column name as it is, so that no name is built from other columns. That is so if
+// they have chosen it, or if the table has the plain titles: name, beside account or id.
+func hasWholeName(keys []string, ranks map[string]int) bool {
+	switch {
+	case max(ranks[company], ranks[firstName], ranks[lastName]) == rankChosen:
+		return false
+	case ranks[name] == rankChosen:
+		return true
+	}
+	return ranks[name] == rankOwnName && ranks[account] >= rankUsual && !slices.Contains(keys, "vorname")
 }
 
 // readNameAsSurname follows German lists, in which "Name" beside "Vorname" is the last name.
