@@ -5,6 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/language"
 )
 
 // A budget is a token bucket: it holds budgetMails mails, and regains one in each refillTime. It is stored as the time at which it is full
@@ -14,12 +15,13 @@ const (
 	refillTime  = 4 * time.Hour
 )
 
-// budgetKey says which notices share a budget: those about one service with one cause. So a script gains nothing by varying the rate or
-// the ports of its block, or by planning one maintenance window after another.
+// budgetKey says which notices share a budget: those about one service with one cause. So a script gains nothing by varying the rate, the
+// ports or the custom reason of its block, or by planning one maintenance window after another.
 type budgetKey struct{ account, vm, app, cause string }
 
 func (n *notice) budgetKey() budgetKey {
-	key := budgetKey{account: n.Account, vm: n.Service.VM, cause: n.Facts.Reason + " " + customers.Cause(n.Facts.Abuse)}
+	why := customers.Why(language.For(nil, language.English), n.Facts.Reason) // the same for all custom reasons
+	key := budgetKey{account: n.Account, vm: n.Service.VM, cause: why + " " + customers.Cause(n.Facts.Abuse)}
 	if key.vm == "" { // a VM can be renamed
 		key.app = n.Service.Name
 	}

@@ -185,6 +185,7 @@ func TestTheBudgetIsTheSameWhoeverFlaps(t *testing.T) {
 		"a policy":    {"policy:spam", func(int) fsm.AddBlock { return fsm.AddBlock{Target: a1, Reason: "abuse", Incident: "mail"} }},
 		"maintenance": {"token:script", func(int) fsm.AddBlock { return fsm.AddBlock{Target: a1, Reason: "maintenance"} }},
 		"other rates": {"token:script", limit},
+		"own reasons": {"token:script", func(i int) fsm.AddBlock { return fsm.AddBlock{Target: a1, Reason: fmt.Sprint("ticket-", i)} }},
 	} {
 		b := newBed(t)
 		for i := range 10 {
