@@ -91,7 +91,9 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 		"POST apps/shop/execs": apitypes.ExecRequest{Command: []string{"rm"}}, "DELETE apps/shop/execs/x1": nil,
 	} {
 		method, path, _ := strings.Cut(request, " ")
-		b.as("ann", method, "/v1/"+path, body, 403)
+		if answer := b.as("ann", method, "/v1/"+path, body, 403); strings.Contains(answer, "block") { // the block may be paused, and secret
+			t.Errorf("%s: %s", request, answer)
+		}
 	}
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	b.later(2 * state.KeepVolumeFor)

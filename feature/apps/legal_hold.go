@@ -8,14 +8,14 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// checkLegalHold refuses a change by a customer who is under a legal hold. Like all answers to customers, it leaves out the reason.
+// checkLegalHold refuses a change by a customer who is under a legal hold. It does not name the block, which is secret while it is paused.
 func checkLegalHold(ctx context.Context, f httpapi.Fleet) error {
 	if f.Customer(ctx) == "" {
 		return nil
 	}
 	v, err := f.ReadStrong(ctx)
 	if err == nil && state.UnderLegalHold(v, f.Customer(ctx)) {
-		return httpapi.Refuse(wire.CodeForbidden, "the account is blocked, and can't change or delete anything; ask the hoster")
+		return httpapi.Refuse(wire.CodeForbidden, "this account can't change or delete anything now; ask the hoster")
 	}
 	return err
 }
