@@ -86,6 +86,9 @@ func staff(rules []Rule, e *Occurrence) map[string]bool {
 func (e *Occurrence) forCustomers() *Occurrence {
 	out := *e
 	out.Text, out.Policy, out.Done, out.Link, out.ToOwner = "", "", "", "", true
+	if e.secretReturn {
+		out.Starts = time.Time{}
+	}
 	if e.routing != nil {
 		out.Exemption = e.routing.public
 		out.Block, out.Starts = nextBlock(e.routing.waivers)

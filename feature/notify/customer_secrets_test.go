@@ -144,7 +144,8 @@ func TestMailsPageAndNotificationsKeepTheSameSecrets(t *testing.T) {
 			wantPlan := func(step string, date time.Time) {
 				mails, page, events := b.read()
 				for route, text := range map[string]string{"mails": mails, "page": page, "notifications": events} {
-					if inYear(text, date) != public || strings.Contains(text, "restrict") != public {
+					told := public || explained && step == "paused" && route == "notifications" // of the lift, but not of the return
+					if inYear(text, date) != public || strings.Contains(text, "restrict") != told {
 						t.Errorf("%s: want it in the %s: %t\n%s", step, route, public, text)
 					}
 				}
@@ -186,6 +187,19 @@ func TestMailsPageAndNotificationsKeepTheSameSecrets(t *testing.T) {
 				t.Errorf("lifted: want the rest of the pause on the page: %t\n%s", public, page)
 			}
 		})
+	}
+}
+
+func TestACustomerWhoWasNotifiedOfASecretBlockIsNotifiedOfItsPause(t *testing.T) {
+	returns := time.Now().AddDate(4, 0, 0)
+	for _, target := range []fsm.Target{{VM: "b1"}, {Prefix: netip.MustParsePrefix("192.0.2.0/29")}} {
+		b := newCustomerBed(t)
+		id := b.Apply(fsm.AddBlock{Target: target, MailCustomer: "no", Force: true}).Block.ID
+		b.read()
+		b.Apply(fsm.Unblock{ID: id, Until: returns})
+		if _, _, events := b.read(); events == "" || strings.Contains(events, returns.Format("2006-")) {
+			t.Errorf("%s: want the lift without the block's return in %q", target, events)
+		}
 	}
 }
 

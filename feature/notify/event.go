@@ -60,6 +60,8 @@ type Occurrence struct {
 	customer bool
 	// staffOnly says that no rule for single accounts matches the event.
 	staffOnly bool
+	// secretReturn says that customers must not learn that the paused block returns.
+	secretReturn bool
 
 	// facts is set only with ToOwner, while the message is being sent. It is a pointer so that programs can compare occurrences.
 	facts *customerFacts
@@ -225,10 +227,12 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 		return nil
 	}
 	secrets := customers.ReadSecrets(view)
-	isSecret := func(account string) bool {
-		return secrets.Hides(b, account) || secrets.Of(b, account) == customers.Confidential
+	keepSecrets := func(e *Occurrence) {
+		hidden := secrets.Hides(b, e.Owner)
+		e.secretReturn = hidden && b.Paused() && e.Type == blockLifted // a customer who was notified of the start hears of the end
+		e.staffOnly = hidden && !e.secretReturn || secrets.Of(b, e.Owner) == customers.Confidential
 	}
-	first.staffOnly = isSecret(first.Owner)
+	keepSecrets(first)
 	out := []*Occurrence{first}
 	if t := b.Target.Prefix; !t.IsValid() || t.IsSingleIP() {
 		return out
@@ -248,7 +252,7 @@ func (f *finder) blockOccurrences(view *fsm.View, b *fsm.Block, kind fsm.EventTy
 			e.setLeft(view, vm.ID, "")
 		}
 		e.Former, e.customer, e.key = false, true, first.key+" "+e.Owner
-		e.staffOnly = isSecret(e.Owner)
+		keepSecrets(&e)
 		out = append(out, &e)
 	}
 	return out
