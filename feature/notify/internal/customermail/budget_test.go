@@ -201,6 +201,18 @@ func TestTheBudgetIsTheSameWhoeverFlaps(t *testing.T) {
 	}
 }
 
+func TestLiftsThatHaveWaitedForLongDoNotArriveAsAFlood(t *testing.T) {
+	b := newBed(t)
+	for i := range 20 { // each start takes the mail that the budget has regained, so the lifts pile up
+		id := b.block(fsm.AddBlock{Reason: fmt.Sprint("ticket-", i)})
+		b.wait(0)
+		b.lift(id)
+		b.wait(refillTime)
+	}
+	b.want(longestWait, strings.Repeat("alice lifted, ", budgetMails-1)+"alice lifted")
+	b.want(keepRecord, "")
+}
+
 func TestAScriptThatRenewsABlockLeavesMailsForUrgentNews(t *testing.T) {
 	b := newBed(t)
 	op := closeSMTP("")

@@ -64,6 +64,7 @@ func (p *Planner) Plan(view *fsm.View, now time.Time) (plan Plan) {
 		return plan
 	}
 	c := comparer{view: view, now: now.UTC(), since: since, policy: newMutePolicy(view, now), budgets: readBudgets(view, now)}
+	c.lifts = map[budgetKey]int{}
 	byAccount := c.changes(collect(view, p.past.Read(view), c.policy, now))
 	waiting := map[string]time.Time{}
 	for _, account := range slices.Sorted(maps.Keys(byAccount)) {

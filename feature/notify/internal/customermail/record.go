@@ -40,6 +40,7 @@ type comparer struct {
 	since   start // notices from before it are recorded without a mail
 	policy  mutePolicy
 	budgets budgets
+	lifts   map[budgetKey]int // the number of mails about lifts in this round
 }
 
 // restoredAt returns when the fleet was restored from a backup, or the zero time.
@@ -167,7 +168,15 @@ func (c *comparer) end(old *record) *update {
 	case n.Facts.Type == planned && !c.hasStarted(n):
 		return c.mail(&next, canceled, reserveOfOthers)
 	}
-	return c.mail(&next, lifted, reserveOfOthers)
+	u := c.mail(&next, lifted, reserveOfOthers)
+	if u == nil {
+		return nil
+	}
+	key := n.budgetKey()
+	if c.lifts[key]++; c.lifts[key] > budgetMails { // lifts pile up behind a script's starts, and each says whether a restriction remains
+		u.mail = nil
+	}
+	return u
 }
 
 // hasStarted reports whether a planned block has started. No round may have seen that, for example while the queue was full.
