@@ -3,6 +3,7 @@ package services
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,6 +16,9 @@ import (
 
 // pending is the state of an order that is not set up yet. Its row counts as absent.
 const pending = "pending"
+
+// formulaError matches what spreadsheets write for a failed formula, such as #N/A or #REF!.
+var formulaError = regexp.MustCompile(`^#(\pL/\pL|[\pL/0]{1,12}[!?])$`)
 
 // Table is a report in the form of a table.
 type Table struct {
@@ -92,12 +96,14 @@ func (c *columns) service(cells []string, line int) (s ReportedService, aligned 
 	aligned = surplus == 0 || s.State != "" && c.state > max(c.id, c.account, c.vm)
 	switch {
 	case !aligned:
-		s.invalid = fmt.Sprintf("line %d has %d cells, and the header has %d; put cells with separators in quotation marks",
-			line, len(cells), len(c.names))
+		s.invalid = fmt.Sprintf("the header has %d cells, and line %d has %d; put cells with separators in quotation marks",
+			len(c.names), line, len(cells))
 	case !validID.MatchString(s.ID):
 		s.invalid = fmt.Sprintf("the service in line %d must be 1 to 64 letters, digits, dots, dashes or underscores", line)
 	case s.State == "":
 		s.invalid = fmt.Sprintf("line %d has the unknown state %.40q; write active, suspended, ended or pending", line, cell(c.state))
+	case formulaError.MatchString(s.Client): // it would become the VM's owner
+		s.invalid = fmt.Sprintf("the account in line %d is the spreadsheet's error %s", line, s.Client)
 	case !utf8.ValidString(s.Client), !utf8.ValidString(s.VM):
 		s.invalid = fmt.Sprintf("the account or the VM in line %d is not in UTF-8; save the table as UTF-8", line)
 	}

@@ -18,7 +18,8 @@ const sampleRows = 1000
 type Table struct {
 	Header    *Row // nil if no frame or rule marks the first row as one; see also TakeHeader
 	Rows      []Row
-	separator byte // 0: one column
+	separator byte  // 0: one column
+	comments  []Row // those without a space after the #; see Records
 }
 
 // Row is a row of a table. Its cells are split off only when they are needed, because they take several times the memory of the text.
@@ -46,6 +47,8 @@ func Read(s string, entry func(line string) bool) *Table {
 			end = len(s)
 		}
 		switch first := text.Trim(s[:end]); {
+		case len(first) > 1 && first[0] == '#' && first[1] != ' ':
+			t.comments = append(t.comments, Row{line, s[:end]})
 		case first == "" || isRemark(first):
 		case isRule(first):
 			ruleAbove, ruleBelow = ruleAbove || len(t.Rows) == 0, ruleBelow || len(t.Rows) == 1
@@ -117,14 +120,23 @@ func (t *Table) Cells(room []string, r Row) []string {
 	return Split(room, r.Text, t.separator)
 }
 
-// Records iterates over the cells of the rows, with the numbers of their lines. The cells are valid until the next step.
+// Records iterates over the cells of the rows, with the numbers of their lines, for readers that must not lose a row. The table must have
+// a header. The cells are valid until the next step.
+//
+// Rows that look like comments come first: a first cell can be "#N/A" or "#1 Hosting".
 //
 // mysql -B quotes nothing, so a name that begins with a quotation mark would join all rows up to the next one. A cell with line breaks
 // and tabs shows that, and each line of such a row is read by itself.
 func (t *Table) Records() iter.Seq2[int, []string] {
 	hasRows := func(cell string) bool { return strings.Contains(cell, "\n") && strings.Contains(cell, "\t") }
 	return func(yield func(int, []string) bool) {
-		var cells []string
+		cells := t.Cells(nil, *t.Header)
+		width := len(cells)
+		for _, r := range t.comments {
+			if cells = t.Cells(cells, r); len(cells) >= width && !yield(r.Line, cells) {
+				return
+			}
+		}
 		for _, r := range t.Rows {
 			lines := []string{r.Text}
 			if t.separator == '\t' && strings.Contains(r.Text, "\n") && slices.ContainsFunc(t.Cells(cells, r), hasRows) {
