@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/billing"
 	"github.com/palisade/palisade/billing/whmcstest"
@@ -203,9 +204,9 @@ func testBlesta(s *panelShop) {
 		INSERT INTO service_fields VALUES (6, 'proxmox_hdd', '100')`)
 	sync := func(wantBlocked, wantAnswer string) {
 		s.t.Helper()
-		url := s.url + "/v1/sync/unpaid?by=id&column=vm&owner_column=client&allow_lifting=5"
-		table := s.sql(s.example("billing.md", "Blesta", "sql"))
-		r, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPut, url, strings.NewReader(table))
+		url := s.url + "/v1/billing/services?format=table&by=id&complete=true&queried_at=" + time.Now().UTC().Format(time.RFC3339Nano)
+		table := s.sql(s.example("billing-systems.md", "Blesta", "sql"))
+		r, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPost, url, strings.NewReader(table))
 		r.Header.Set("Authorization", "Bearer "+token)
 		r.Header.Set("Content-Type", "text/plain")
 		res, err := http.DefaultClient.Do(r)

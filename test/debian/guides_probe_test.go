@@ -21,8 +21,8 @@ func (s *site) probes(leader *server) map[string][]step {
 	s.marks++
 	office := s.office
 	mark, attacker := fmt.Sprintf("mark%dx", s.marks), fmt.Sprint("192.0.2.", s.marks)
-	curlSync := s.guide("guides/billing.md#Any other system", 1, "192.0.2.1", s.nodes[0].address, "billing.token", "cron.token")
-	_, nodeSync, _ := strings.Cut(s.guide("guides/billing.md#Any other system", 0), "&&")
+	curlSync := s.guide("reference/billing-api.md#The whole list", 1, "192.0.2.1", s.nodes[0].address, "billing.token", "cron.token")
+	_, nodeSync, _ := strings.Cut(s.guide("reference/billing-api.md#The whole list", 0), "&&")
 	all := map[string][]step{
 		"billing":        {{office, "bill suspend; offline 1"}, {office, "bill unsuspend; online 1"}},
 		"sync by curl":   {{office, "unpaid 2;" + curlSync + "offline 2"}, {office, "unpaid;" + curlSync + "online 2"}},
