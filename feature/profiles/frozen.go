@@ -56,7 +56,7 @@ func (p *profile) onlyFrozen(fields fieldSet) []string {
 type frozenProfile struct {
 	Account string   `json:"account"`
 	Fields  []string `json:"fields" nullable:"false" doc:"They override billing, but are not known to be deliberate edits"`
-	Differs []string `json:"differs,omitempty" doc:"Those of the fields for which billing or an import has sent another value"`
+	Differs []string `json:"differs,omitempty" doc:"Those of the fields for which billing has sent another value"`
 	Email   string   `json:"email" doc:"The stored address"`
 }
 

@@ -11,9 +11,9 @@ import (
 // profile is a shared.Profile with the origin of its values. A field that is in none of the lists comes from billing.
 type profile struct {
 	shared.Profile
-	SetByStaff fieldSet  `json:"set_by_staff,omitempty"` // neither billing nor an import overwrites these
+	SetByStaff fieldSet  `json:"set_by_staff,omitempty"` // billing does not overwrite these
 	Edited     fieldSet  `json:"edited,omitempty"`       // those of SetByStaff that are known to be deliberate; the others are frozen
-	Differs    fieldSet  `json:"differs,omitempty"`      // frozen fields for which billing or an import has sent another value
+	Differs    fieldSet  `json:"differs,omitempty"`      // frozen fields for which billing has sent another value
 	Imported   fieldSet  `json:"imported,omitempty"`     // these stay until billing sends a value
 	SentBy     string    `json:"sent_by,omitempty"`      // the billing system that maintains the other fields
 	Changed    fieldSet  `json:"changed,omitempty"`      // the fields that the last write changed, for the audit log

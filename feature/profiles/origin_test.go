@@ -86,7 +86,7 @@ func TestOnlyAnEditOverridesBilling(t *testing.T) {
 		"0.9 a, billing invalid":                  "a, named",
 		"0.9 a, billing a, billing b":             "a, named",
 		"0.9 a, billing b, billing a":             "a",
-		"0.9 a, import b":                         "a, named",
+		"0.9 a, import b":                         "b",
 		"0.9 a, import a, billing b":              "b",
 		"0.9 a, billing b, release":               "a",
 		"0.9 a, billing b, release, billing b":    "b",
@@ -113,8 +113,9 @@ func TestAnImportSaysWhatItHasNotDone(t *testing.T) {
 	f.RunVM("web", "web", "n1")
 	f.Apply(fsm.DeclareVM{ID: "web", Owner: "42"})
 	f.set("staff", `{"account":"42","name":"Shop"}`, `{"changed":1,"problems":[]}`)
-	f.call("staff POST "+profilesPath, `{"import":true,"items":[{"account":"42","name":"B","email":"b@example.net"},{"account":"7","name":"C"}]}`,
+	f.call("staff POST "+profilesPath, `{"import":true,"items":[{"account":"42","name":"B"},{"account":"7","name":"C"}]}`,
 		`{"changed":1,"problems":[],"kept":["42"],"without_vm":["7"]}`)
+	f.play("billing b")
 	f.call("staff POST "+profilesPath, `{"import":true,"items":[{"account":"42","name":"Shop"}]}`, `{"changed":0,"problems":[]}`)
 	f.call("staff GET /v1/accounts/7/profile", "", `"imported":["name"]`)
 	f.call("staff GET "+frozenPath, "", `[{"account":"42","fields":["email"],"differs":["email"],"email":"a@example.net"}]`)

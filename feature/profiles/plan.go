@@ -127,17 +127,14 @@ func (p *plan) billedValue(next *profile, name, stored string, sent *string, inv
 }
 
 // importedValue is billedValue for an import. A file may be old, so it replaces neither an edit nor what billing still maintains.
+// It replaces a frozen value, because the same nightly script may have imported that one.
 func (p *plan) importedValue(next *profile, name, stored string, sent *string) *string {
 	if sent == nil || *sent == "" {
 		return nil
 	}
 	switch o := next.originOf(name); {
-	case stored == "", o == fromImport:
+	case stored == "", o == fromImport, o == frozen:
 		return sent
-	case o == frozen && *sent == stored: // this import vouches for the value's origin
-		return sent
-	case o == frozen:
-		next.setDiffers(name, true)
 	case *sent == stored:
 		return nil
 	case o == fromBilling && !p.isMaintained(next):
