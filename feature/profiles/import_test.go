@@ -52,6 +52,9 @@ func TestExportsImportAsTheyAre(t *testing.T) {
 		},
 		"only last names of WHMCS": {file: "id,lastname\n1,A &amp; B", want: "1/A & B//"},
 		"only companies of WHMCS":  {file: "id,companyname\n1,A &amp; B", want: "1/A & B//"},
+		"mysql -B with CR LF in a note": {
+			file: "id\tname\tnotes\n1\t\"A\tone\r\\ntwo\n2\tB\"\t\n", want: "1/\"A//\n2/B\"//",
+		},
 		"mysql's frame": {
 			file: "+----+------+\n| id | name |\n+----+------+\n|  1 | Shop |\n+----+------+\n1 row in set (0.001 sec)\n", want: "1/Shop//",
 		},

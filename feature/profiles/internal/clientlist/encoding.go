@@ -49,6 +49,8 @@ func decode(in io.Reader, encodingName string) (string, error) {
 }
 
 func readText(data []byte) (string, error) {
+	// mysql -B escapes only the LF of a cell's CR LF. The CR would end the row.
+	data = bytes.ReplaceAll(data, []byte("\r\\n"), []byte(` \n`))
 	content, err := io.ReadAll(text.NewReader(bytes.NewReader(data)))
 	return string(content), err
 }
