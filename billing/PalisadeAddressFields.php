@@ -57,8 +57,9 @@ final class PalisadeAddressFields
         if ($field instanceof Closure) {
             return $field;
         }
+        $products = array_map('intval', $this->config['products']);
         try {
-            $services = $this->system->services(array_map('intval', $this->config['products']), $field, count($ids) === 1 ? $ids[0] : null);
+            $services = $this->system->services($products, $field, count($ids) === 1 ? $ids[0] : null);
         } catch (PalisadeSetupError $e) {
             throw new PalisadeSetupError("no address is set until each product has one field \"$field\" that only staff can write");
         }

@@ -379,7 +379,8 @@ final class PalisadeModule
                 $matched[] = $service + ['found' => $result['vm']];
                 $found = $vms[$result['vm']] ?? $result['vm'];
             } else {
-                $found = 'none: its VM is gone' . ($result['match'] === 'reassigned' ? ', and another customer has that name now' : '');
+                $more = $result['match'] === 'reassigned' ? ', and another customer has that name now' : ' or powered off';
+                $found = "none: its VM is gone$more";
             }
             $print($service['id'], $service['client'], $service['suspended'] ? 'suspended' : 'active', $service['vm'] ?: '-', $found);
         }

@@ -7,8 +7,8 @@ require_once __DIR__ . '/PalisadeAddressFields.php';
 final class PalisadeReporter
 {
     /** Says why a fleet takes no owners and addresses from services that are matched by name. */
-    public const UNTRUSTED_NAMES = 'no owner or address is set while "by" is "name", because customers may be able to rename their VMs. If '
-        . 'only your panel chooses the names, an admin can run "palisade billing trust-names TOKEN"';
+    public const UNTRUSTED_NAMES = 'no owner or address is set while "by" is "name", because customers may be able to rename their VMs. '
+        . 'If only your panel chooses the names, an admin can run "palisade billing trust-names TOKEN"';
 
     private array $config;
     /** @var callable(?int): array */

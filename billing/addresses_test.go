@@ -87,6 +87,10 @@ func TestWHMCSReportsAddresses(t *testing.T) {
 	wantReported(t, f, "1", "203.0.113.9")
 	wantReported(t, f, "2", "")
 	wantDeclared(t, f, "vm-1", "42[]")
+
+	observe(f, "vm-2", fsm.PhaseRemoved)
+	s.configure(`'address_fields' => [fn ($id) => null]`)
+	s.check("gone or powered off\n\nservice 1 has no value")
 }
 
 func TestAFieldThatCannotBeReadRemovesNoAddress(t *testing.T) {
@@ -229,4 +233,22 @@ func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
 	wantDeclared(t, f, "vm-1", "42[203.0.113.1/32]")
 	wantDeclared(t, f, "vm-2", "7[]") // its name is ambiguous now
 	wantDeclared(t, f, "vm-3", "[]")
+}
+
+// The cron job asks whether names are trusted. A node without that route must still get the list of debtors.
+func TestNamesWorkWithNodesBeforeServices(t *testing.T) {
+	t.Parallel()
+	f, server := newSeller(t)
+	s := newAddressShop(t, f, intercept(t, server, func(w http.ResponseWriter, r *http.Request) bool {
+		unknown := strings.HasPrefix(r.URL.Path, "/v1/billing/")
+		if unknown {
+			http.NotFound(w, r)
+		}
+		return unknown
+	}))
+	s.configure(`'by' => 'name'`)
+	s.run("create web", "")
+	s.run("edit web status=Suspended", "")
+	s.run("cron", "no address is reported")
+	wantBlocked(t, f, "vm-1")
 }
