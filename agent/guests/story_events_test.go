@@ -62,8 +62,8 @@ func staffEvents() []*storyEvent {
 			p.ask("PUT /v1/quotas/vm:"+p.guest.ID, `{"bytes":1000000,"then":"block"}`)
 			p.use(2_000_000)
 		}, "spent", "quota"),
-		{name: "lift", keepsOrder: true, // not with a case, whose block has the same reason
-			possible: func(t *truth) bool { return t.exists && t.facts["abuse"] != absent && t.facts["case"] == absent },
+		{name: "lift", keepsOrder: true,
+			possible: (*truth).mayLift,
 			means:    (*truth).lift, do: func(p *play) { p.ask("DELETE /v1/blocks?reason=abuse&vm="+p.guest.ID, "") }},
 		{name: "block-account", possible: func(t *truth) bool { return hasOwner(t) && !t.blocked[t.client] },
 			means: func(t *truth) { t.blocked[t.client] = true },
@@ -114,7 +114,7 @@ func ownerEvents() []*storyEvent {
 	all := []*storyEvent{
 		{name: "owners-on", possible: func(t *truth) bool { return !t.setOwners }, means: func(t *truth) { t.setOwners = true },
 			do: func(*play) {}},
-		{name: "remove-owner", possible: staffOwns, means: func(t *truth) { t.owner, t.ownerRemoved = "", true },
+		{name: "remove-owner", possible: staffOwns, means: (*truth).removeOwner,
 			do: func(p *play) { p.ask("PATCH /v1/vms/"+p.guest.ID, `{"owner":""}`) }},
 		{name: "sell", possible: staffOwns, means: (*truth).sell, do: byStaff(false)},
 		{name: "same-customer", possible: staffOwns, means: (*truth).correctAccount, do: byStaff(true)},

@@ -152,6 +152,12 @@ func (t *truth) end() {
 	}
 }
 
+// mayLift is false with a case, whose block has the same reason.
+func (t *truth) mayLift() bool {
+	blocked := t.facts["abuse"] == present || t.facts["abuse"] == presentOrAsked
+	return t.exists && blocked && t.facts["case"] == absent
+}
+
 func (t *truth) lift() {
 	t.expect(absent, "abuse")
 	t.tellStaff = false // they have looked at the machine
@@ -176,6 +182,13 @@ func (t *truth) changeClient() {
 		t.expect(absent, "spent")
 	}
 	t.leaveOpen("spent") // the fleet has no account for the new client yet
+}
+
+func (t *truth) removeOwner() {
+	t.owner, t.ownerRemoved = "", true
+	if t.blocked[t.client] {
+		t.leaveOpen("spent") // billing can't give the VM back, and a quota counts what is invoiced
+	}
 }
 
 func (t *truth) sell() {
