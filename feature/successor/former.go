@@ -42,6 +42,7 @@ type former struct {
 	By        string         `json:"by,omitempty"`      // who decided, "" if the setting did
 	Why       string         `json:"why,omitempty"`     // why a block can't be transferred
 	Service   string         `json:"service,omitempty"` // the service that has passed to the new VM
+	Older     string         `json:"older,omitempty"`   // id of a VM that got that service, but was not new then
 }
 
 // maxFormerAddresses limits the size of an object.

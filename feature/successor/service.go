@@ -32,8 +32,13 @@ func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 		}
 		next = f
 		next.Same = p.sharedTraits(gone, heir, f)
+		isNew := p.isNew(gone, heir, f)
+		if !isNew && f.Older != heir.ID { // its next reinstallation would make it look new
+			f.Older = heir.ID
+			return f, true
+		}
 		switch {
-		case s.NeverHad != s.PreviousVM && p.isNew(gone, heir, f) && p.identifies(&s, gone, heir, next.Same):
+		case s.NeverHad != s.PreviousVM && isNew && p.identifies(&s, gone, heir, next.Same):
 			next.State, next.By = stateFollows, syncstate.RunOf(p.view, o).Actor
 		case f.State == stateAlone && needsAnswer(p.view, gone):
 			next.State, next.By = stateAsked, ""
@@ -73,6 +78,9 @@ func endsOnSale(o *fsm.Object) bool {
 
 // isNew reports whether a VM was created in place of a gone one. If a service passes to an older VM, somebody has corrected a mistake.
 func (p *planner) isNew(gone, heir *fsm.VM, f former) bool {
+	if f.Older == heir.ID {
+		return false
+	}
 	appeared := cmp.Or(heir.AppearedAt, p.arrived[heir.ID])
 	foundAsNew := f.VM == heir.ID && f.Service == ""
 	return foundAsNew || appeared.After(gone.AppearedAt) && gone.GoneAt.Sub(appeared) < retention.MaxInstallTime

@@ -72,6 +72,14 @@ func TestAServiceThatPassesToAPreparedVM(t *testing.T) {
 						b.t.Fatalf("after %s, the problem is %q", pause, got)
 					}
 				}
+				heir, _ := b.View().VM("new")
+				reinstalled := &fsm.Reuse{Revision: heir.Revision, InUse: true}
+				b.Apply(fsm.ObserveVM{ID: "new", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Reuse: reinstalled})
+				b.Apply(fsm.ConfirmVM{ID: "new"})
+				synctest.Wait()
+				if shared.SuccessionOf(b.View(), "old").State == stateFollowed {
+					b.t.Fatal("a reinstallation of the prepared VM has answered the question")
+				}
 				if c.want == "exemptions" {
 					b.call("POST", "/v1/successors/new/accept", "", 200)
 					if len(b.View().MovableExemptions("new")) != 1 || b.problem() != "" {
