@@ -45,3 +45,23 @@ func TestWithoutReportedKeepsOtherSourcesAndTheVM(t *testing.T) {
 		t.Errorf("%v without reported addresses is %v", vm.Assignments, got)
 	}
 }
+
+// Billing's list may be partial or stale, so a VM that has no other addresses may be online although all of them are blocked.
+func TestReportedAddressesDoNotShowThatAVMIsCutOff(t *testing.T) {
+	const address = "198.51.100.7/32"
+	for source, want := range map[string]RestrictionLevel{SourceHypervisor: CutOff, SourceBilling: Restricted} {
+		d := newDesk(t, Format)
+		d.must(DeclareVM{ID: "bare", Owner: "eve"}, assign("bare", source, address), onPrefix(address))
+		vm, _ := d.View().VM("bare")
+		if got := d.View().Restriction(vm).Level; got != want {
+			t.Errorf("with an address from %s, the VM is %s", source, got)
+		}
+		account, _, _ := d.View().RestrictionOf(Target{Account: "eve"}, nil)
+		if all := account.Everywhere(Out, func(*Block) bool { return true }); all != (want == CutOff) {
+			t.Errorf("with an address from %s, all packets of the account are covered: %t", source, all)
+		}
+		if vm.Identified() != (want == CutOff) {
+			t.Errorf("with an address from %s, the VM is identified: %t", source, vm.Identified())
+		}
+	}
+}

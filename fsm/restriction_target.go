@@ -80,7 +80,7 @@ func combined(parts []Restriction) Restriction {
 		if r.Level != all.Level {
 			all.Level = Restricted
 		}
-		all.free = append(all.free, r.free...)
+		all.free, all.unsure = append(all.free, r.free...), all.unsure || r.unsure
 		for _, e := range r.Effects {
 			if i, known := index[e.Block]; !known {
 				index[e.Block], all.Effects = len(all.Effects), append(all.Effects, e)
