@@ -204,7 +204,8 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Find
 		if known, ok := view.VM(vm); ok {
 			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
 			// begun goes on as long as the VM tries.
-			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.Value) < min(f.Value, f.Limit) || misleads(view.Holding(known), r.ID)) {
+			certain := view.Holding(known.WithoutReported())
+			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.Value) < min(f.Value, f.Limit) || misleads(certain, r.ID)) {
 				return
 			}
 			if d.profiles[vm].passesClosedPorts(r.ID, m, f.Value) < min(f.Value, f.Limit) {

@@ -1,6 +1,7 @@
 package sense
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,19 @@ func TestABlockMakesNoScanner(t *testing.T) {
 		if got := summary(w.fleet); !strings.Contains(got, "scan") || strings.Contains(got, "goes on") != goesOn {
 			t.Errorf("%d connections a second: %s", tries, got)
 		}
+	}
+}
+
+// Billing's address may be stale or mistyped, so a block on it does not explain what the VM sends.
+func TestABlockOnAReportedAddressHidesNoScanner(t *testing.T) {
+	w, address := watchOneVM(t), netip.MustParsePrefix("198.51.100.7/32")
+	reported := []fsm.Assignment{{Prefix: address, Use: fsm.UseOnNIC}}
+	w.fleet.Apply(fsm.AssignAddresses{ID: "vm-1", Source: fsm.SourceBilling, Assignments: reported})
+	w.fleet.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: address}})
+	w.sends(t, 30, count.Direction{Packets: 4000, TCPNew: 400, Targets: 400})
+	w.sends(t, 90, count.Direction{Packets: 400, TCPNew: 400, Targets: 400, Unanswered: 400})
+	if got := summary(w.fleet); !strings.Contains(got, "scan on n1, goes on") {
+		t.Errorf("incidents: %q", got)
 	}
 }
 
