@@ -62,7 +62,7 @@ func assignAddresses(n *feature.Node) (feature.Loop, feature.Problem) {
 func affectsAddresses(e *fsm.Event) bool {
 	switch {
 	case e.Block != nil:
-		return e.Block.Holder != nil
+		return e.Block.Holder != nil || e.Block.Target.VM != "" || e.Block.Target.Account != ""
 	case e.Object != nil:
 		return slices.Contains([]string{fsm.ObjectNetwork, shared.PlatformPrefixes.Name(), shared.Successions.Name()}, e.Object.Kind)
 	}

@@ -230,6 +230,14 @@ func TestOtherChangesStartNoRound(t *testing.T) {
 	}
 }
 
+func TestTheEndOfACustomersBlockStartsARound(t *testing.T) {
+	for _, target := range []fsm.Target{{VM: "a"}, {Account: "ann"}} {
+		if !affectsAddresses(&fsm.Event{Type: fsm.EventBlockLifted, Block: &fsm.Block{Target: target}}) {
+			t.Errorf("a block on %s starts no round", target)
+		}
+	}
+}
+
 func BenchmarkPlanAddresses(b *testing.B) {
 	const count = 50_000
 	shop := newShop(b)

@@ -145,6 +145,30 @@ func (c *AddressCheck) refuse(p netip.Prefix, vm *fsm.VM) error {
 		if !sameCustomer && hasFromPlatform(other, p) {
 			return fmt.Errorf("the platform gives it to VM %s", other.ID)
 		}
+		if b := c.blockThatNeeds(other, p); b != nil && other.ID != vm.ID { // the address would overrule the declaration
+			return fmt.Errorf("block %s stops VM %s only by that address; remove its declaration if the address has moved", b.ID, other.ID)
+		}
+	}
+	for _, held := range shared.AccountsWith(c.view, p.Addr()) {
+		if held.Account != vm.Owner {
+			return fmt.Errorf("the platform gives it to account %s", held.Account)
+		}
+	}
+	return nil
+}
+
+// blockThatNeeds returns a block that billing can't lift, and that has only a VM's declared addresses in a prefix to match, or nil.
+func (c *AddressCheck) blockThatNeeds(vm *fsm.VM, p netip.Prefix) *fsm.Block {
+	recognized := func(n fsm.NIC) bool { return n.Tap != "" || n.MAC != fsm.MAC{} }
+	if slices.ContainsFunc(vm.NICs, recognized) || !slices.ContainsFunc(vm.DeclaredInUse(), p.Overlaps) {
+		return nil
+	}
+	for _, target := range []fsm.Target{{VM: vm.ID}, {Account: vm.Owner}} {
+		for b := range c.view.OpenOn(target) {
+			if b.Reason != fsm.ReasonUnpaid {
+				return b
+			}
+		}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -23,6 +24,16 @@ func TestWhichAddressesCount(t *testing.T) {
 	onNIC := func(network string) fsm.Op {
 		return fsm.ObserveVM{ID: "other", Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1,
 			NICs: []fsm.NIC{{MAC: fsm.MAC{2, 1}, Network: network, Addresses: []netip.Addr{seven[0].Addr()}}}}
+	}
+	block := func(t fsm.Target, reason string) fsm.Op { return fsm.AddBlock{Target: t, Reason: reason} }
+	web, other, bob := fsm.Target{VM: "web"}, fsm.Target{VM: "other"}, fsm.Target{Account: "bob"}
+	withNIC := func(n fsm.NIC) []fsm.Op {
+		return []fsm.Op{fsm.ObserveVM{ID: "other", Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{n}},
+			declare("other", "bob", seven...), block(other, fsm.ReasonAbuse)}
+	}
+	heldBy := func(account string) fsm.Op {
+		held := shared.AccountAssignments{Account: account, Source: "neutron", Addresses: []shared.AccountAddress{{Prefix: seven[0]}}}
+		return shared.AccountAddresses.Put(account, held, nil)
 	}
 	const address, accepted = "198.51.100.7", "[198.51.100.7/32]"
 	for name, c := range map[string]struct {
@@ -44,20 +55,30 @@ func TestWhichAddressesCount(t *testing.T) {
 		"a gateway": {[]fsm.Op{fsm.PutNode{Node: fsm.Node{ID: "n1", Gateways: []netip.Addr{seven[0].Addr()}}}},
 			address, "[]", "gateway"},
 
-		"an ordinary block":       {[]fsm.Op{fsm.AddBlock{Target: fsm.Target{Prefix: seven[0]}}}, address, accepted, ""},
-		"its account's block":     {[]fsm.Op{whileHeld(fsm.Holder{Account: "ann"})}, address, accepted, ""},
-		"another account's block": {[]fsm.Op{whileHeld(fsm.Holder{Account: "bob"})}, address, "[]", "block b1"},
-		"its own block":           {[]fsm.Op{whileHeld(fsm.Holder{VM: "web", Life: 1})}, address, accepted, ""},
-		"an earlier life's block": {[]fsm.Op{whileHeld(fsm.Holder{VM: "web"})}, address, "[]", "block b1"},
-		"another VM's block":      {[]fsm.Op{whileHeld(fsm.Holder{VM: "other", Life: 1})}, address, "[]", "block b1"},
-		"declared for another VM": {[]fsm.Op{declare("other", "bob", seven...)}, address, accepted, ""},
-		"reported for another VM": {[]fsm.Op{assign("other", fsm.SourceBilling)}, address, accepted, ""},
-		"another VM's hint":       {[]fsm.Op{onNIC(fsm.NetworkHint)}, address, accepted, ""},
-		"on another VM's NIC":     {[]fsm.Op{onNIC("")}, address, "[]", "gives it to VM other"},
-		"assigned to another VM":  {[]fsm.Op{assign("other", "neutron")}, address, "[]", "gives it to VM other"},
-		"shared in its account":   {[]fsm.Op{declare("other", "ann"), assign("other", "neutron")}, address, accepted, ""},
-		"neither VM has an owner": {[]fsm.Op{declare("web", ""), declare("other", ""), assign("other", "neutron")}, address, "[]", "other"},
-		"assigned to its VM, too": {[]fsm.Op{declare("web", ""), assign("web", "neutron")}, address, accepted, ""},
+		"an ordinary block":        {[]fsm.Op{fsm.AddBlock{Target: fsm.Target{Prefix: seven[0]}}}, address, accepted, ""},
+		"its account's block":      {[]fsm.Op{whileHeld(fsm.Holder{Account: "ann"})}, address, accepted, ""},
+		"another account's block":  {[]fsm.Op{whileHeld(fsm.Holder{Account: "bob"})}, address, "[]", "block b1"},
+		"its own block":            {[]fsm.Op{whileHeld(fsm.Holder{VM: "web", Life: 1})}, address, accepted, ""},
+		"an earlier life's block":  {[]fsm.Op{whileHeld(fsm.Holder{VM: "web"})}, address, "[]", "block b1"},
+		"another VM's block":       {[]fsm.Op{whileHeld(fsm.Holder{VM: "other", Life: 1})}, address, "[]", "block b1"},
+		"declared for another VM":  {[]fsm.Op{declare("other", "bob", seven...)}, address, accepted, ""},
+		"reported for another VM":  {[]fsm.Op{assign("other", fsm.SourceBilling)}, address, accepted, ""},
+		"another VM's hint":        {[]fsm.Op{onNIC(fsm.NetworkHint)}, address, accepted, ""},
+		"on another VM's NIC":      {[]fsm.Op{onNIC("")}, address, "[]", "gives it to VM other"},
+		"assigned to another VM":   {[]fsm.Op{assign("other", "neutron")}, address, "[]", "gives it to VM other"},
+		"shared in its account":    {[]fsm.Op{declare("other", "ann"), assign("other", "neutron")}, address, accepted, ""},
+		"neither VM has an owner":  {[]fsm.Op{declare("web", ""), declare("other", ""), assign("other", "neutron")}, address, "[]", "other"},
+		"assigned to its VM, too":  {[]fsm.Op{declare("web", ""), assign("web", "neutron")}, address, accepted, ""},
+		"another account's router": {[]fsm.Op{heldBy("bob")}, address, "[]", "gives it to account bob"},
+		"its account's router":     {[]fsm.Op{heldBy("ann")}, address, accepted, ""},
+
+		"all that stops a VM":     {[]fsm.Op{declare("other", "bob", seven...), block(other, fsm.ReasonAbuse)}, address, "[]", "block b1"},
+		"or its account":          {[]fsm.Op{declare("other", "bob", seven...), block(bob, fsm.ReasonAbuse)}, address, "[]", "block b1"},
+		"or a debtor":             {[]fsm.Op{declare("other", "bob", seven...), block(other, fsm.ReasonUnpaid)}, address, accepted, ""},
+		"or its VM":               {[]fsm.Op{declare("web", "ann", seven...), block(web, fsm.ReasonAbuse)}, address, accepted, ""},
+		"a blocked VM's list":     {[]fsm.Op{assign("other", fsm.SourceBilling), block(other, fsm.ReasonAbuse)}, address, accepted, ""},
+		"a blocked VM with a MAC": {withNIC(fsm.NIC{MAC: fsm.MAC{2, 1}}), address, accepted, ""},
+		"a blocked VM with a tap": {withNIC(fsm.NIC{Tap: "tap0"}), address, accepted, ""},
 	} {
 		state := fsmtest.New(t)
 		state.Apply(declare("web", "ann"))
