@@ -2,6 +2,7 @@ package services
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -13,14 +14,20 @@ import (
 
 // Panels run transient domains, which are gone while they are off. A block on such a VM's id matches no packet until that VM starts.
 
-// maxUnseen limits the VMs that one report adds to the archive. The next report adds more.
-const maxUnseen = 400
+const (
+	// maxUnseen limits the VMs that one report adds to the archive. The next report adds more.
+	maxUnseen = 400
+	// maxUnseenKept limits them for all reports together, so that wrong ids can't push the real VMs out of the archive.
+	maxUnseenKept = retention.MaxArchived / 5
+)
 
 // mayBeOff reports whether a gone VM may only be powered off.
 func (p *planner) mayBeOff(vm *fsm.VM) bool {
-	_, replaced := shared.Replacement(p.View, vm.ID)
-	switch {
-	case vm.State != fsm.VMGone, replaced:
+	if vm.State != fsm.VMGone {
+		return false
+	}
+	switch _, replaced := shared.Replacement(p.View, vm.ID); {
+	case replaced:
 		return false
 	case idscope.Numbered(p.View, vm): // its hypervisor also lists the VMs that are off
 		return false
@@ -120,7 +127,7 @@ func (p *planner) owesForOffVM(s *service, newer *fsm.VM) bool {
 
 // findUnseen lists the UUIDs that debtors name and the fleet does not know. Such a VM may have been off since before its node joined.
 func (p *planner) findUnseen() {
-	listed := map[string]bool{}
+	listed, room := map[string]bool{}, sync.OnceValue(p.roomForUnseen)
 	for _, s := range p.services {
 		if !s.current || s.State != syncstate.Suspended {
 			continue
@@ -130,12 +137,31 @@ func (p *planner) findUnseen() {
 		} else if s.VM != "" {
 			continue
 		}
-		id := s.line.VM
-		if _, known := p.View.VM(id); !known && retention.IsUUID(id) && !listed[id] && len(listed) < maxUnseen {
+		if id := s.line.VM; retention.IsUUID(id) && p.isUnknown(id) && !listed[id] && len(listed) < room() {
 			listed[id] = true
 			p.plan.Unseen = append(p.plan.Unseen, id)
 		}
 	}
+}
+
+// isUnknown reports whether no VM has a text as its id or name. Panels name domains by UUIDs too, and an id would hide such a name.
+func (p *planner) isUnknown(id string) bool {
+	for range p.View.VMsNamed(id) {
+		return false
+	}
+	_, known := p.View.VM(id)
+	return !known
+}
+
+// roomForUnseen returns how many unseen VMs a report may add.
+func (p *planner) roomForUnseen() int {
+	room := maxUnseenKept
+	for vm := range p.View.ArchivedVMs() {
+		if isUnseen(vm) {
+			room--
+		}
+	}
+	return min(room, maxUnseen)
 }
 
 // ArchiveUnseen returns the ops that add the plan's unseen VMs to the archive, where they can be blocked and appear in no count.

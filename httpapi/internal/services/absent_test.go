@@ -142,6 +142,15 @@ func TestADebtorsVMThatNoNodeHasSeen(t *testing.T) {
 	rule(t, "nor does the typo of a debtor with a VM", create("vm-a"), cron("1 ann vm-a suspended"), cron(owes), wantArchived(0))
 	rule(t, "nor an outdated line", event(pays), billingClock(-time.Minute), event(owes), wantArchived(0))
 	rule(t, "nor another account's VM", create(domainA), setOwner(domainA, "bob"), remove(domainA), cron(owes), wantArchived(0))
+	rule(t, "nor a VM's name, which the record would hide from staff", create("vm-a "+domainA), byIDOnly, cron(owes), wantArchived(0))
+
+	var earlier fsm.Batch
+	for i := range maxUnseenKept - 1 {
+		earlier.Ops = append(earlier.Ops, (&Plan{Unseen: []string{fmt.Sprint("unseen-", i)}}).ArchiveUnseen()...)
+	}
+	rule(t, "all reports together can't fill the archive",
+		apply(earlier), create("vm-a"), remove("vm-a"), apply(fsm.ArchiveVM{ID: "vm-a"}),
+		cron(owes, line("2 bob", domainB, "suspended")), wantBlocked(domainA), wantArchived(maxUnseenKept+1), wantUrgent("2", true))
 
 	many := make([]string, maxUnseen+1)
 	for i := range many {

@@ -28,6 +28,7 @@ type testFleet struct {
 	actor        string
 	settings     Report        // without services and time
 	clockOffset  time.Duration // of the billing system
+	idsOnly      bool          // find ignores names and addresses
 	platformOwns map[string]bool
 	addresses    map[string][]string // the last ones of each VM
 
@@ -156,6 +157,8 @@ func byName(f *testFleet) { f.settings.ByName = true }
 
 func byID(f *testFleet) { f.settings.ByName = false }
 
+func byIDOnly(f *testFleet) { f.idsOnly = true }
+
 func keepDebtors(f *testFleet) { f.settings.KeepDebtors = true }
 
 func allowLifting(n int) step { return func(f *testFleet) { f.settings.AllowLifting = n } }
@@ -225,6 +228,9 @@ func (f *testFleet) parse(lines []string) []ReportedService {
 func (f *testFleet) find(name string) []*fsm.VM {
 	if vm, known := f.View().VM(name); known && !f.settings.ByName {
 		return []*fsm.VM{vm}
+	}
+	if f.idsOnly {
+		return nil
 	}
 	vms := slices.Collect(f.View().VMsNamed(name))
 	if address, err := netip.ParseAddr(name); err == nil {
