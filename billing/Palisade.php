@@ -459,7 +459,11 @@ final class Palisade
         if (filter_var($address, FILTER_VALIDATE_IP) === false) {
             return false;
         }
-        foreach ($vm['addresses'] as $prefix) {
+        // An address that only billing reports may be stale, and must not choose whom to cut off.
+        $assignments = $vm['assignments'] ?? [];
+        $certain = array_column(array_filter($assignments, static fn (array $a): bool => $a['source'] !== 'billing'), 'address');
+        $reported = array_diff(array_column($assignments, 'address'), $certain, $vm['declared'], ...array_column($vm['nics'], 'addresses'));
+        foreach (array_diff($vm['addresses'], $reported) as $prefix) {
             [$network, $length] = explode('/', $prefix) + [1 => 128];
             if (strlen($bits($network)) === strlen($bits($address)) && strncmp($bits($network), $bits($address), (int) $length) === 0) {
                 return true;

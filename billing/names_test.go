@@ -45,7 +45,16 @@ func configure(t *testing.T, folder string, replacements ...string) {
 func TestTheClientFindsExactlyOneVM(t *testing.T) {
 	f, url := newFleet(t)
 	addLookalikes(f)
+	var reported []fsm.Assignment
+	for _, address := range []string{"192.0.2.77/32", "192.0.2.143/32", "2001:db8:143::/64"} {
+		reported = append(reported, fsm.Assignment{Prefix: netip.MustParsePrefix(address), Use: fsm.UseOnNIC})
+	}
+	f.Apply(fsm.AssignAddresses{ID: "pve-143", Source: fsm.SourceBilling, Assignments: reported})
+	f.Apply(fsm.AssignAddresses{ID: "pve-144", Source: fsm.SourceBilling, Assignments: reported[:1]})
+	f.Apply(fsm.AssignAddresses{ID: "pve-144", Source: fsm.SourceHypervisor, Assignments: reported[:1]})
 	for _, c := range []struct{ name, by, owner, says string }{
+		{"192.0.2.77", "address", "", `"id":"pve-144"`}, // billing's stale list must not choose whom to cut off
+		{"192.0.2.143", "address", "", `"id":"pve-143"`},
 		{"192.0.2.9", "", "", "vm_not_found"},
 		{"192.0.2.14", "address", "", "vm_not_found"},
 		{"shop.example.org", "address", "", "vm_not_found"},
