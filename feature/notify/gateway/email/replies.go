@@ -33,6 +33,8 @@ var (
 	sessionLimit    = regexp.MustCompile(`(?i)\b(this|per|one) (connection|session)`)
 	rateLimit       = regexp.MustCompile(
 		`(?i)too much mail|too many (messages|e?-?mails|recipients)|rate.?limit|(sending|submission) (rate|limit)|throttl|per (minute|hour)`)
+	// policyDeferral finds temporary refusals by a policy. In reply to MAIL, that is nearly always a rate limit, whatever its words.
+	policyDeferral = regexp.MustCompile(`\b4\d\d[ "-]+4\.7\.`)
 	// badSender finds refusals of the sender or of this machine. Postfix delays them until RCPT, and Microsoft 365 until after the text.
 	badSender = regexp.MustCompile(
 		`(?i)\b\d\d\d[ "-]+[45]\.1\.[78]\b|(sender address|client host|helo command) rejected|sender verify failed|SendAsDenied`)
@@ -81,7 +83,11 @@ func sendFailure(e *mail.SendError, to string) error {
 		return later(gateway.ChannelDown)
 	case rateLimit.MatchString(text):
 		return later(gateway.RateLimit)
-	case e.Reason == mail.ErrSMTPMailFrom, e.ErrorCode() == closing, badSender.MatchString(text):
+	case badSender.MatchString(text):
+		return later(gateway.ChannelDown)
+	case e.Reason == mail.ErrSMTPMailFrom && policyDeferral.MatchString(text):
+		return later(gateway.RateLimit)
+	case e.Reason == mail.ErrSMTPMailFrom, e.ErrorCode() == closing:
 		return later(gateway.ChannelDown)
 	case e.Reason == mail.ErrSMTPDataClose && e.ErrorCode() >= 500: // the answer to the text
 		return &gateway.RefusedError{Answer: answer, Reaction: gateway.GoOn}
