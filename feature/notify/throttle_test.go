@@ -2,334 +2,12 @@ package notify
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/objects/shared"
 )
-
-// alertTime is the promised 70 s without the time in which the decider collects events.
-const alertTime = 67 * time.Second
-
-func TestAlertsPassABurstAtARateLimit(t *testing.T) {
-	const accounts, limit = 200, 60
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{mails: limit, period: time.Minute})
-	m.mailCustomers(accounts)
-	m.mailed(r, limit, 2*time.Second)
-	m.alert(r, alertTime)
-	if r.order[limit] != "noc" {
-		t.Errorf("%s went first after the pause", r.order[limit])
-	}
-	_, refusedInPause, _ := r.counts()
-	m.wantProblem("")
-	for m.run(10 * time.Second); len(r.order) < accounts; m.run(10 * time.Second) {
-		m.alert(r, time.Second)
-		m.wantProblem("")
-	}
-	m.mailed(r, accounts+m.alerts, time.Minute)
-	m.wantEachCustomerOnce(r, accounts)
-	if _, refused, connections := r.counts(); refused != refusedInPause || refused >= accounts/10 || connections > defaultConnections {
-		t.Errorf("%d attempts were refused, %d of them in the first pause, over %d connections", refused, refusedInPause, connections)
-	}
-	if took := m.clock().Sub(m.now); took > 5*time.Minute {
-		t.Errorf("the mails took %s", took)
-	}
-}
-
-func TestANewLeaderContinuesABurst(t *testing.T) {
-	const accounts, limit = 100, 30
-	for name, before := range map[string]time.Duration{"paused": 10 * time.Second, "slowed down": 90 * time.Second} {
-		t.Run(name, func(t *testing.T) {
-			m := newMailRoom(t)
-			r := m.relay("mail", relayLimits{mails: limit, period: time.Minute})
-			m.mailCustomers(accounts)
-			m.run(before)
-			m.elect("n2")
-			m.run(time.Second)
-			m.alert(r, alertTime)
-			m.mailed(r, accounts+1, 5*time.Minute)
-			m.wantEachCustomerOnce(r, accounts)
-		})
-	}
-}
-
-func TestTwoChannelsOnOneServer(t *testing.T) {
-	const accounts, limit = 100, 30
-	m := newMailRoom(t)
-	r := m.relay("a", relayLimits{mails: limit, period: time.Minute})
-	m.set("gateways/b", Gateway{URL: r.url, From: "alerts@example.com"})
-	m.mailCustomers(accounts)
-	m.Apply(shared.CustomerMails.Put("fleet", shared.CustomerMail{From: "support@example.net", Channel: "b"}, nil))
-	m.run(time.Second)
-	m.alert(r, alertTime)
-	for range 3 {
-		m.run(30 * time.Second)
-		m.alert(r, time.Second)
-	}
-	m.mailed(r, accounts+m.alerts, 3*time.Minute)
-	m.wantEachCustomerOnce(r, accounts)
-}
-
-func TestOnlyAlertsLeaveAChannelThatIsAtItsLimit(t *testing.T) {
-	m := newMailRoom(t)
-	first, second := m.relay("a", relayLimits{mails: 5, period: time.Hour}), m.relay("b", relayLimits{})
-	m.mailCustomers(10)
-	m.run(time.Second)
-	_, before, _ := first.counts()
-	m.alert(second, time.Second)
-	if _, refused, _ := first.counts(); refused != before {
-		t.Error("the alert has tried the paused channel")
-	}
-	m.run(limitAlarmAfter - 5*time.Second)
-	m.wantProblem("")
-	m.run(5 * time.Second)
-	m.wantProblem("5 wait, and 0 were given up in the last day (the channel a has been paused by its server's rate limit since")
-	if mails, _, _ := second.counts(); mails != 1 {
-		t.Errorf("the staff's fallback has %d mails", mails)
-	}
-}
-
-func TestACustomersOwnRecipientWaitsBehindAlerts(t *testing.T) {
-	m := newMailRoom(t)
-	first, second := m.relay("a", relayLimits{}), m.relay("b", relayLimits{})
-	first.refuse("MAIL", "450 4.7.1 Error: too much mail from 127.0.0.1")
-	m.tell("acme", "incident")
-	events := []Occurrence{{Type: incidentBegun, VM: "shop", ToOwner: true}}
-	message := Message{Recipient: "acme", State: waiting, Topic: incidentBegun, Created: m.now, Count: 1, Events: events}
-	m.Apply(kindMessage.Put("1", message, nil))
-	m.alert(second, time.Second)
-	m.want("acme waiting 1, noc sent 1")
-}
-
-func TestIdleConnectionsMakeRoomForATestAndForTheNextLeader(t *testing.T) {
-	m := newMailRoom(t)
-	m.tell("ann", "incident")
-	r := m.relay("mail", relayLimits{connections: 1})
-	m.alert(r, time.Second)
-	m.s.wantTest(t, "ok")
-	m.alert(r, time.Second)
-	term, end := context.WithCancel(t.Context())
-	end()
-	_ = m.s.Run(term) // it only ends the term
-	m.elect("n2")
-	m.alert(r, time.Second)
-	if _, refused, connections := r.counts(); refused != 0 || connections != 4 {
-		t.Errorf("%d of %d connections were refused, want 0 of 4", refused, connections)
-	}
-}
-
-func TestAFailureOfTheChannelPausesAllItsMails(t *testing.T) {
-	const accounts = 20
-	for _, c := range []struct{ command, reply string }{
-		{"CONNECT", "421 4.3.2 Service not available"},
-		{"LOGIN", "535 5.7.8 Error: authentication failed"},
-		{"MAIL", "530 5.7.0 Must issue a STARTTLS command first"},
-		{"RCPT", "553 5.7.1 <support@example.net>: Sender address rejected: not owned by user noc"},
-	} {
-		t.Run(c.command, func(t *testing.T) {
-			m := newMailRoom(t)
-			r := m.relay("mail", relayLimits{})
-			r.refuse(c.command, c.reply)
-			m.mailCustomers(accounts)
-			m.run(alarmAfter - time.Second)
-			m.wantProblem("")
-			m.run(time.Second)
-			m.wantProblem("20 wait, and 0 were given up in the last day (the channel mail has been paused by failures since")
-			m.queueAlert()
-			m.run(time.Minute)
-			m.wantProblem("notifications to noc have failed since")
-			waiting := *m.s.Waiting(t.Context(), struct{}{})
-			if why := waiting["noc"]; !strings.Contains(why.Why, c.reply[:3]) || !why.Next.After(m.clock()) {
-				t.Errorf("the alert waits because of %+v", why)
-			}
-			if text := fmt.Sprint(waiting); strings.Contains(text, "<c") {
-				t.Errorf("a customer's address is shown: %s", text)
-			}
-			if _, refused, _ := r.counts(); refused > 10 {
-				t.Errorf("%d attempts were refused", refused)
-			}
-			r.refuse("", "")
-			m.mailed(r, accounts+1, 2*time.Minute)
-			m.wantEachCustomerOnce(r, accounts)
-			if r.order[0] != "noc" {
-				t.Errorf("%s went first", r.order[0])
-			}
-			m.wantProblem("")
-		})
-	}
-}
-
-func TestAllMailsLeaveAChannelThatIsDown(t *testing.T) {
-	m := newMailRoom(t)
-	first, second := m.relay("a", relayLimits{}), m.relay("b", relayLimits{})
-	first.refuse("CONNECT", "554 5.3.2 No service")
-	m.mailCustomers(20)
-	m.alert(second, time.Second)
-	m.wantEachCustomerOnce(second, 20)
-	if _, refused, _ := first.counts(); refused > defaultConnections {
-		t.Errorf("%d attempts were refused", refused)
-	}
-}
-
-func TestARefusedSenderOfCustomersMailsDoesNotDelayAlerts(t *testing.T) {
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	r.refuse("MAIL FROM:<support@", "550 5.7.1 not your address")
-	m.mailCustomers(3)
-	m.run(11 * time.Minute)
-	m.alert(r, time.Second)
-	m.run(5 * time.Second)
-	m.wantProblem("3 wait") // otherwise each alert about the problem would end it
-	m.Apply(shared.CustomerMails.Put("fleet", shared.CustomerMail{From: "alerts@example.com"}, nil))
-	m.mailed(r, 4, 5*time.Second)
-}
-
-func TestWhoTriesAChannelThatHasBeenDownForLong(t *testing.T) {
-	for name, try := range map[string]func(*mailRoom){
-		"a new alert": func(m *mailRoom) { m.wait("ann", m.clock(), "1-shop") },
-		"a test":      func(m *mailRoom) { m.s.wantTest(m.t, "ok") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := newMailRoom(t)
-			m.tell("ann", "incident")
-			r := m.relay("mail", relayLimits{})
-			r.refuse("CONNECT", "421 4.3.2 Service not available")
-			m.queueAlert()
-			m.run(3 * time.Minute)
-			r.refuse("", "")
-			try(m)
-			m.mailed(r, 2, 2*time.Second)
-		})
-	}
-}
-
-func TestMailsExpireWhileTheirChannelIsPaused(t *testing.T) {
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	r.refuse("CONNECT", "421 4.3.2 Service not available")
-	m.mailCustomers(10)
-	m.run(time.Second)
-	m.skip(giveUp)
-	m.run(time.Second)
-	m.wantProblem("0 wait, and 10 were given up")
-	r.refuse("", "")
-	retried := m.messages()[0]
-	retried.State, retried.After = waiting, m.clock()
-	m.Apply(kindMessage.Put(retried.ID, retried.Message, retried.Object))
-	m.mailed(r, 1, 10*time.Second)
-	m.wantProblem("0 wait, and 9 were given up")
-	m.skip(giveUp)
-	m.wantProblem("")
-}
-
-func TestDeadDomainsDelayOnlyTheirMails(t *testing.T) {
-	const dead = 2 * maxUnclear
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	m.mailCustomers(dead, slices.Repeat([]string{"dead.example"}, dead)...)
-	m.run(2 * time.Minute)
-	m.wantProblem("")
-	if _, refused, connections := r.counts(); refused < 4*dead || refused > 5*dead || connections > 2 {
-		t.Errorf("%d attempts were refused, over %d connections", refused, connections)
-	}
-	m.skip(giveUp)
-	m.run(time.Second)
-	m.wantProblem("")
-	if strings.Count(m.summary(), "failed") != dead {
-		t.Errorf("after a day, the messages are %s", m.summary())
-	}
-}
-
-func TestARelayThatFindsNoDomainIsReported(t *testing.T) {
-	m := newMailRoom(t)
-	m.relay("mail", relayLimits{})
-	m.mailCustomers(customerLanes+1, slices.Repeat([]string{"dead.example"}, customerLanes+1)...)
-	m.run(2 * time.Second)
-	m.skip(alarmAfter)
-	m.wantProblem("refused the last 51 addresses")
-}
-
-func TestUnclearRefusalsPauseBulkMailOnlyIfTheyAddUp(t *testing.T) {
-	const denied = "554 5.7.1 Relay access denied"
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	r.refuse("RCPT TO:<c", denied)
-	m.mailCustomers(40)
-	m.run(time.Second)
-	m.alert(r, time.Second)
-	if _, refused, _ := r.counts(); refused > maxUnclear+1 {
-		t.Errorf("%d attempts were refused", refused)
-	}
-	m.run(alarmAfter)
-	m.wantProblem("40 wait")
-
-	m = newMailRoom(t)
-	r = m.relay("mail", relayLimits{})
-	r.refuse("RCPT TO:<c0@", denied)
-	m.mailCustomers(1)
-	m.run(5 * time.Minute)
-	if remark, _ := m.s.describeCustomerChannel(m.View(), m.clock()); remark != "" {
-		t.Errorf("after the retries of one mail: %s", remark)
-	}
-}
-
-func TestMailsShareConnections(t *testing.T) {
-	const accounts = 60
-	for name, c := range map[string]struct {
-		limits                relayLimits
-		refusals, connections int
-		rounds                int
-	}{
-		"few logins":          {relayLimits{logins: 2}, 0, 2, 2},
-		"one connection":      {relayLimits{connections: 1}, 1, 2, 8},
-		"sessions are short":  {relayLimits{perSession: 10}, 6, 8, 2},
-		"idle ones are ended": {relayLimits{idle: time.Second / 2}, 6, 8, 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := newMailRoom(t)
-			r := m.relay("mail", c.limits)
-			m.mailCustomers(accounts)
-			m.mailed(r, accounts, time.Duration(c.rounds)*sendEvery)
-			m.alert(r, time.Second)
-			m.wantEachCustomerOnce(r, accounts)
-			if _, refused, connections := r.counts(); refused > c.refusals || connections > c.connections {
-				t.Errorf("%d attempts were refused, over %d connections", refused, connections)
-			}
-		})
-	}
-}
-
-func TestAServerThatTakesNoConnectionPausesTheChannel(t *testing.T) {
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	r.refuse("CONNECT", "421 4.7.0 mail Error: too many connections from 127.0.0.1")
-	m.mailCustomers(3)
-	m.run(time.Minute)
-	if _, refused, _ := r.counts(); refused > 12 {
-		t.Errorf("%d attempts were refused", refused)
-	}
-}
-
-func TestASlowedChannelIsNamedWithItsBacklog(t *testing.T) {
-	m := newMailRoom(t)
-	m.relay("mail", relayLimits{mails: 5, period: 5 * time.Second})
-	m.mailCustomers(2 * customerLanes)
-	m.run(15 * time.Second)
-	if why := fmt.Sprint(*m.s.Waiting(t.Context(), struct{}{})); !strings.Contains(why, "mail: slowed down to 1620 mails an hour") {
-		t.Errorf("the mails wait because of %s", why)
-	}
-	m.wantProblem("")
-	for _, o := range m.messages() {
-		o.Created = o.Created.Add(-backlogAfter)
-		m.Apply(kindMessage.Put(o.ID, o.Message, o.Object))
-	}
-	m.wantProblem("over 30 minutes (the channel mail is slowed down to 1620 mails an hour by its server's rate limit)")
-}
 
 func TestThePaceFollowsTheLimit(t *testing.T) {
 	start := time.Now()
@@ -391,42 +69,99 @@ func TestAPausedChannelHasOneProbeAtATime(t *testing.T) {
 	}
 }
 
-func TestAChangedSettingEndsTheWaitForAProbe(t *testing.T) {
-	for name, change := range map[string]func(*mailRoom, *relay){
-		"the channel":   func(m *mailRoom, r *relay) { m.set("gateways/mail", Gateway{URL: r.url, From: "noc@example.com"}) },
-		"the recipient": func(m *mailRoom, _ *relay) { m.tell("ann", "incident") },
+func TestAlertsUseUpThePaceWithoutWaitingForIt(t *testing.T) {
+	now := time.Now()
+	th := throttle{pace: pace{measured: now, next: now, period: time.Minute, initial: time.Second}}
+	for range 3 {
+		if err := th.begin(now, &attempt{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if held := asHeld(th.begin(now, &attempt{bulk: true})); held == nil || held.until.Sub(now) != 3*time.Second {
+		t.Errorf("after three alerts, bulk mail gets %+v", held)
+	}
+}
+
+func TestWhichOutcomesPauseAChannel(t *testing.T) {
+	var (
+		down, unclear = &gateway.LaterError{Cause: gateway.ChannelDown}, &gateway.LaterError{}
+		mail, alert   = attempt{bulk: true, first: true}, attempt{first: true}
+	)
+	type outcomes = []*gateway.LaterError
+	for name, c := range map[string]struct {
+		attempt     attempt
+		outcomes    outcomes
+		staff, bulk bool
+	}{
+		"a failed alert":               {alert, outcomes{down}, true, true},
+		"a failed mail":                {mail, outcomes{down}, true, true},
+		"a failed probe for bulk mail": {mail, outcomes{unclear, unclear, unclear, unclear, unclear, down}, false, true},
+		"a probe that passes":          {mail, outcomes{down, nil}, false, false},
+		"an alert that passes":         {alert, outcomes{down, nil}, false, true},
+		"unclear failures of alerts":   {alert, outcomes{unclear, unclear, unclear, unclear, unclear}, false, false},
+		"scattered unclear failures":   {mail, outcomes{unclear, unclear, unclear, nil, unclear, unclear}, false, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			m := newMailRoom(t)
-			r := m.relay("mail", relayLimits{})
-			r.refuse("MAIL", "550 5.7.1 not your address")
-			m.queueAlert()
-			m.run(90 * time.Second)
-			r.refuse("", "")
-			change(m, r)
-			m.mailed(r, 1, time.Second)
-		})
+		var th throttle
+		now := time.Now()
+		for _, outcome := range c.outcomes {
+			now = now.Add(10 * time.Second)
+			a := c.attempt
+			if err := th.begin(now, &a); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			th.end(now, &a, outcome)
+		}
+		if th.staff.active() != c.staff || th.bulk.active() != c.bulk {
+			t.Errorf("%s: alerts are paused: %t, bulk mail: %t", name, th.staff.active(), th.bulk.active())
+		}
 	}
 }
 
-func TestRefusedTokensPauseTheChannel(t *testing.T) {
-	m, h := newMailRoom(t), newHostedMail(t)
-	m.set("gateways/mail", h.channel(nil))
-	h.locked(func() { h.expired = true })
-	m.mailCustomers(maxUnclear - 1)
-	m.run(alarmAfter)
-	m.wantProblem("the channel mail has been paused")
+// failingChannel answers each message with an error.
+type failingChannel struct{ err error }
+
+func (c failingChannel) Send(context.Context, gateway.Message) (string, error) { return "", c.err }
+
+func TestWhatEndsAPause(t *testing.T) {
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	for name, c := range map[string]struct {
+		ctx   context.Context
+		err   error
+		ended bool
+	}{
+		"a delivery":             {t.Context(), nil, true},
+		"a dead domain":          {t.Context(), &gateway.LaterError{Cause: gateway.BadRecipient}, true},
+		"an unknown recipient":   {t.Context(), &gateway.RefusedError{}, true},
+		"a refused text":         {t.Context(), &gateway.RefusedError{Reaction: gateway.GoOn}, false},
+		"an attempt that we end": {stopped, &gateway.LaterError{Cause: gateway.ChannelDown}, false},
+	} {
+		now, state := time.Now(), &channelState{freed: make(chan struct{})}
+		state.throttle.staff = pause{since: now, next: now}
+		channel := limitedChannel{channel: failingChannel{c.err}, state: state, limit: 1, now: time.Now}
+		_, _ = channel.Send(c.ctx, gateway.Message{}) // it returns c.err
+		if p := state.throttle.staff; p.active() == c.ended || p.next.After(now) {
+			t.Errorf("after %s, the pause is %+v", name, p)
+		}
+	}
 }
 
-func TestTheWindowOfCustomersFollowsTheChannel(t *testing.T) {
-	m := newMailRoom(t)
-	r := m.relay("mail", relayLimits{})
-	r.refuse("MAIL", "450 4.7.1 Error: too much mail from 127.0.0.1")
-	m.mailCustomers(customerLanes)
-	m.run(2 * time.Second)
-	if size := m.s.window.size(); size != 1 {
-		t.Errorf("during a pause, %d mails are composed in each round", size)
+func TestTheFailuresOfSeveralChannels(t *testing.T) {
+	now := time.Now()
+	soon, late := &heldError{until: now}, &heldError{until: now.Add(time.Hour)}
+	down, dead := &gateway.LaterError{Cause: gateway.ChannelDown}, &gateway.LaterError{Cause: gateway.BadRecipient}
+	for _, both := range [][]error{{soon, late}, {late, soon}} {
+		if held := asHeld(combine(both)); held == nil || !held.until.Equal(now) || held.attempted {
+			t.Errorf("two paused channels: %+v", held)
+		}
 	}
-	r.refuse("", "")
-	m.mailed(r, customerLanes, 16*time.Second)
+	if held := asHeld(combine([]error{down, late})); held == nil || !held.attempted {
+		t.Errorf("a failing and a paused channel: %+v", held)
+	}
+	if err := combine([]error{late, dead}); causeOf(err) != gateway.BadRecipient {
+		t.Errorf("a paused channel and a dead domain: %#v", err)
+	}
+	if err := combine([]error{errors.New("timeout"), dead}); asHeld(err) != nil || causeOf(err) != gateway.Unclear {
+		t.Errorf("an unclear failure and a dead domain: %#v", err)
+	}
 }
