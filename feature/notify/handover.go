@@ -54,6 +54,7 @@ func (s *sender) begin(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.loadPauses()
+	s.loadPaces()
 	s.leading, s.skip, s.skipEnd = true, skip, time.Now().Add(handoverWait)
 }
 

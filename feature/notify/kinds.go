@@ -24,6 +24,8 @@ var (
 	kindProgress = objects.Declare(objects.Spec[progress]{Name: "notify-progress", Access: private})
 	// kindPause has the ids of recipients.
 	kindPause = objects.Declare(objects.Spec[storedPause]{Name: "notify-pause", Access: private})
+	// kindPace has the ids of channels.
+	kindPace = objects.Declare(objects.Spec[storedPace]{Name: "notify-pace", Access: private})
 	// kindProblems has the ids of nodes.
 	kindProblems = objects.Declare(objects.Spec[announcedProblems]{Name: "notify-problems", Access: private})
 )

@@ -42,18 +42,53 @@ func TestAlertsPassABurstAtARateLimit(t *testing.T) {
 
 func TestANewLeaderContinuesABurst(t *testing.T) {
 	const accounts, limit = 100, 30
-	for name, before := range map[string]time.Duration{"paused": 10 * time.Second, "slowed down": 90 * time.Second} {
+	for name, c := range map[string]struct{ before, alert time.Duration }{
+		"paused": {10 * time.Second, alertTime}, "slowed down": {90 * time.Second, time.Second},
+	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMailRoom(t)
 			r := m.relay("mail", relayLimits{mails: limit, period: time.Minute})
 			m.mailCustomers(accounts)
-			m.run(before)
+			m.run(c.before)
+			m.storePaces()
 			m.elect("n2")
 			m.run(time.Second)
-			m.alert(r, alertTime)
+			m.alert(r, c.alert)
 			m.mailed(r, accounts+1, 5*time.Minute)
 			m.wantEachCustomerOnce(r, accounts)
 		})
+	}
+}
+
+func (m *mailRoom) storePaces() {
+	m.t.Helper()
+	if _, err := m.s.reconcile(m.t.Context()); err != nil {
+		m.t.Fatal(err)
+	}
+	m.s.work.Wait()
+}
+
+func TestAStoredPaceEndsWithItsChannel(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*mailRoom)
+		kept   bool
+	}{
+		"unchanged": {func(*mailRoom) {}, true},
+		"changed":   {func(m *mailRoom) { m.relay("mail", relayLimits{}) }, false},
+		"deleted":   {func(m *mailRoom) { m.Apply(kindGateway.Delete("mail", 0)) }, false},
+	} {
+		m := newMailRoom(t)
+		m.relay("mail", relayLimits{})
+		channel, _ := kindGateway.Object(m.View(), "mail")
+		m.Apply(kindPace.Put("mail", storedPace{Revision: channel.Revision, Measured: m.now, Period: time.Minute, Interval: time.Second}, nil))
+		c.change(m)
+		m.elect("n2")
+		before := m.View().Index()
+		m.storePaces()
+		remark, _ := m.s.describeCustomerChannel(m.View(), m.clock())
+		if _, kept := kindPace.Get(m.View(), "mail"); kept != c.kept || (remark != "") != c.kept || (m.View().Index() == before) != c.kept {
+			t.Errorf("%s: the pace is kept: %t%s", name, kept, remark)
+		}
 	}
 }
 

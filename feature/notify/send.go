@@ -95,7 +95,7 @@ func (s *sender) Run(ctx context.Context) error {
 
 func (s *sender) reconcile(ctx context.Context) (time.Duration, error) {
 	s.start(ctx, s.node.Now())
-	return reconcile.Idle, errors.Join(s.storePauses(ctx), s.tidy(ctx, s.node.Now()))
+	return reconcile.Idle, errors.Join(s.storePauses(ctx), s.storePaces(ctx), s.tidy(ctx, s.node.Now()))
 }
 
 // version changes with the objects of some kinds: each write raises the newest revision, and a deletion alone lowers the number of objects.

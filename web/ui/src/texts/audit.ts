@@ -161,6 +161,7 @@ export const kinds: Record<string, Text> = {
   node_trouble: ['node health record', 'записи о состоянии узла'],
   'notify-gateway': ['notification channel', 'канала уведомлений'],
   'notify-message': ['notification', 'уведомления'],
+  'notify-pace': ['sending rate of a channel', 'скорости отправки канала'],
   'notify-pause': ['notification pause', 'паузы уведомлений'],
   'notify-problems': ['list of notified problems', 'списка объявленных проблем'],
   'notify-progress': ['notification checkpoint', 'позиции отправки уведомлений'],
