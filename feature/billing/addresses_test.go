@@ -131,7 +131,7 @@ func TestAnIgnoredAddressIsNamedAndTheStateApplies(t *testing.T) {
 	b.want(http.StatusOK, `"addresses":["198.51.100.7","203.0.113.7"]`, http.MethodGet, servicesPath, apitest.Tokens()["root"], "")
 	b.send(http.StatusOK, `"services":[]`, "by=id", lineWith("1", "a", "active", ""), lines[1])
 	b.send(http.StatusOK, "must be a list", "by=id", lineWith("1", "a", "suspended", `"198.51.100.7"`), lines[1])
-	b.expect("a", "")
+	b.expect("a", "must be a list")
 }
 
 func TestAddressesCountOnlyForTheBoundVM(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/text"
 )
 
 // addressList is the field "addresses" of a line. It accepts any JSON, so that a wrong list does not keep a payment from counting.
@@ -25,9 +26,13 @@ func (p *planner) takeAddresses() {
 		return
 	}
 	untrusted, ignored := p.report.ByName && !p.State.TrustsNames, false
+	var malformed []string
 	for _, s := range p.services {
 		if !s.current {
 			continue
+		}
+		if s.line.malformedAddresses {
+			malformed = append(malformed, s.ID)
 		}
 		s.TrustedName = p.report.ByName && p.State.TrustsNames
 		switch {
@@ -36,6 +41,11 @@ func (p *planner) takeAddresses() {
 		case s.line.Addresses != nil:
 			s.Addresses = syncstate.JoinAddresses(s.line.Addresses)
 		}
+	}
+	if len(malformed) > 0 { // nothing is stored, so service_addresses can't name them
+		const examples = 5
+		p.warn(`the addresses of these services are ignored, because they must be a list of strings, like ["192.0.2.7"]: %s`,
+			text.FirstFew(malformed, examples, ", "))
 	}
 	if ignored {
 		p.warn("the addresses are ignored, because %s", NamesNotTrusted(p.State.Actor))
@@ -49,9 +59,6 @@ func NamesNotTrusted(actor string) string {
 
 // addressProblem says why an address of a current line does not count, or returns "".
 func (p *planner) addressProblem(s *service) string {
-	if s.line.malformedAddresses {
-		return `its addresses are ignored: they must be a list of strings, like ["192.0.2.7"]`
-	}
 	if s.vm == nil || len(s.line.Addresses) == 0 {
 		return ""
 	}
