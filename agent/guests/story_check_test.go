@@ -127,7 +127,7 @@ func (p *play) checkMachine() (wrong []string) {
 	if p.pending || !p.live() || excused {
 		return wrong
 	}
-	mayAsk := want["abuse"] > present || want["case"] > present
+	mayAsk := want["abuse"] > present || want["case"] > present || p.leftOldVM
 	for fault, found := range map[string]bool{
 		"has the owner " + strconv.Quote(owner): owner != p.account(p.owner) && (!p.unclear || owner != p.account(p.client)),
 		"status is silent about its owner":      p.setOwners && owner != p.account(p.client) && !unbound,

@@ -55,6 +55,7 @@ type truth struct {
 	owner         string
 	ownerRemoved  bool
 	hasNewVM      bool // the panel has created a VM in this story
+	leftOldVM     bool // nothing may have replaced a deleted VM, so staff can be asked about each new one with its name
 	endedInDebt   bool
 	endedUnclear  bool            // it is open whether the VM has a block once its service has ended
 	lapsedOrder   bool            // an older service of the machine is still suspended

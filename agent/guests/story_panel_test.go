@@ -42,6 +42,7 @@ func (t *truth) decline() { clear(t.facts) }
 // moveToPreparedVM is the move of a service to a VM that is hours old. Staff are asked if a restriction or a permission depends on it.
 func (t *truth) moveToPreparedVM(accepted bool) {
 	t.owner, t.ownerRemoved, t.hasNewVM, t.lapsedOrder, t.tellStaff = "", false, true, false, false
+	t.leftOldVM = true
 	if accepted {
 		t.leaveOpen("quota", "spent", "home") // they follow only if something else has raised the question
 	} else {
