@@ -41,7 +41,8 @@ func TestWithoutReportedKeepsOtherSourcesAndTheVM(t *testing.T) {
 	d := newDesk(t, Format)
 	d.must(assign("web", SourceBilling, "198.51.100.7/32"), assign("web", SourceHypervisor, "198.51.100.8/32"))
 	vm, _ := d.View().VM("web")
-	if got := vm.WithoutReported().Assignments; len(got) != 1 || got[0].Source != SourceHypervisor || vm.Assignments[0].Source != SourceBilling {
+	got := vm.WithoutReported().Assignments
+	if len(got) != 1 || got[0].Source != SourceHypervisor || vm.Assignments[0].Source != SourceBilling {
 		t.Errorf("%v without reported addresses is %v", vm.Assignments, got)
 	}
 }

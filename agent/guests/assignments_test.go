@@ -116,7 +116,8 @@ func TestReportedAddressesDecideNothingAboutHintsAndLeases(t *testing.T) {
 		"a neighbour's, hint": {suspect("vm1", 1, contested), assignedTo("vm2", 2, contested), "vm1", false},
 	} {
 		b := newReviewBed(t, suspect("vm1", 1, ""), c.second)
-		b.apply(fsm.AssignAddresses{ID: c.reportedFor, Source: fsm.SourceBilling, Assignments: []fsm.Assignment{{Prefix: address, Use: fsm.UseOnNIC}}})
+		reported := []fsm.Assignment{{Prefix: address, Use: fsm.UseOnNIC}}
+		b.apply(fsm.AssignAddresses{ID: c.reportedFor, Source: fsm.SourceBilling, Assignments: reported})
 		b.n1.take(inventory.Report{VMs: []inventory.VM{c.first}})
 		b.settle(b.n1)
 		vm := b.stored("vm1").WithoutReported()

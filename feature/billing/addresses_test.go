@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -159,11 +160,11 @@ func TestAddressesCountOnlyForTheBoundVM(t *testing.T) {
 		b.assign()
 		c.change(b)
 		b.assign()
-		var holder string
+		var holders []string
 		for vm := range b.f.View().VMsWithin(netip.MustParsePrefix("198.51.100.7/32")) {
-			holder += vm.ID
+			holders = append(holders, vm.ID)
 		}
-		if holder != c.holder {
+		if holder := strings.Join(holders, " "); holder != c.holder {
 			t.Errorf("%s: the holder is %q, want %q", name, holder, c.holder)
 		}
 	}
@@ -245,7 +246,7 @@ func BenchmarkPlanAddresses(b *testing.B) {
 	var lines []string
 	for i := range count {
 		shop.create(fmt.Sprint("vm", i))
-		lines = append(lines, lineWith(fmt.Sprint(i), fmt.Sprint("vm", i), "active", fmt.Sprintf(`["198.18.%d.%d"]`, i/256, i%256)))
+		lines = append(lines, lineWith(strconv.Itoa(i), fmt.Sprint("vm", i), "active", fmt.Sprintf(`["198.18.%d.%d"]`, i/256, i%256)))
 	}
 	shop.cron(lines...)
 	shop.assign()

@@ -109,11 +109,12 @@ func TestATableThatIsCutOffAnywhereFreesNoDebtor(t *testing.T) {
 			query := "?format=table&by=id&complete=true&queried_at=" + b.now.UTC().Format(time.RFC3339Nano) + options
 			b.call(http.MethodPost, servicesPath+query, "shop-token", lastOwes[:end])
 			b.sendTable(http.StatusOK, `"kept":1,"blocked":0,"changed":0,"lifted":0`, options, lastOwes)
-			b.wantStates("active active suspended")
+			b.wantStates("active active suspended") //nolint:dupword // the states of three services
 		}
 	}
 }
 
+//nolint:dupword // the states of three services
 func TestVanishedRows(t *testing.T) {
 	const ann, bob, cy = "1,ann,active,a\n", "2,bob,active,b\n", "3,cy,suspended,ab\n"
 	for name, c := range map[string]struct{ rows, options, states, blocked, problem string }{

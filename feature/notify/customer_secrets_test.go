@@ -44,8 +44,11 @@ func newCustomerBed(t *testing.T) *customerBed {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- server.Serve(ctx, nil, nil) }()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = server.Serve(ctx, nil, nil) // it ends with the context
+	}()
 	t.Cleanup(func() { cancel(); <-done })
 	const site = "https://status.example.net"
 	r := httptest.NewRequest(http.MethodPut, "/v1/customer-site", strings.NewReader(`{"name":"Example","url":"`+site+`"}`))
@@ -69,6 +72,7 @@ func (b *customerBed) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Repor
 
 // read returns the new mails, the page, and the new events of the webhook.
 func (b *customerBed) read() (mails, page, events string) {
+	var mailTexts, eventTexts strings.Builder
 	for more, now := true, b.now; more; now = now.Add(time.Minute) {
 		plan := b.planner.Plan(b.View(), now)
 		for _, op := range plan.Ops {
@@ -76,7 +80,7 @@ func (b *customerBed) read() (mails, page, events string) {
 		}
 		for _, m := range plan.Mails {
 			if m.Account == "bob" {
-				mails += customermail.Compose(b.View(), m, "").Text
+				mailTexts.WriteString(customermail.Compose(b.View(), m, "").Text)
 			}
 		}
 		more = plan.More
@@ -84,9 +88,10 @@ func (b *customerBed) read() (mails, page, events string) {
 	b.term.run(3 * time.Second)
 	for _, m := range b.messages() {
 		_, text := write(b.sender("n1").withLinks(b.View(), &m.Message), &Recipient{})
-		events += text
+		eventTexts.WriteString(text)
 		b.Apply(kindMessage.Delete(m.ID, 0))
 	}
+	mails, events = mailTexts.String(), eventTexts.String()
 	res, err := http.Get(b.pageURL)
 	if err != nil {
 		b.t.Fatal(err)

@@ -36,7 +36,7 @@ func (p *pipeServer) dial(context.Context) (net.Conn, error) {
 
 func (p *pipeServer) converse(client *textproto.Conn, first bool) {
 	defer p.open.Add(-1)
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	var err error
 	for verb := "CONNECT"; err == nil; {
 		reply := cmp.Or(map[string]string{"CONNECT": "220 mail", "DATA": "354 go on", "QUIT": "221 bye"}[verb], "250 ok")

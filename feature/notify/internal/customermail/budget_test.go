@@ -224,7 +224,7 @@ func TestAScriptThatRenewsABlockLeavesMailsForUrgentNews(t *testing.T) {
 	}
 	b.lift(id)
 	b.wait(0)
-	if got := typesOf(b.mails); got != "started changed changed lifted" {
+	if got := typesOf(b.mails); got != "started changed changed lifted" { //nolint:dupword // two mails about changes
 		t.Errorf("the mails are %s", got)
 	}
 }
