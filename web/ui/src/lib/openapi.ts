@@ -5,6 +5,8 @@ export interface components {
     schemas: {
         AbuseReport: {
             address?: string;
+            /** @enum {string} */
+            address_source?: "billing";
             at?: string;
             case?: string;
             decided_by?: string;
@@ -51,6 +53,7 @@ export interface components {
         AccountProfile: {
             email: string;
             erase_at?: string;
+            imported?: string[] | null;
             language: string;
             name: string;
             sent_by?: string;
@@ -477,6 +480,7 @@ export interface components {
         };
         BillingService: {
             actor: string;
+            addresses?: string[];
             client?: string;
             id: string;
             /** @enum {string} */
@@ -493,6 +497,7 @@ export interface components {
             problem?: string;
             reason: string;
             shares_clients?: boolean;
+            trusts_names?: boolean;
         };
         BillingSyncs: {
             items: components["schemas"]["BillingSync"][];
@@ -672,6 +677,8 @@ export interface components {
             queues: number;
         };
         Case: {
+            /** @enum {string} */
+            address_source?: "billing";
             /** @enum {string} */
             check: "confirmed" | "not_seen" | "not_measurable";
             closed_by?: string;
@@ -1278,6 +1285,20 @@ export interface components {
             endpoint: string;
             id: string;
             key: string;
+        };
+        FrozenDecision: {
+            accounts?: string[] | null;
+            all?: boolean;
+            keep?: boolean;
+        };
+        FrozenProfile: {
+            account: string;
+            differs?: string[] | null;
+            email: string;
+            fields: string[];
+        };
+        FrozenProfiles: {
+            items: components["schemas"]["FrozenProfile"][];
         };
         Gateway: {
             bearer?: string;
@@ -2431,6 +2452,7 @@ export interface components {
         };
         ProfileChanges: {
             check_only?: boolean;
+            import?: boolean;
             items: components["schemas"]["ProfileChange"][];
         };
         ProfileErasure: {
@@ -2443,7 +2465,9 @@ export interface components {
         };
         ProfilesResult: {
             changed: number;
+            kept?: string[] | null;
             problems: components["schemas"]["ProfileProblem"][];
+            without_vm?: string[] | null;
         };
         QuotaChanges: {
             items: components["schemas"]["JournalEntry"][];
@@ -2548,9 +2572,11 @@ export interface components {
             time_zone?: string;
         };
         ReconcileResult: {
+            accepts_addresses?: boolean;
             blocked: number;
             changed: number;
             dry_run?: boolean;
+            ignored_columns?: string[];
             kept: number;
             lifted: number;
             missing?: string[];
@@ -2561,7 +2587,9 @@ export interface components {
             services: components["schemas"]["ServiceResult"][];
             still_blocked?: components["schemas"]["StillBlocked"][];
             titles?: string[];
+            trusts_names?: boolean;
             unconfirmed?: string[];
+            vanished?: string[];
             warnings?: string[];
         };
         Record: {
@@ -2591,6 +2619,7 @@ export interface components {
             quiet?: string;
         };
         ReportedService: {
+            addresses?: string[] | null;
             client?: string;
             error?: string;
             id: string;
@@ -2598,6 +2627,9 @@ export interface components {
             /** @enum {string} */
             state: "active" | "suspended" | "ended" | "unmanaged";
             vm?: string;
+        };
+        ResolvedProfiles: {
+            resolved: number;
         };
         Restriction: {
             by?: components["schemas"]["BlockedBy"][];
@@ -3143,6 +3175,10 @@ export interface components {
             /** @enum {string} */
             waive: "unsolicited" | "attacks";
         };
+        TrustedNames: {
+            actor: string;
+            trusted: boolean;
+        };
         UnblockRequest: {
             at?: string;
             duration?: string;
@@ -3486,6 +3522,8 @@ export interface components {
         };
         WholeReport: {
             address?: string;
+            /** @enum {string} */
+            address_source?: "billing";
             at?: string;
             attachments?: components["schemas"]["Attachment"][] | null;
             case?: string;
@@ -3555,6 +3593,7 @@ type ReadonlyArray<T> = [
 ] extends [
     unknown[]
 ] ? Readonly<Exclude<T, undefined>> : Readonly<Exclude<T, undefined>[]>;
+export const abuseReportAddress_sourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["address_source"]> = ["billing"];
 export const abuseReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const abuseReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed", "exposed"];
@@ -3578,6 +3617,7 @@ export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<co
 export const blockRequestKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const blockRequestMail_customerValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["mail_customer"]> = ["yes", "no"];
 export const cardCoresModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CardCores"]["mode"]> = ["off", "hash", "load", "other"];
+export const caseAddress_sourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["address_source"]> = ["billing"];
 export const caseCheckValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Case"]["check"]> = ["confirmed", "not_seen", "not_measurable"];
 export const caseCorrectionKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["CaseCorrection"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "other"];
 export const causeEndsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Cause"]["ends"]> = ["time", "incident", "period", "person"];
@@ -3680,6 +3720,7 @@ export const vMRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<co
 export const vmServiceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VmService"]["state"]> = ["active", "suspended", "ended"];
 export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
+export const wholeReportAddress_sourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["address_source"]> = ["billing"];
 export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const wholeReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const wholeReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed", "exposed"];
@@ -3827,6 +3868,9 @@ export type FoundList = components["schemas"]["FoundList"];
 export type FoundNode = components["schemas"]["FoundNode"];
 export type Front = components["schemas"]["Front"];
 export type FrontPeer = components["schemas"]["FrontPeer"];
+export type FrozenDecision = components["schemas"]["FrozenDecision"];
+export type FrozenProfile = components["schemas"]["FrozenProfile"];
+export type FrozenProfiles = components["schemas"]["FrozenProfiles"];
 export type Gateway = components["schemas"]["Gateway"];
 export type GossipKey = components["schemas"]["GossipKey"];
 export type Guard = components["schemas"]["Guard"];
@@ -3993,6 +4037,7 @@ export type Report = components["schemas"]["Report"];
 export type ReportList = components["schemas"]["ReportList"];
 export type ReportSettings = components["schemas"]["ReportSettings"];
 export type ReportedService = components["schemas"]["ReportedService"];
+export type ResolvedProfiles = components["schemas"]["ResolvedProfiles"];
 export type Restriction = components["schemas"]["Restriction"];
 export type RestrictionDetails = components["schemas"]["RestrictionDetails"];
 export type ResumeRequest = components["schemas"]["ResumeRequest"];
@@ -4060,6 +4105,7 @@ export type TrafficSource = components["schemas"]["TrafficSource"];
 export type TrafficStatement = components["schemas"]["TrafficStatement"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
 export type TrafficWaiver = components["schemas"]["TrafficWaiver"];
+export type TrustedNames = components["schemas"]["TrustedNames"];
 export type UnblockRequest = components["schemas"]["UnblockRequest"];
 export type Unblocking = components["schemas"]["Unblocking"];
 export type Unconfirmed = components["schemas"]["Unconfirmed"];
