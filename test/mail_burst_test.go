@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // relayLimit is the number of mails that Postfix takes from a client in a minute.
@@ -52,11 +53,9 @@ func mailBurst(t *testing.T, accounts int) {
 	// await returns once Postfix has delivered that many mails to addresses with a prefix.
 	await := func(prefix string, count int) {
 		t.Helper()
-		deadline := time.Now().Add(time.Duration(accounts) * 5 * time.Second)
-		for ; len(p.delivered(prefix)) < count; time.Sleep(time.Second) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d mails to %s* have arrived, want %d", len(p.delivered(prefix)), prefix, count)
-			}
+		poll := wait.Poll{Pause: time.Second, Limit: time.Duration(accounts) * 5 * time.Second}
+		if !poll.Reached(func() bool { return len(p.delivered(prefix)) >= count }) {
+			t.Fatalf("%d mails to %s* have arrived, want %d", len(p.delivered(prefix)), prefix, count)
 		}
 	}
 	alert := func(when string) {
