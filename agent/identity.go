@@ -132,7 +132,7 @@ func (a *Agent) loadIdentity() (*cluster.Identity, error) {
 // readOffline reads the store of this node while no agent runs. Reading can create files, for example to complete a write that a crash has
 // interrupted. If root calls readOffline, the owner of the data directory must get these files, or the agent could not open them.
 func readOffline(cfg *Config, log *slog.Logger) (*cluster.Offline, error) {
-	off, err := cluster.ReadOffline(cfg.storeDir(), log)
+	off, err := cluster.Salvage(cfg.storeDir(), log)
 	if failed := datadir.HandOver(cfg.DataDir); !errors.Is(failed, fs.ErrNotExist) {
 		err = errors.Join(err, failed)
 	}

@@ -25,8 +25,10 @@ type RecoverPlan struct {
 	// Voters are the voters in this node's store, and Members all nodes of the fleet. Both include this node.
 	Voters  []string `json:"voters"`
 	Members []string `json:"members"`
-	// Gated reports that the store was lost and has not been filled again since, so it may lack entries that this node once had.
+	// Gated reports that this voter's store was lost and has not been filled again since, so it may lack entries that this node once had.
 	Gated bool `json:"gated,omitempty"`
+	// Salvaged is the damaged store whose log and snapshot have the state, nil if the node's store is intact.
+	Salvaged *fsm.SetAside `json:"salvaged,omitempty"`
 
 	cfg Config
 	off *cluster.Offline
@@ -43,8 +45,10 @@ func PlanRecover(cfg Config, log *slog.Logger) (*RecoverPlan, error) {
 		return nil, err
 	}
 	off, err := readOffline(&cfg, log)
-	if err != nil {
+	if errors.Is(err, cluster.ErrInUse) {
 		return nil, fmt.Errorf("this node's store can't be used: %w", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("this node's store can't be used: %w; keep its files, and recover on another node or restore a backup", err)
 	}
 	view := off.State.View()
 	f, ok := view.Fleet()
@@ -56,7 +60,8 @@ func PlanRecover(cfg Config, log *slog.Logger) (*RecoverPlan, error) {
 	}
 	p := &RecoverPlan{
 		Fleet: f.ID, Node: id.Node(), Epoch: max(f.Epoch, id.Epoch()) + 1, Index: off.Index, Blocks: view.CountActive(), VMs: view.CountVMs(),
-		Voters: off.Voters, Members: []string{}, Gated: off.Gated, cfg: cfg, off: off, log: log,
+		Voters: off.Voters, Members: []string{}, Salvaged: off.Salvaged, cfg: cfg, off: off, log: log,
+		Gated: off.Gated && slices.Contains(off.Voters, id.Node()), // a node is gated from its join until it first votes
 	}
 	for n := range view.Members() {
 		p.Members = append(p.Members, n.ID)

@@ -27,6 +27,10 @@ type Offline struct {
 	Gated bool
 	// Owner is the id of the node that the store belongs to.
 	Owner string
+	// Salvaged is the damaged store from which Salvage has read, nil if there is none. Its At is zero if it was not set aside.
+	Salvaged *fsm.SetAside
+
+	epoch uint64 // in which the store was begun
 }
 
 // ErrInUse is the error of ReadOffline for a store that an agent has open.
@@ -49,6 +53,9 @@ func (o *Offline) read(d *logstore.Store) error {
 		return err
 	}
 	if o.Gated, err = d.Gated(); err != nil {
+		return err
+	}
+	if o.epoch, _, err = d.Epoch(); err != nil {
 		return err
 	}
 	newest, err := d.Newest()

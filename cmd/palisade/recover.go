@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/feature"
@@ -74,9 +75,19 @@ func printRecoverPlan(t feature.Terminal, p *agent.RecoverPlan) {
 	if p.Gated {
 		printf(t, "NOTE      this node lost its store once and was not filled since: it may lack what it acknowledged\n")
 	}
-	printf(t, "\nIf a majority of the voters can still be brought back, do that instead: nothing is lost then.\n")
-	printf(t, "What was written after log index %d, on %s, is given up: blocks and lifts that were acknowledged may be among it.\n", p.Index,
-		cell(some(p.Lost(), 8)))
+	if s := p.Salvaged; s != nil {
+		printf(t, "NOTE      this is read from the log and the snapshot in %s, whose checksums are right; the log may have lost its end\n", cell(s.Path))
+		if !s.At.IsZero() {
+			printf(t, "          that store was set aside at %s\n", s.At.Format(time.RFC3339))
+		}
+		printf(t, "          %s\n", cell(s.Why))
+	}
+	printf(t, "\n")
+	if lost := p.Lost(); len(lost) > 0 {
+		printf(t, "If a majority of the voters can still be brought back, do that instead: nothing is lost then.\n")
+		printf(t, "What was written after log index %d, on %s, is given up: blocks and lifts that were acknowledged may be among it.\n", p.Index,
+			cell(some(lost, 8)))
+	}
 	printf(t, "This node becomes the only voter, under epoch %d. The others put their data aside when they learn of it, and rejoin.\n",
 		p.Epoch)
 	printf(t, "What their kernels block stays blocked until somebody lifts it or settles the epoch.\n\n")
