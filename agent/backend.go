@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/manual"
 )
 
 // backend implements httpapi.Backend.
@@ -20,12 +21,19 @@ type backend struct {
 // Sighting implements httpapi.Backend.
 func (b backend) Sighting(vm string) (fsm.Sighting, bool) { return b.sightings.get(b.View(), vm) }
 
-// asideWarning returns a warning about the newest set-aside store that still exists, or "" if there is none.
-func asideWarning(aside []fsm.SetAside) string {
+// asideWarning returns a warning about the newest set-aside store that still exists, or "" if there is none. The store may be the only
+// copy of the state until ready is closed: then this node has been up to date with a leader.
+func asideWarning(aside []fsm.SetAside, ready <-chan struct{}) string {
+	next := "Keep it: this node has not been up to date with a leader since it started. If it was the only voter, or most voters have lost " +
+		"their stores, run here: " + manual.Recover
+	select {
+	case <-ready:
+		next = "This node has the state again, so you can remove that directory"
+	default:
+	}
 	for _, s := range aside {
 		if _, err := os.Lstat(s.Path); err == nil {
-			return fmt.Sprintf("a store was set aside at %s (%s); it is in %s, remove it once it has been looked at",
-				s.At.Format(time.RFC3339), s.Why, s.Path)
+			return fmt.Sprintf("a store was set aside at %s (%s); it is in %s. %s", s.At.Format(time.RFC3339), s.Why, s.Path, next)
 		}
 	}
 	return ""

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
@@ -21,5 +22,16 @@ func TestASightingLastsUntilTheCommit(t *testing.T) {
 	b.Apply(fsm.ObserveVM{ID: "vm1", Node: "n3", Phase: fsm.PhaseRunning, Epoch: 4})
 	if got, ok := s.get(b.View(), "vm1"); ok {
 		t.Errorf("after the commit, get still returns the sighting %+v", got)
+	}
+}
+
+func TestAnOldStoreIsKeptUntilTheNodeHasTheStateAgain(t *testing.T) {
+	aside, ready := []fsm.SetAside{{Path: t.TempDir()}}, make(chan struct{})
+	if text := asideWarning(aside, ready); strings.Contains(text, "remove") || !strings.Contains(text, "palisade recover") {
+		t.Errorf("without the state: %s", text)
+	}
+	close(ready)
+	if text := asideWarning(aside, ready); !strings.Contains(text, "remove") || strings.Contains(text, "palisade recover") {
+		t.Errorf("with the state: %s", text)
 	}
 }

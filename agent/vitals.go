@@ -24,7 +24,7 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	v.Applied = func() uint64 { return m.store.View().Index() }
 	v.PeerApplied = w.reports.Applied
 	v.TokensEnding = func(now time.Time) string { return watchdog.TokensEnding(m.store.View(), now) }
-	v.SetAside = func() string { return asideWarning(m.cluster.Status().Aside) }
+	v.SetAside = func() string { return asideWarning(m.cluster.Status().Aside, m.cluster.Ready()) }
 	v.Blocks, v.Lists, v.Drifts = h.enforcer.StandingWithKept, h.lists.Standing, h.enforcer.Drifts()
 	v.MissingKinds = func() []fsm.Kind { return h.enforcer.Local().Missing }
 	v.Unenforced = func() string { return cmp.Or(h.devices.Problem(), h.enforcer.Open()) }

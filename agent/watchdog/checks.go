@@ -151,7 +151,7 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "boot_ruleset_failing", Severity: fsm.Warning, Look: func(time.Time) string { return v.BootRuleset() },
 			Advice: "After a reboot, this node would start with older blocks. Look at the disk of data_dir."},
 		{Code: "store_set_aside", Severity: fsm.Warning, Look: func(time.Time) string { return v.SetAside() },
-			Advice: "The node has rejoined by itself. Read the reason, look at the disk, then remove the old store."},
+			Advice: "Look at the disk. Keep the old store until the message says that you can remove it: it may be the only copy of the state."},
 		{Code: "certificate_expiring", Severity: fsm.Critical, Look: v.certificateExpiring,
 			Advice: "Once the certificate has expired, the other nodes refuse this node, but its kernel keeps enforcing. Automatic renewal has failed: find the leader's reason in this node's log, and fix it."},
 		{Code: "token_ending", Severity: fsm.Warning, Look: v.tokenEnding,
