@@ -24,6 +24,7 @@ import (
 	"github.com/palisade/palisade/feature/clock"
 	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/gate"
+	"github.com/palisade/palisade/feature/harms"
 	"github.com/palisade/palisade/feature/health"
 	"github.com/palisade/palisade/feature/keys"
 	"github.com/palisade/palisade/feature/lists"
@@ -53,7 +54,7 @@ func features() []feature.Feature {
 		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
 		move.New(), networks.New(), neutron.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(),
 		sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(), keys.New(),
-		backups.New(), checklist.New(), clock.New(), profiles.New(),
+		backups.New(), checklist.New(), clock.New(), profiles.New(), harms.New(),
 	}
 }
 

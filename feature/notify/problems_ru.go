@@ -35,6 +35,7 @@ func russianProblems() map[string]string {
 		"rotation_unfinished":   "замена ключей не завершена",
 		"config_differs":        "конфигурация узлов различается",
 		"state_time_ahead":      "время в данных кластера опережает часы",
+		"known_harm":            "клиенты ошибочно заблокированы или разблокированы",
 		"clock_offset":          "часы идут неверно",
 		"conntrack_full":        "таблица соединений почти заполнена",
 		"cpu_busy":              "процессор загружен",

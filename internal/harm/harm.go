@@ -1,0 +1,116 @@
+// Package harm records what the fleet knows to be wrong for a customer, such as a payment that a recovery has lost. Each record says how to
+// tell from the state that the harm is gone. feature/harms reports the records as a problem. Nothing here changes a block: only people know
+// what has been agreed with the customer since.
+package harm
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/objects"
+)
+
+// Harm is one thing that is wrong. At most one of Block, Missing and LostVM is set. Without any, the state can't show that it is gone.
+type Harm struct {
+	Target  fsm.Target `json:"target,omitzero"`   // who is affected; zero if that is unknown
+	Text    string     `json:"text"`              // continues the name of Target, as in "is cut off by block b5"
+	Command string     `json:"command,omitempty"` // the command line that helps
+
+	Block   string   `json:"block,omitempty"`   // the id of a block that should not restrict Target
+	Missing *Missing `json:"missing,omitempty"` // a block that Target should have
+	LostVM  bool     `json:"lost_vm,omitempty"` // Target is a VM that runs on a retired node
+
+	// Until is when the harm ends anyway, for example with a customer's time to pay; zero for never.
+	Until time.Time `json:"until,omitzero"`
+}
+
+// Missing describes a block that should exist.
+type Missing struct {
+	Reason   string    `json:"reason"`
+	Kind     fsm.Kind  `json:"kind"`
+	StartsAt time.Time `json:"starts_at,omitzero"` // zero for at once
+}
+
+// Stored is a Harm in the replicated state.
+type Stored struct {
+	Harm
+	// Dismissed hides the harm. The record stays for a while, so that whoever finds the harm again does not record it again.
+	Dismissed bool `json:"dismissed,omitempty"`
+}
+
+const (
+	maxRecords = 2_000
+	// reserved is the room for records that say how many others did not fit.
+	reserved = 100
+)
+
+// Records is the kind of the stored records.
+var Records = objects.Declare(objects.Spec[Stored]{
+	Name: "harm", Limit: maxRecords + reserved,
+	Formats: []objects.Format[Stored]{{Since: 17, Uses: func(s *Stored) bool { return !s.Dismissed }, Lost: "reports of known harm"}},
+})
+
+// id is the same on each node that finds the harm.
+func (h Harm) id() string {
+	h.Command, h.Until = "", time.Time{}
+	data, _ := json.Marshal(h) // plain data can always be encoded
+	sum := sha256.Sum256(data)
+	return "h" + hex.EncodeToString(sum[:5])
+}
+
+// Ops returns the ops that record harms, except for those that are gone, recorded or dismissed. If there is no room for all, the first ones
+// are recorded, and one more record counts the rest.
+func Ops(view *fsm.View, harms ...Harm) (ops []fsm.Op) {
+	seen := map[string]bool{}
+	isNew := func(h Harm) bool {
+		_, recorded := Records.Object(view, h.id())
+		return !recorded && !seen[h.id()]
+	}
+	var excess []Harm
+	for _, h := range harms {
+		// The state's time may be the wrong one that has caused the harm, so Until is left to the leader.
+		if h.Gone(view, time.Time{}) || !isNew(h) {
+			continue
+		}
+		seen[h.id()] = true
+		if Records.Count(view)+len(ops) >= maxRecords {
+			excess = append(excess, h)
+			continue
+		}
+		ops = append(ops, Records.Put(h.id(), Stored{Harm: h}, nil))
+	}
+	if len(excess) == 0 {
+		return ops
+	}
+	rest := Harm{Text: fmt.Sprintf("there was no room to record %d more cases, such as: %s", len(excess), excess[0].Describe(view))}
+	if isNew(rest) {
+		ops = append(ops, Records.Put(rest.id(), Stored{Harm: rest}, nil))
+	}
+	return ops
+}
+
+// Proposer commits a command.
+type Proposer = func(context.Context, fsm.Command) (fsm.Result, error)
+
+// Record commits the Ops of harms. It can safely be repeated.
+func Record(ctx context.Context, view *fsm.View, propose Proposer, actor string, harms ...Harm) error {
+	const perEntry = 250 // keeps a log entry near 100 kB
+	for ops := range slices.Chunk(Ops(view, harms...), perEntry) {
+		res, err := propose(ctx, fsm.Command{Actor: actor, Op: fsm.Batch{Ops: ops}})
+		if err != nil {
+			return fmt.Errorf("record harm: %w", err)
+		}
+		for _, r := range append(res.Items, res) {
+			if r.Err != nil {
+				return fmt.Errorf("record harm: %w", r.Err)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package harm_test
+
+import (
+	"net/netip"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/harm"
+)
+
+func TestWhenHarmIsGone(t *testing.T) {
+	now := time.Now()
+	ann, web := fsm.Target{Account: "ann"}, fsm.Target{VM: "vm-1"}
+	hours := func(n time.Duration) time.Time { return now.Add(n * time.Hour) }
+	unpaid := fsm.AddBlock{Target: ann, Reason: "unpaid"}
+	planned := fsm.AddBlock{Target: ann, Reason: "unpaid", StartsAt: hours(2)}
+	exempt := func(t fsm.Target) fsm.Op {
+		return fsm.GrantExemption{Subject: t, From: fsm.Cause{Reason: "unpaid"}, Duration: time.Hour}
+	}
+	missing := func(kind fsm.Kind, start time.Time) harm.Harm {
+		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid", Kind: kind, StartsAt: start}}
+	}
+	limit := fsm.AddBlock{Target: web, Reason: "unpaid", Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	network := fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.0/28")}
+	for name, c := range map[string]struct {
+		harm harm.Harm
+		ops  []fsm.Op
+		gone bool
+	}{
+		"no condition":         {harm.Harm{}, nil, false},
+		"before its end":       {harm.Harm{Until: hours(1)}, nil, false},
+		"after its end":        {harm.Harm{Until: hours(-1)}, nil, true},
+		"unknown VM":           {harm.Harm{Target: fsm.Target{VM: "other"}}, nil, true},
+		"blocked":              {harm.Harm{Target: ann, Block: "b1", Until: hours(1)}, []fsm.Op{unpaid}, false},
+		"blocked network":      {harm.Harm{Target: network, Block: "b1"}, []fsm.Op{fsm.AddBlock{Target: network}}, false},
+		"unknown block":        {harm.Harm{Target: ann, Block: "b1"}, nil, true},
+		"lifted":               {harm.Harm{Target: ann, Block: "b1"}, []fsm.Op{unpaid, fsm.LiftBlock{ID: "b1"}}, true},
+		"paused":               {harm.Harm{Target: ann, Block: "b1"}, []fsm.Op{unpaid, exempt(ann)}, true},
+		"planned":              {harm.Harm{Target: ann, Block: "b1"}, []fsm.Op{planned}, false},
+		"planned too early":    {harm.Harm{Target: ann, Block: "b1", Until: hours(3)}, []fsm.Op{planned}, false},
+		"planned late enough":  {harm.Harm{Target: ann, Block: "b1", Until: hours(2)}, []fsm.Op{planned}, true},
+		"by the account":       {harm.Harm{Target: web, Block: "b1"}, []fsm.Op{unpaid}, false},
+		"exception":            {harm.Harm{Target: web, Block: "b1"}, []fsm.Op{unpaid, exempt(web)}, true},
+		"other owner":          {harm.Harm{Target: web, Block: "b1"}, []fsm.Op{unpaid, fsm.DeclareVM{ID: "vm-1", Owner: "bob"}, limit}, true},
+		"missing":              {missing(fsm.Drop, time.Time{}), nil, false},
+		"added on the account": {missing(fsm.Ports, time.Time{}), []fsm.Op{unpaid}, true},
+		"added":                {missing(fsm.Ports, time.Time{}), []fsm.Op{limit}, true},
+		"added, but weaker":    {missing(fsm.Drop, time.Time{}), []fsm.Op{limit}, false},
+		"other reason":         {missing(fsm.Drop, time.Time{}), []fsm.Op{fsm.AddBlock{Target: web, Reason: "legal"}}, false},
+		"added for later":      {missing(fsm.Drop, hours(1)), []fsm.Op{planned}, false},
+		"added for its time":   {missing(fsm.Drop, hours(2)), []fsm.Op{planned}, true},
+		"network added": {harm.Harm{Target: network, Missing: &harm.Missing{Reason: "abuse"}},
+			[]fsm.Op{fsm.AddBlock{Target: network, Reason: "abuse"}}, true},
+		"not lost": {harm.Harm{Target: web, LostVM: true}, nil, true},
+		"lost":     {harm.Harm{Target: web, LostVM: true}, []fsm.Op{fsm.RetireNode{ID: "n9", Force: true}}, false},
+	} {
+		f := apitest.New(t)
+		f.Form()
+		f.Admit("n9")
+		f.RunVM("vm-1", "web", "n9", "192.0.2.7")
+		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
+		for _, op := range c.ops {
+			f.Apply(op)
+		}
+		if got := c.harm.Gone(f.View(), now); got != c.gone {
+			t.Errorf("%s: gone is %t", name, got)
+		}
+	}
+}
+
+func TestRecordsAreBoundedAndNotRepeated(t *testing.T) {
+	f := apitest.New(t)
+	harms := []harm.Harm{{Block: "b1", Text: "is gone already"}, {Text: "0"}}
+	for i := range 2_007 {
+		harms = append(harms, harm.Harm{Text: strconv.Itoa(i)})
+	}
+	if err := harm.Record(t.Context(), f.View(), f.Propose, "node:n1", harms...); err != nil {
+		t.Fatal(err)
+	}
+	open := harm.Open(f.View(), time.Now())
+	counted := 0
+	for _, e := range open {
+		if strings.Contains(e.Text, "7 more cases, such as: 2000") {
+			counted++
+		}
+	}
+	if len(open) != 2_001 || counted != 1 {
+		t.Errorf("%d records, of which %d count the rest", len(open), counted)
+	}
+	if ops := harm.Ops(f.View(), harms...); len(ops) > 0 {
+		t.Errorf("recorded again: %v", ops)
+	}
+}
+
+func TestTheCustomerIsNamed(t *testing.T) {
+	f := apitest.New(t)
+	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
+	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
+	for want, target := range map[string]fsm.Target{
+		"is free": {}, "VM web of account ann is free": {VM: "vm-1"}, "account ann is free": {Account: "ann"},
+		"192.0.2.7 of account ann is free": {Prefix: netip.MustParsePrefix("192.0.2.7/32")}, "list bad is free": {List: "bad"},
+	} {
+		if got := (harm.Harm{Target: target, Text: "is free"}).Describe(f.View()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

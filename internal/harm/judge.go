@@ -1,0 +1,80 @@
+package harm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
+)
+
+// Entry is a recorded harm.
+type Entry struct {
+	Harm
+	ID    string
+	Since time.Time // when it was recorded
+}
+
+// Open returns the recorded harms that are neither gone nor dismissed, the latest first.
+func Open(view *fsm.View, now time.Time) (open []Entry) {
+	for o, s := range Records.All(view) {
+		if !s.Dismissed && !s.Gone(view, now) {
+			open = append(open, Entry{Harm: s.Harm, ID: o.ID, Since: o.ChangedAt})
+		}
+	}
+	slices.SortStableFunc(open, func(a, b Entry) int { return b.Since.Compare(a.Since) })
+	return open
+}
+
+// Gone reports whether the state shows that the harm is over.
+func (h Harm) Gone(view *fsm.View, now time.Time) bool {
+	vm, known := view.VM(h.Target.VM)
+	switch {
+	case !h.Until.IsZero() && !now.Before(h.Until):
+		return true
+	case h.Target.VM != "" && !known:
+		return true
+	case h.Block != "":
+		return !h.restricted(view)
+	case h.Missing != nil:
+		return h.replaced(view)
+	case h.LostVM:
+		return !known || vm.State != fsm.VMLost
+	}
+	return false
+}
+
+// restricted reports whether h.Block applies to the target, or will before the harm ends.
+func (h Harm) restricted(view *fsm.View) bool {
+	b, known := view.Block(h.Block)
+	switch {
+	case !known || b.State.Over():
+		return false
+	case b.State == fsm.BlockPending && view.Exempting(b) != nil: // staff have paused it
+		return false
+	case b.State == fsm.BlockPending && !h.Until.IsZero() && !b.StartsAt.Before(h.Until):
+		return false
+	case b.Target == h.Target:
+		return true
+	}
+	return slices.ContainsFunc(reaching(view, h.Target), func(other *fsm.Block) bool { return other.ID == b.ID })
+}
+
+// replaced reports whether another block does the job of the missing one. It must have the same reason: a block for an unpaid bill ends
+// with the payment, and would then free a spammer.
+func (h Harm) replaced(view *fsm.View) bool {
+	return slices.ContainsFunc(slices.AppendSeq(reaching(view, h.Target), view.OpenOn(h.Target)), func(b *fsm.Block) bool {
+		late := b.State == fsm.BlockPending && b.StartsAt.After(h.Missing.StartsAt)
+		suffices := b.Kind == h.Missing.Kind || b.Kind.CutsOff()
+		return b.Reason == h.Missing.Reason && suffices && !late
+	})
+}
+
+// reaching returns the blocks that apply to a VM, an account or an address, or will.
+func reaching(view *fsm.View, t fsm.Target) (blocks []*fsm.Block) {
+	active, planned := causes.Of(view, t)
+	for _, c := range slices.Concat(active, planned) {
+		blocks = append(blocks, c.Block)
+	}
+	return blocks
+}
