@@ -25,8 +25,8 @@ const (
 	largeRound        = 8                // after a batch of this many proposals or calls, the next one waits for more
 	gather            = time.Millisecond // how long the next batch then waits: a fifth of the time that a large one takes on two busy cores
 	logCacheEntries   = 256
-	snapshotInterval  = 5 * time.Second // raft waits up to twice as long; a node that starts applies all entries after the snapshot
-	snapshotThreshold = 16_384
+	snapshotInterval  = 5 * time.Second // between checks whether a snapshot is due; raft waits up to twice as long
+	snapshotThreshold = 16_384          // entries; costly ones are followed by a snapshot sooner, see apply.Applier.SnapshotDue
 	trailingLogs      = 10_240
 	drainTime         = 3 * time.Second
 )
@@ -215,6 +215,7 @@ func (c *Cluster) runRaft(ctx context.Context, d *logstore.Store, mode start, fa
 	loops.Go(func() { c.awaitRemoval(raftCtx, r, expelled) })
 	loops.Go(func() { c.spreadEpoch(raftCtx, r) })
 	loops.Go(func() { c.keepCommitted(raftCtx, r) })
+	loops.Go(func() { c.snapshotWhenDue(raftCtx, r) })
 
 	select {
 	case <-ctx.Done():
@@ -256,6 +257,16 @@ func (c *Cluster) prepareRaft(d *logstore.Store, mode start) error {
 		return err
 	}
 	return d.SetNonVoter(false)
+}
+
+// snapshotWhenDue takes a snapshot after costly entries, until ctx ends. Raft itself only counts entries.
+func (c *Cluster) snapshotWhenDue(ctx context.Context, r *running) {
+	for loop.Sleep(ctx, loop.Jitter(snapshotInterval)) { // so that the voters' disks are not all busy at once
+		if c.applier.SnapshotDue() {
+			// Raft answers this future even during its shutdown, and logs a failure. The next round tries again.
+			_ = r.raft.Snapshot().Error()
+		}
+	}
 }
 
 // awaitReady closes ready once this node is up to date with a leader.

@@ -9,6 +9,7 @@ import (
 	"runtime/trace"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +26,7 @@ type Applier struct {
 	newest    func() (*raft.SnapshotMeta, error)
 
 	last atomic.Uint64 // see LastIndex
+	cost replayCost
 
 	background context.Context // for the marks in execution traces, because raft passes no context
 
@@ -67,6 +69,7 @@ type NotApplied struct{ Err error }
 // member and can report the reason.
 func (a *Applier) ApplyBatch(logs []*raft.Log) []any {
 	trace.Log(a.background, "block", "committed")
+	began := time.Now()
 	final := logs[len(logs)-1]
 	if f := a.committed.Load(); f != nil {
 		(*f)(final.Index, final.Term)
@@ -98,6 +101,7 @@ func (a *Applier) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	trace.Log(a.background, "block", "in the state")
+	a.cost.applied(time.Since(began))
 	a.Advance(final.Index)
 	return out
 }
@@ -111,14 +115,19 @@ func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
 	if err := a.Store.Halted(); err != nil {
 		return nil, fmt.Errorf("no snapshot of a halted store: %w", err)
 	}
-	return viewSnapshot{a.Store.View()}, nil
+	return viewSnapshot{view: a.Store.View(), cost: &a.cost, mark: a.cost.mark()}, nil
 }
+
+// SnapshotDue reports whether the entries after the newest snapshot would slow down the next start enough to be worth a new one.
+func (a *Applier) SnapshotDue() bool { return a.Store.Halted() == nil && a.cost.due() }
 
 // Restore replaces the state by a snapshot.
 func (a *Applier) Restore(rc io.ReadCloser) error {
-	if err := a.Store.Restore(rc); err != nil {
+	in := &countingReader{Reader: rc}
+	if err := a.Store.Restore(in); err != nil {
 		return fmt.Errorf("restore the state from a snapshot: %w", err)
 	}
+	a.cost.restored(in.bytes)
 	a.last.Store(0)
 	a.Advance(a.Store.View().Index())
 	if a.newest == nil {
@@ -168,10 +177,41 @@ func (a *Applier) Wait(ctx context.Context, index uint64) error {
 	}
 }
 
-type viewSnapshot struct{ view *fsm.View }
+type viewSnapshot struct {
+	view *fsm.View
+	cost *replayCost
+	mark time.Duration
+}
 
 func (s viewSnapshot) Persist(sink raft.SnapshotSink) error {
-	return logstore.WriteSnapshot(s.view, sink)
+	out := &countingSink{SnapshotSink: sink}
+	if err := logstore.WriteSnapshot(s.view, out); err != nil {
+		return err
+	}
+	s.cost.written(s.mark, out.bytes)
+	return nil
 }
 
 func (viewSnapshot) Release() {}
+
+type countingSink struct {
+	raft.SnapshotSink
+	bytes int64
+}
+
+func (s *countingSink) Write(p []byte) (int, error) {
+	n, err := s.SnapshotSink.Write(p)
+	s.bytes += int64(n)
+	return n, err
+}
+
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.bytes += int64(n)
+	return n, err
+}

@@ -40,7 +40,7 @@ const (
 // Compaction configures when to write a snapshot and shorten the log.
 type Compaction struct {
 	Every     time.Duration // how often to check whether a snapshot is due
-	Threshold uint64        // a new snapshot is written once the log has this many entries after the last one
+	Threshold uint64        // entries after which a snapshot is written, even if they are quick to replay
 	Trailing  uint64        // number of entries that are kept for non-voters that are behind
 }
 
@@ -222,17 +222,21 @@ func (f *localLog) receive(m *peerpb.FollowSnapshot) (raft.SnapshotSink, error) 
 // compact starts to write a snapshot if it is time. The result comes on the channel.
 func (f *localLog) compact() <-chan snapped {
 	last := *f.last.Load()
-	if f.compacting != nil || last.index < f.snap+f.compaction.Threshold || f.applier.Store.Halted() != nil {
+	due := last.index >= f.snap+f.compaction.Threshold || f.applier.SnapshotDue()
+	if f.compacting != nil || !due {
 		return f.compacting
 	}
-	view := f.applier.Store.View() // has the last entry, because only this goroutine applies entries
+	state, err := f.applier.Snapshot() // has the last entry, because only this goroutine applies entries
+	if err != nil {
+		return nil // the state machine has halted, and a newer build needs the log
+	}
 	done := make(chan snapped, 1)
 	f.compacting = done
 	confIndex, conf := f.members.Latest()
 	go func() {
 		sink, err := f.disk.Snapshots.Create(raft.SnapshotVersionMax, last.index, last.term, conf, confIndex, peerNames{})
 		if err == nil {
-			err = logstore.WriteSnapshot(view, sink)
+			err = state.Persist(sink)
 		}
 		done <- snapped{last.index, err}
 	}()

@@ -1,0 +1,71 @@
+package apply
+
+import (
+	"sync"
+	"time"
+)
+
+// A start restores the newest snapshot and applies the entries after it again. Their number says little about how long that takes: one
+// entry can add 10,000 blocks, or rewrite a list of a million prefixes. So each node measures how long it needs for its entries, also for
+// those that it replays at its start.
+const (
+	// batchOverhead is not counted for each batch. It covers an ordinary change that arrives alone, which is much faster in a replay's large
+	// batches. Such changes are limited by their number.
+	batchOverhead = 200 * time.Microsecond
+	// A snapshot is due once a replay would take minReplay, and replayPerByte for each byte of the last snapshot. That is a fraction of the
+	// time to restore it, and about the time to write it.
+	minReplay     = 100 * time.Millisecond
+	replayPerByte = 5 * time.Nanosecond
+	// To spare the disk, each byte of a snapshot adds debtPerByte to a debt that shrinks as time passes. No snapshot is due while the debt
+	// exceeds maxDebt. That allows 1 GB a day, in a burst or evenly.
+	maxDebt     = 24 * time.Hour
+	debtPerByte = maxDebt / 1e9
+)
+
+// replayCost decides when a snapshot saves enough time at the next start. It is safe for concurrent use.
+type replayCost struct {
+	mu     sync.Mutex
+	total  time.Duration // of all entries that this process has applied
+	saved  time.Duration // the part of total that the newest snapshot covers
+	size   int64         // of the newest snapshot, in bytes
+	paidAt time.Time     // when the debt will be zero
+}
+
+// applied records how long a batch of entries took.
+func (c *replayCost) applied(took time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.total += max(0, took-batchOverhead)
+}
+
+// mark returns the value to pass to written for a snapshot of the present state.
+func (c *replayCost) mark() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.total
+}
+
+// restored records that a snapshot has replaced the state.
+func (c *replayCost) restored(size int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.saved, c.size = c.total, size
+}
+
+// written records a new snapshot. Those that the number of entries forces count too, but the debt that they pile up is capped.
+func (c *replayCost) written(mark time.Duration, size int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.saved, c.size = max(c.saved, mark), size
+	debt := min(max(0, time.Until(c.paidAt)), maxDebt)
+	c.paidAt = time.Now().Add(debt + time.Duration(size)*debtPerByte)
+}
+
+func (c *replayCost) due() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Until(c.paidAt) > maxDebt {
+		return false
+	}
+	return c.total-c.saved >= max(minReplay, time.Duration(c.size)*replayPerByte)
+}

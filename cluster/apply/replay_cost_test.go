@@ -1,0 +1,112 @@
+package apply
+
+import (
+	"bytes"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+func TestWhenASnapshotIsDue(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		size    int64
+		batches int
+		each    time.Duration
+		want    bool
+	}{
+		{"ordinary changes", 0, 16_000, 150 * time.Microsecond, false},
+		{"a few costly entries", 0, 4, 20 * time.Millisecond, false},
+		{"more of them", 0, 6, 20 * time.Millisecond, true},
+		{"the same beside a large state", 100e6, 6, 20 * time.Millisecond, false},
+		{"many beside a large state", 100e6, 30, 20 * time.Millisecond, true},
+	} {
+		var cost replayCost
+		cost.applied(time.Hour)
+		cost.restored(c.size)
+		for range c.batches {
+			cost.applied(c.each)
+		}
+		if got := cost.due(); got != c.want {
+			t.Errorf("%s: due is %t", c.name, got)
+		}
+	}
+}
+
+func TestSnapshotsStayWithinTheirBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 50e6
+		var cost replayCost
+		day := func() (written int64) {
+			for range 24 * 60 {
+				time.Sleep(time.Minute) // virtual
+				cost.applied(time.Second)
+				if cost.due() {
+					cost.written(cost.mark(), size)
+					written += size
+				}
+			}
+			return written
+		}
+		if got := day(); got < 1.9e9 || got > 2.1e9 {
+			t.Errorf("the first day, with its burst: %d bytes", got)
+		}
+		if got := day(); got < 0.9e9 || got > 1.1e9 {
+			t.Errorf("the second day: %d bytes", got)
+		}
+		for range 1000 { // forced by the number of entries
+			cost.written(cost.mark(), size)
+		}
+		if got := day(); got < 0.9e9 || got > 1.1e9 {
+			t.Errorf("the day after a storm of changes: %d bytes", got)
+		}
+	})
+}
+
+type bufferSink struct {
+	raft.SnapshotSink
+	bytes.Buffer
+	closing error
+}
+
+func (s *bufferSink) Write(p []byte) (int, error) { return s.Buffer.Write(p) }
+func (s *bufferSink) Close() error                { return s.closing }
+
+func TestOnlyWhatASnapshotHasIsSaved(t *testing.T) {
+	a := New(fsm.NewStore(), NewMembership())
+	persist := func(sink *bufferSink, meanwhile time.Duration) {
+		t.Helper()
+		s, err := a.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.cost.applied(meanwhile)
+		if err := s.Persist(sink); (err == nil) != (sink.closing == nil) {
+			t.Fatal(err)
+		}
+	}
+	a.cost.applied(time.Second)
+	if persist(&bufferSink{closing: io.ErrShortWrite}, 0); !a.SnapshotDue() {
+		t.Error("a failed snapshot counts")
+	}
+	if persist(&bufferSink{}, time.Second); !a.SnapshotDue() {
+		t.Error("entries that were applied while the snapshot was written count as saved")
+	}
+	sink := &bufferSink{}
+	persist(sink, 0)
+	size := int64(sink.Len())
+	if a.SnapshotDue() || a.cost.size != size {
+		t.Errorf("after a snapshot of %d bytes: due %t, size %d", size, a.SnapshotDue(), a.cost.size)
+	}
+
+	a = New(fsm.NewStore(), NewMembership())
+	a.cost.applied(time.Second)
+	if err := a.Restore(io.NopCloser(&sink.Buffer)); err != nil || a.SnapshotDue() || a.cost.size != size {
+		t.Errorf("after restoring %d bytes: due %t, size %d, %v", size, a.SnapshotDue(), a.cost.size, err)
+	}
+}
