@@ -216,6 +216,7 @@ func (c *Cluster) runRaft(ctx context.Context, d *logstore.Store, mode start, fa
 	loops.Go(func() { c.spreadEpoch(raftCtx, r) })
 	loops.Go(func() { c.keepCommitted(raftCtx, r) })
 	loops.Go(func() { c.snapshotWhenDue(raftCtx, r) })
+	c.electOnlyVoter(r)
 
 	select {
 	case <-ctx.Done():
