@@ -47,7 +47,7 @@ func (a *Agent) awaitIdentity(ctx context.Context, manager *service) (*cluster.I
 	advice := `this node belongs to no fleet yet: "palisade init" forms a new one, "palisade join TOKEN" joins one`
 	if _, err := os.Stat(filepath.Join(a.cfg.DataDir, datadir.RetiredMark)); err == nil {
 		advice = "this node was retired, and has deleted its keys and customer data. Its kernel continues to enforce its last blocks. " +
-			"To use this machine again, move the data directory away and join under a new id"
+			`To use this machine again, run "palisade join TOKEN", which gives it a new id`
 	}
 	stop, err := a.answerOnly(ctx, manager, advice)
 	if err != nil {

@@ -53,6 +53,7 @@ type Cluster struct {
 
 	started    time.Time
 	ready      chan struct{}
+	greeted    chan struct{}   // closed once all calls of greet have ended
 	stopping   context.Context //nolint:containedctx // ends when the cluster begins to stop
 	stop       context.CancelFunc
 	ran        atomic.Bool
@@ -131,7 +132,7 @@ func newCluster(o Options, w environment) (*Cluster, error) {
 	c := &Cluster{
 		id: o.ID, opts: o, identity: o.Identity, timing: o.Timing.withDefaults(), store: o.Store, log: o.Logger.With("part", "cluster"), env: w,
 		ready: make(chan struct{}), batcher: &batcher{max: maxRounds, large: largeRound, wait: gather},
-		started: time.Now(), forwarders: map[string]*forwarder{},
+		started: time.Now(), greeted: make(chan struct{}), forwarders: map[string]*forwarder{},
 	}
 	c.load = sync.OnceValues(c.openStore)
 	c.prober.c = c

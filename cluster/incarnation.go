@@ -19,18 +19,27 @@ import (
 
 // greet contacts the other nodes before this one does anything else, so that a copy of a node is refused before it does harm. It waits
 // until a few have answered, for helloTime at most. The other calls go on: they tell each node that this one is alive, before gossip does.
+// This node accepts no write as the leader before all of them have ended, because any one may show that the fleet continues without it.
 func (c *Cluster) greet(ctx context.Context) {
+	if c.contacts == nil {
+		close(c.greeted)
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, helloTime)
 	defer cancel()
 	defer context.AfterFunc(c.finished, cancel)() //nolint:contextcheck // only its end matters
 	var answers atomic.Int32
 	c.beside(func(ctx context.Context) { //nolint:contextcheck,nolintlint // the calls outlive the wait
 		defer cancel()
+		defer close(c.greeted)
+		ctx, end := context.WithTimeout(ctx, wan.CallTimeout) // no distance is known yet
+		defer end()
 		var calls sync.WaitGroup
 		for _, id := range c.peerIDs() {
 			calls.Go(func() {
-				_, err := c.helloWithin(ctx, id, wan.CallTimeout) // no distance is known yet
-				if err == nil && answers.Add(1) >= peer.Witnesses {
+				if _, err := c.helloWithin(ctx, id, wan.CallTimeout); err != nil {
+					c.stopIfLeftBehind(ctx, id)
+				} else if answers.Add(1) >= peer.Witnesses {
 					cancel()
 				}
 			})
@@ -38,6 +47,16 @@ func (c *Cluster) greet(ctx context.Context) {
 		calls.Wait()
 	})
 	<-ctx.Done()
+}
+
+// awaitGreeted waits until all calls of greet have ended, and reports whether this node still takes part in the fleet.
+func (c *Cluster) awaitGreeted() bool {
+	select {
+	case <-c.greeted:
+		return c.finished.Err() == nil
+	case <-c.stopping.Done():
+		return false
+	}
 }
 
 // beginIncarnation counts this start of the node, which begins a new incarnation. From then on, the node sends the count with each contact.

@@ -78,6 +78,9 @@ func (t *leadership) run(ctx context.Context, run *running) {
 }
 
 func (t *leadership) establish(run *running, claim uint64) {
+	if !t.c.awaitGreeted() {
+		return
+	}
 	r := run.raft
 	for {
 		term := r.CurrentTerm()

@@ -167,6 +167,9 @@ func (l *liveness) check(ctx context.Context, id string) {
 	// A partition that begins or heals during the call must not count, so the member has to be heard both before it and well into it.
 	oneWay := err != nil && wasAlive && l.c.heard.Last(id).Sub(began) > recheckEvery/2
 	l.update(id, func(s *peerState) { s.checking, s.unchecked, s.oneWay = false, false, s.oneWay || oneWay })
+	if err != nil {
+		l.c.stopIfLeftBehind(ctx, id)
+	}
 }
 
 // observedCaller reports the outcome of each call to liveness.

@@ -134,11 +134,13 @@ func (c *Cluster) Run(ctx context.Context) (err error) {
 	if err := c.noteTail(d.Logs); err != nil {
 		return err
 	}
+	leftBehind := c.knowsLaterEpoch() // before a member can make this node enter that epoch
 	if err := c.env.serve(c, spawn); err != nil {
 		return err
 	}
-	if c.contacts != nil {
-		c.greet(ctx)
+	c.greet(ctx)
+	if leftBehind && c.awaitGreeted() {
+		c.finish(peer.NewLeftBehindError(c.id, c.dir.Now().Roster.Epoch))
 	}
 	if c.finished.Err() != nil {
 		return context.Cause(c.finished) //nolint:contextcheck // only its cause matters

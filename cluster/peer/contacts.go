@@ -395,5 +395,12 @@ func NewRetiredError(id string, at time.Time) *RefusedError {
 	return &RefusedError{Why: fmt.Sprintf("node %s was retired%s: the other nodes refuse it. %s", id, suffix, outside)}
 }
 
+// NewLeftBehindError returns the error for a node that knows of a later epoch, and that no member has let in.
+func NewLeftBehindError(id string, epoch uint64) *RefusedError {
+	return &RefusedError{Known: true, Why: fmt.Sprintf(
+		"the fleet continues under epoch %d without node %s: it was retired, unless it rejoins once it reaches a member. %s", epoch, id, outside)}
+}
+
 // outside is the advice in errors for a node that the fleet refuses.
-const outside = "Its kernel keeps enforcing its last blocks. To use this machine again, move the data directory aside and join under a new id"
+const outside = "Its kernel keeps enforcing its last blocks. " +
+	"To use this machine again, stop the agent, move the data directory aside and join under a new id"
