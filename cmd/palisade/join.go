@@ -111,12 +111,12 @@ func reachFleet(ctx context.Context, given, token string) (member string, from n
 	return setup.Reach(ctx, members)
 }
 
-// admit has the fleet admit the node. Ids are never used again, so a reinstalled machine gets its old name with a new id: kvm2-2.
+// admit has the fleet admit the node. Ids are never used again, so a retired machine gets its old name with a new id: kvm2-2.
 func (c *JoinCmd) admit(ctx context.Context, n *newNode, o agent.JoinOptions) (agent.Joined, error) {
-	name := n.Node.ID
+	name := setup.Unnumbered(n.Node)
 	for number := 2; ; number++ {
 		joined, err := agent.Join(ctx, n.Config, o)
-		if refused, is := errors.AsType[*agent.RefusedError](err); !is || !refused.Retired() || n.blank == nil {
+		if refused, is := errors.AsType[*agent.RefusedError](err); !is || !refused.Retired() || agent.Belongs(n.Config) {
 			return joined, err
 		}
 		if err := n.renumber(name, number); err != nil {

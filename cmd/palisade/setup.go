@@ -30,6 +30,8 @@ type newNode struct {
 	flags  *newNodeFlags
 	blank  *setup.Blank // nil if the admin has written the config
 	values setup.Values
+	// renumbered is the text of a filled-in config in which a retired id was replaced, until it is written.
+	renumbered string
 }
 
 // load reads the config, and fills in what a blank one lacks, without writing it. from is the address with which this machine has reached
@@ -45,6 +47,9 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 		renumbered := f.ID == n.Node.Name && strings.HasPrefix(n.Node.ID, f.ID+"-")
 		if f.ID != "" && f.ID != n.Node.ID && !renumbered || otherAddress || f.WatchOnly && !n.Node.WatchOnly {
 			return nil, usagef("%s is filled in already, and says otherwise than --id, --address or --watch-only; change it there", f.Config)
+		}
+		if id := setup.Successor(&n.Config); id != "" { // a join was interrupted before it wrote the config
+			return n, n.replaceID(id, setup.Unnumbered(n.Node))
 		}
 		return n, nil
 	}
@@ -84,8 +89,22 @@ func (n *newNode) resume() error {
 	return n.parse()
 }
 
-// renumber gives a machine with a blank config its old name with a new id, because ids are never used again.
+// replaceID changes the id in a config that is filled in, without writing it.
+func (n *newNode) replaceID(id, name string) (err error) {
+	if n.renumbered, err = setup.WithID(n.flags.Config, id, name); err != nil {
+		return err
+	}
+	if n.Config, err = agent.ParseConfig(n.renumbered, features()...); err != nil || n.Node.ID != id {
+		return errors.Join(fmt.Errorf("the node.id in %s was retired; change it to a new id, such as %q", n.flags.Config, id), err)
+	}
+	return nil
+}
+
+// renumber gives a machine its old name with a new id, because ids are never used again.
 func (n *newNode) renumber(name string, number int) error {
+	if n.blank == nil {
+		return n.replaceID(setup.NumberedID(name, number), name)
+	}
 	n.values.ID, n.values.Name = setup.NumberedID(name, number), name
 	return n.parse()
 }
@@ -114,8 +133,8 @@ func (n *newNode) finish(ctx context.Context, t feature.Terminal) (started bool,
 	}
 	changes := setup.GrantAccess(ctx, &n.Inventory)
 	reportFindings(t, changes...)
-	if slices.ContainsFunc(changes, func(f setup.Finding) bool { return f.Result == setup.OK }) {
-		return setup.RestartService(ctx, n.flags.Config) // a process gets its groups when it starts
+	if n.renumbered != "" || slices.ContainsFunc(changes, func(f setup.Finding) bool { return f.Result == setup.OK }) {
+		return setup.RestartService(ctx, n.flags.Config) // the agent gets its id and its groups when it starts
 	}
 	return setup.StartService(ctx, n.flags.Config)
 }
@@ -127,16 +146,20 @@ func (n *newNode) parse() (err error) {
 	return nil
 }
 
-// save writes a config that was filled in. It is called once the node is a member, so that a failed attempt leaves the file as it was.
+// save writes a config that was changed. It is called once the node is a member, so that a failed attempt leaves the file as it was.
 func (n *newNode) save(t feature.Terminal) error {
-	if n.blank == nil {
+	text, change := n.renumbered, "in place of a retired id"
+	if n.blank != nil {
+		text, change = n.blank.Filled(n.values), fmt.Sprintf("at %s, hypervisor %v", n.values.Address, n.Inventory.Driver)
+	}
+	if text == "" {
 		return nil
 	}
-	if err := setup.Write(n.flags.Config, n.blank.Filled(n.values)); err != nil {
+	if err := setup.Write(n.flags.Config, text); err != nil {
 		return fmt.Errorf("this node is a member as %s, but its config can't be written: %w; fix that, and repeat the command", n.Node.ID, err)
 	}
 	if !t.JSON() {
-		printf(t, "wrote %s: node %s at %s, hypervisor %v\n", cell(n.flags.Config), cell(n.Node.ID), n.values.Address, n.Inventory.Driver)
+		printf(t, "wrote %s: node %s %s\n", cell(n.flags.Config), cell(n.Node.ID), change)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -136,6 +137,25 @@ func repeatJoin(t *testing.T, first blankMachine) {
 		m.run(false, "was retired", "join", "--again", returnToken)
 		m.undo("identity")
 	}
+
+	// A retired machine keeps its config, which has a retired id.
+	const filled = "data_dir = %q\n[node]\nid = 'kvm2-2'\nname = \"kvm2\"\n[cluster]\nlisten = \"127.0.0.2:7420\"\ngossip = \"127.0.0.2:7421\"\n" +
+		"[api]\nsocket = %q\n[inventory]\ndriver = \"none\"\n"
+	keepConfig := func(text string) { m.must(os.WriteFile(m.path("config"), fmt.Appendf(nil, text, m.path("data"), m.path("s")), 0o600)) }
+	join := []string{"join", token, "--wait", "0"}
+	keepConfig(strings.Replace(filled, "id =", `"id" =`, 1))
+	m.run(false, "change it to a new id", join...)
+	keepConfig(filled)
+	m.run(true, "reaches this node", "check", token)
+	m.run(true, "admitted to fleet.*node kvm2-3 in place of a retired id", join...)
+	keepConfig(filled) // the command was interrupted
+	m.run(true, "node kvm2-3 in place of a retired id.*already so", join...)
+	m.run(true, "^already so: node kvm2-3 ", join...)
+	m.run(false, "says otherwise", append(join, "--id", "kvm9")...)
+	keepConfig(strings.Replace(filled, "kvm2-2", "kvm9", 1))
+	m.run(false, `as "kvm2-3" and not as "kvm9"`, join...)
+	keepConfig(strings.ReplaceAll(filled, "127.0.0.2", "127.0.0.3")) // a copy of the disk
+	m.run(false, "was retired|not as", join...)
 }
 
 // repeatRestore restores on an empty machine with the old name, which then gets another address.

@@ -16,8 +16,8 @@ import (
 func (c *checker) admission(ctx context.Context) *agent.CallBack {
 	cfg, o := c.Config, agent.JoinOptions{Remote: c.Member, Token: c.Token}
 	back, err := agent.AskForCallBack(ctx, cfg, o)
-	for number := 2; c.BlankConfig != "" && (&agent.RefusedError{Err: err}).Retired(); number++ {
-		cfg.Node.ID = NumberedID(c.Config.Node.ID, number)
+	for number := 2; !agent.Belongs(cfg) && (&agent.RefusedError{Err: err}).Retired(); number++ {
+		cfg.Node.ID = NumberedID(Unnumbered(c.Config.Node), number)
 		back, err = agent.AskForCallBack(ctx, cfg, o)
 	}
 	_, refused := errors.AsType[*fsm.Error](err)

@@ -46,7 +46,7 @@ type Options struct {
 	Peers []string
 	// Down are those Peers whose nodes have a fault of their own.
 	Down []string
-	// BlankConfig is the path of the config if it is still to be filled in. Then a retired id is replaced by a new one.
+	// BlankConfig is the path of the config if it is still to be filled in.
 	BlankConfig string
 	// Joining leaves it to the join that follows to report a refusal of the fleet.
 	Joining bool

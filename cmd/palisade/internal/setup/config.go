@@ -78,6 +78,20 @@ func (b *Blank) Filled(v Values) string {
 	return text
 }
 
+// WithID returns the text of a config file with another node.id. It adds the name unless the file has one.
+func WithID(path, id, name string) (string, error) {
+	b, err := hook.ReadConfig(path)
+	var has struct{ Node struct{ ID string } }
+	if err := errors.Join(err, toml.Unmarshal(b, &has)); err != nil {
+		return "", err
+	}
+	text := string(b)
+	for _, quote := range []string{`"`, `'`} {
+		text = set(text, "node", "id", quote+has.Node.ID+quote, fmt.Sprintf("%q", id))
+	}
+	return set(text, "node", "name", `""`, fmt.Sprintf("%q", name)), nil
+}
+
 // set sets a key in a section of the TOML text, if the key is missing or its present value equals blank.
 func set(text, section, key, blank, value string) string {
 	head := regexp.MustCompile(`(?m)^[ \t]*\[` + section + `\].*(\n|$)`).FindStringIndex(text)

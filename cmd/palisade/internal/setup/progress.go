@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/backup"
@@ -24,6 +25,23 @@ const storeDir = "raft"
 // NumberedID returns the id for a machine whose name an earlier node had as its id, such as kvm2-2.
 func NumberedID(name string, number int) string { return name + "-" + strconv.Itoa(number) }
 
+// Unnumbered returns a node's id without the number that NumberedID has added.
+func Unnumbered(node agent.NodeConfig) string {
+	if strings.HasPrefix(node.ID, node.Name+"-") {
+		return node.Name
+	}
+	return node.ID
+}
+
+// Successor returns the id with which this machine has joined in place of the retired one in its config, "" if it has not.
+func Successor(cfg *agent.Config) string {
+	id := MemberID(cfg)
+	if id != cfg.Node.ID && entryOf(cfg, cfg.Node.ID).Retired && HasMembersAddress(cfg) {
+		return id
+	}
+	return ""
+}
+
 // MemberID returns the id in this node's identity, "" if it has none.
 func MemberID(cfg *agent.Config) string {
 	id, err := cluster.LoadIdentity(cfg.DataDir)
@@ -34,12 +52,14 @@ func MemberID(cfg *agent.Config) string {
 }
 
 // ownEntry returns this node as its saved list of members has it, or the zero value.
-func ownEntry(cfg *agent.Config) (self members.Peer) {
+func ownEntry(cfg *agent.Config) members.Peer { return entryOf(cfg, MemberID(cfg)) }
+
+func entryOf(cfg *agent.Config, id string) (entry members.Peer) {
 	roster, _ := members.Load(filepath.Dir(cfg.CAFile())) // a new machine has none
 	if l, err := members.NewListing(roster); err == nil {
-		self = l.All[MemberID(cfg)]
+		entry = l.All[id]
 	}
-	return self
+	return entry
 }
 
 // HasMembersAddress reports whether the config has the address at which the fleet knows the node in the data directory.
@@ -59,7 +79,8 @@ func Retired(cfg *agent.Config) error {
 }
 
 func retiredError(cfg *agent.Config) error {
-	return fmt.Errorf("node %s was retired; to use this machine again, move %s aside and join under a new id", MemberID(cfg), cfg.DataDir)
+	return fmt.Errorf("node %s was retired; to use this machine again, stop its agent, move %s aside and join again, which gives it a new id",
+		MemberID(cfg), cfg.DataDir)
 }
 
 // FormedBefore reports whether an error of agent.Init means that this node has a fleet.
