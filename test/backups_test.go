@@ -43,6 +43,7 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 		})
 		return files
 	}
+	customers := d.newCustomers(t, "guest1", "guest2")
 	run("node-1", "palisade block add 203.0.113.7 --reason abuse --wait")
 	d.follow(sectionOf(t, "../docs/guides/backups.md", "Set a schedule"))
 	awaitBackups("*.age", 3)
@@ -58,7 +59,7 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 	run("node-2", "palisade restore "+files[1]+" --identity /root/backup.key --yes")
 	run("node-2", "systemctl start palisade")
 	d.ready("node-2")
-	if blocked := d.blocked("node-2"); len(blocked) != 1 || !d.enforced("node-2", "203.0.113.7") {
+	if blocked := d.blocked("node-2"); len(blocked) != 2 || !d.enforced("node-2", "203.0.113.7") {
 		t.Errorf("the block is not back in force; the state has %v", blocked)
 	}
 
@@ -69,4 +70,9 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 	if out := run("node-2", "palisade status"); !strings.Contains(out, "backups   last ") {
 		t.Errorf("status does not show the backup:\n%s", out)
 	}
+
+	customers.change("node-2")
+	run("node-1", "systemctl start palisade")
+	run("node-1", "palisade settle 2")
+	customers.check("node-2")
 }

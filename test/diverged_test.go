@@ -21,7 +21,7 @@ import (
 // the advice brings the lost block back.
 func TestSlowTheMajorityNamesTheNodeWithAWrongState(t *testing.T) {
 	l := newLab(t, fleet.Options{Nodes: 3})
-	l.awaitThreeVoters(t)
+	customers := l.newCustomers(t, "guest1", "guest2")
 	const wrong, intact, third = "node-1", "node-2", "node-3"
 	do := func(errs ...error) {
 		t.Helper()
@@ -52,13 +52,16 @@ func TestSlowTheMajorityNamesTheNodeWithAWrongState(t *testing.T) {
 		}
 	}
 
-	do(l.KillAgent(ctx, wrong, syscall.SIGTERM), os.RemoveAll(store), l.StartAgent(ctx, wrong))
+	do(l.KillAgent(ctx, wrong, syscall.SIGTERM), os.RemoveAll(store))
+	customers.change(intact)
+	do(l.StartAgent(ctx, wrong))
 	l.Eventually(t, "the block is back", func() error {
 		if rules := l.Ruleset(t, wrong); !strings.Contains(rules, "198.51.100.77") || strings.Contains(rules, "198.51.100.76") {
 			return errors.New(rules)
 		}
 		return nil
 	})
+	customers.check(intact)
 }
 
 // rewriteLog changes entries of a stopped node and gives them valid checksums, as a memory error would.

@@ -12,19 +12,18 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/httpapi/client"
 )
 
 // TestSlowDrillLostDisk follows docs/reference/security.md. The lost voter's disk holds the key that signs customers' URLs,
 // so a URL from before the loss stands for all that a thief can sign.
 func TestSlowDrillLostDisk(t *testing.T) {
 	t.Parallel()
-	d := drillOn(t, fleet.Options{GuestsPerNode: 1, Config: "[customer]\nlisten = \"127.0.0.1:8443\"\n"})
+	d := drillOn(t, fleet.Options{Config: "[customer]\nlisten = \"127.0.0.1:8443\"\n"})
 	const setFeed = "palisade list source feed 'https://127.0.0.1:1/?key=%s' --interval 1h"
 	d.must("palisade vm set guest1 --owner shop && palisade customer site --url https://127.0.0.1:8443 --name Example")
 	d.must("echo 192.0.2.1 | palisade list put feed - && " + fmt.Sprintf(setFeed, "old"))
 	d.must("palisade ca show --pem > /root/old.pem")
-	d.Block(t, "node-1", client.Target{VM: "guest3"})
+	customers := d.newCustomers(t, "guest5", "guest6")
 	stolen := d.customerURL()
 	if !d.opens(stolen, "old.pem") {
 		t.Fatal("the customer's page does not open")
@@ -74,6 +73,16 @@ func TestSlowDrillLostDisk(t *testing.T) {
 		d.must("systemctl start palisade")
 		d.customerURL() // needs a sealed key
 	}
+
+	// The lost machine comes back, to a fleet that has other keys and another epoch.
+	d.must("palisade settle 3")
+	customers.change("node-1")
+	if err := d.StartAgent(t.Context(), "node-3"); err != nil {
+		t.Fatal(err)
+	}
+	customers.check("node-1", payerAccount, spammerAccount)
+	d.rejoin("node-3", "node-1")
+	customers.check("node-1")
 }
 
 // must runs a command on the first node.

@@ -215,6 +215,7 @@ func (d *drill) blocked(node string) (out []string) {
 func TestSlowDrillDamagedStore(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
+	customers := d.newCustomers(t, "guest5", "guest6")
 	d.run("Drill: the end of a store is lost")
 	d.saw("palisade node show node-3", "a store was set aside at .*damaged")
 	d.saw("ls -d /var/lib/palisade/raft.aside-*", "raft.aside-2") // the first digit of the year
@@ -222,6 +223,7 @@ func TestSlowDrillDamagedStore(t *testing.T) {
 	if out, err := d.do("node-3", "palisade node show node-3"); err != nil || strings.Contains(out, "set aside") {
 		t.Errorf("node show must no longer report the old store, which was removed: %v\n%s", err, out)
 	}
+	customers.check("node-1")
 }
 
 // TestSlowDrillEndedCertificate: certificates of this fleet are valid for seconds, and a node is away for longer.
@@ -245,7 +247,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.Block(t, "node-1", client.Target{VM: "guest5"})
+	customers := d.newCustomers(t, "guest5", "guest6")
 	d.on(t, "node-1", "", 0, "ca", "rotate", "--wait", "60s") // so that all nodes have certificates that end soon
 	d.kill(t, "node-3")
 	ended := func() (at time.Time) {
@@ -258,7 +260,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 	if left := time.Until(ended); left > time.Minute {
 		t.Fatalf("the certificate of node-3 lasts until %s", ended)
 	}
-	missed, _ := d.Block(t, "node-2", client.Target{VM: "guest1"})
+	customers.change("node-2")
 	d.Eventually(t, "the certificate of node-3 has ended", func() error {
 		if left := time.Until(ended); left > 0 {
 			return fmt.Errorf("it lasts for %s more", left)
@@ -287,9 +289,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 	d.saw(join, "in force in the kernel")
 	d.saw("palisade audit ls --action join_token", `join_token.create +[0-9a-f]{16} +done`)
 	d.ready("node-3")
-	if g1, _ := d.Guest("guest1"); !d.enforced("node-3", g1.Addresses[0]) {
-		t.Errorf("node-3 does not enforce %s, which it missed", missed.ID)
-	}
+	customers.check("node-1")
 	if _, err := os.Stat(filepath.Join(d.Dir(), "node-3", "data", "raft", "raft.db")); err != nil {
 		t.Error(err)
 	}
@@ -348,11 +348,10 @@ func TestSlowDrillLeaving(t *testing.T) {
 	if err != nil || g.Node != "node-3" {
 		t.Fatalf("guest5 is on %s: %v", g.Node, err)
 	}
-	d.Block(t, "node-1", client.Target{VM: "guest5"})
+	customers := d.newCustomers(t, "guest5", "guest6")
 	d.run("Drill: a node is down for maintenance")
-	if got := d.blocked("node-3"); len(got) != 2 {
-		t.Errorf("after its maintenance, node-3 has the blocks %v", got)
-	}
+	customers.check("node-3")
+	customers.undo()
 	d.run("Drill: a node leaves")
 	d.saw("palisade node drain node-3", `2 VMs there`)
 	d.saw("palisade node retire node-3", `guest5 +lost`)
@@ -387,6 +386,23 @@ func TestSlowDrillLeaving(t *testing.T) {
 	if g1, _ := d.Guest("guest1"); d.enforced("node-3", g1.Addresses[0]) {
 		t.Error("the retired node still receives blocks")
 	}
+	customers.change("node-1")
+	customers.check("node-1", payerAccount, spammerAccount)
+	d.rejoin("node-3", "node-1")
+	customers.check("node-1")
+}
+
+// rejoin follows the manual to make a retired machine a member again.
+func (d *drill) rejoin(node, member string) {
+	d.t.Helper()
+	token := d.on(d.t, member, "", 0, "join-token", "create")
+	d.means = map[string]string{"$TOKEN": regexp.MustCompile(`pjt1\S+`).FindString(token) + " --wait 0"}
+	commands := drillCommands(d.t, sectionOf(d.t, "../docs/guides/nodes.md", "Use a retired machine again"))
+	for _, c := range append(commands, [3]string{1: "systemctl start palisade"}) { // join starts the agent only by systemd
+		if out, err := d.do(node, c[1]); err != nil {
+			d.t.Fatalf("%s# %s: %v\n%s", node, c[1], err, out)
+		}
+	}
 }
 
 // refused runs a command that must fail, on a node that need not be ready, and returns its output.
@@ -408,12 +424,13 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
 	before, _ := d.Block(t, "node-1", client.Target{VM: "guest3"})
+	customers := d.newCustomers(t, "guest2", "guest1")
 	g1, err := d.Guest("guest1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	d.follow(sectionOf(t, "../docs/guides/backups.md", "Back up by hand"))
-	d.saw("palisade backup show /root/fleet.age --passphrase-file /root/backup.pass", "1 active block")
+	d.saw("palisade backup show /root/fleet.age --passphrase-file /root/backup.pass", "2 active blocks")
 	d.run("Drill: two of three nodes are lost")
 	d.saw("palisade recover </dev/null", "becomes the only voter, under epoch 2")
 	d.saw("palisade recover --yes-lose-quorum $FLEET", "goes on from node-3 under epoch 2")
@@ -427,6 +444,7 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 			t.Errorf("%s does not enforce what was blocked while it was away", n)
 		}
 	}
+	customers.check("node-3")
 	// From now on this is an ordinary fleet, so it still works after any single node has died.
 	d.Eventually(t, "three voters", func() error {
 		voters := 0
@@ -447,6 +465,28 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Lift(t, "node-2", before.ID)
+
+	// This time the lost voters are retired. When they come back, they are a majority of the old epoch.
+	if err := d.StartAgent(t.Context(), "node-3"); err != nil {
+		t.Fatal(err)
+	}
+	d.ready("node-3")
+	customers.undo()
+	d.AwaitApplied(t)
+	d.run("Drill: two retired voters come back")
+	customers.check("node-3", payerAccount, spammerAccount)
+	for _, n := range []string{"node-1", "node-2"} {
+		d.Eventually(t, n+" knows that it was retired", func() error {
+			out, err := d.refused(n, "palisade status --retry-for 0s")
+			return errors.Join(err, errorUnless(strings.Contains(out, "was retired"), out))
+		})
+		log := d.log(t, n)
+		if strings.Contains(log[strings.LastIndex(log, "agent runs"):], "writes are accepted") {
+			t.Errorf("%s has led after its retirement", n)
+		}
+	}
+	d.rejoin("node-1", "node-3")
+	customers.check("node-3")
 }
 
 func TestSlowDrillRestore(t *testing.T) {
@@ -456,7 +496,7 @@ func TestSlowDrillRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.Block(t, "node-1", client.Target{VM: "guest3"})
+	customers := d.newCustomers(t, "guest5", "guest2")
 	d.run("Drill: a stale backup is restored")
 	const restore = "palisade restore /root/fleet.age --passphrase-file /root/backup.pass "
 	d.saw(restore+"--dry-run", "UNBLOCK +b2: drop on vm102")
@@ -466,11 +506,12 @@ func TestSlowDrillRestore(t *testing.T) {
 	d.saw(restore+"--yes --keep", "keep +b3: drop on vm101")
 	for _, n := range []string{"node-1", "node-2", "node-3"} {
 		d.ready(n)
-		if got := d.blocked(n); len(got) != 2 {
+		if got := d.blocked(n); len(got) != 1 {
 			t.Errorf("%s has the blocks %v", n, got)
 		}
 		if !d.enforced(n, g2.Addresses[0]) {
 			t.Errorf("%s no longer enforces a block that the backup did not have", n)
 		}
 	}
+	customers.check("node-1")
 }
