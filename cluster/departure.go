@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/harm"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/objects/shared"
 	"github.com/palisade/palisade/internal/wan"
@@ -139,7 +140,14 @@ func (c *Cluster) onDeparture(ctx context.Context, node string, d *peerpb.Depart
 	}
 	epoch := c.signedEpoch(n, d)
 	if epoch != c.identity.Epoch() {
+		if epoch > 0 {
+			// The proof must not wait for a leader. The node asks again.
+			c.beside(func(ctx context.Context) { c.recordStranded(ctx, node) }) //nolint:contextcheck,nolintlint // outlives the call
+		}
 		return &peerpb.AdmitResponse{EpochProof: encodeProof(c.identity.EpochProof())}
+	}
+	if !c.recordStranded(ctx, node) { // without a confirmation, the node asks again
+		return &peerpb.AdmitResponse{}
 	}
 	if _, recorded := shared.Wipes.Object(view, node); d.GetWiped() && !recorded {
 		if err := c.step(ctx, shared.Wipes.Put(node, struct{}{}, nil)); err != nil {
@@ -148,6 +156,25 @@ func (c *Cluster) onDeparture(ctx context.Context, node string, d *peerpb.Depart
 		}
 	}
 	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: string(fsm.CodeNodeRetired)}}
+}
+
+// recordStranded records the VMs of a retired node that runs as harmed, and reports whether that has worked. It names all of them, because
+// the fleet can't know which blocks that node's kernel has.
+func (c *Cluster) recordStranded(ctx context.Context, node string) bool {
+	view := c.store.View()
+	var harms []harm.Harm
+	for vm := range view.VMsOn(node) {
+		harms = append(harms, harm.Harm{
+			Target: fsm.Target{VM: vm.ID}, LostVM: true,
+			Text:    "gets no blocks or unblocks, because node " + node + " has run after it was retired",
+			Command: "palisade join-token create # then on " + node + ": palisade join TOKEN",
+		})
+	}
+	err := harm.Record(ctx, view, c.Propose, "node:"+c.id, harms...)
+	if err != nil {
+		c.log.Warn("a retired node runs, but that can't be recorded", "peer", node, "err", err)
+	}
+	return err == nil
 }
 
 // signedEpoch returns the epoch in which a node has signed a departure, 0 if the signature is not that node's.

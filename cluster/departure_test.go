@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/harm"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -22,10 +24,12 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 			o.GossipBind = ""
 		}
 	}).start().ready()
+	f.commit(fsm.FinishUpgrade{Format: fsm.Format})
 	f.awaitSealKey(0)
 	survivor := f.follower()
 	lost := slices.DeleteFunc(slices.Clone(f.nodes), func(n *node) bool { return n == survivor })
 	id, list := lost[0].c.identity, lost[0].c.dir.Now()
+	f.agree(lost[0].runVM())
 	for _, n := range f.nodes {
 		n.crash()
 	}
@@ -33,6 +37,11 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 	f.await("the survivor to lead", survivor.start().leads)
 	for _, n := range lost {
 		survivor.propose(fsm.Command{Actor: "test", Op: fsm.RetireNode{ID: n.id, Force: true}})
+	}
+	survivor.c.onDeparture(t.Context(), id.Node(), &peerpb.Departure{})
+	survivor.propose(declare("vm", "later"))
+	if stranded(survivor) {
+		t.Error("a return was recorded without the node's signature")
 	}
 	survivor.crash()
 
@@ -61,6 +70,7 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 	if err := WipeIfRetired(t.Context(), id, func() error { return errors.New("it was wiped, with a write that the fleet lacks") }); err != nil {
 		t.Error(err)
 	}
+	f.await("the VM to be recorded as harmed", func() bool { return stranded(survivor) })
 	if saved, err := members.Load(id.Dir()); err != nil || saved.Epoch != 2 {
 		t.Errorf("the saved roster is of epoch %d: %v", saved.Epoch, err)
 	}
@@ -72,6 +82,13 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 		t.Errorf("a node believes in epoch %d, which the authority has not signed", epoch)
 	}
 }
+
+// runVM reports that a VM runs on a node, and returns the log index.
+func (n *node) runVM() uint64 {
+	return n.propose(fsm.Command{Actor: "test", Op: fsm.ObserveVM{ID: "stranded", Node: n.id, Phase: fsm.PhaseRunning, Epoch: 1}}).Index
+}
+
+func stranded(member *node) bool { return len(harm.Open(member.store.View(), time.Now())) == 1 }
 
 // TestSlowTheOnlyVoterAsksBeforeItLeads: its standby does not answer, so the voter leads when the question has timed out.
 func TestSlowTheOnlyVoterAsksBeforeItLeads(t *testing.T) {

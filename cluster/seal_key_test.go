@@ -110,6 +110,7 @@ func TestOnlyARetiredNodeWipesItself(t *testing.T) {
 	f := rotatableFleet(t)
 	gone := f.follower()
 	id, wiped := gone.c.identity, false
+	gone.runVM()
 	gone.stop()
 	attempt := func() {
 		if err := WipeIfRetired(t.Context(), id, func() error { wiped = true; return nil }); err != nil {
@@ -130,4 +131,7 @@ func TestOnlyARetiredNodeWipesItself(t *testing.T) {
 		t.Fatal("a wipe was recorded without the node's signature")
 	}
 	f.await("the wipe to be recorded", func() bool { attempt(); return wiped && recorded() })
+	if !stranded(f.leader()) {
+		t.Error("the VM of a retired node that runs is not recorded as harmed")
+	}
 }
