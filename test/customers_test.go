@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/probe"
 	"github.com/palisade/palisade/test/rig"
@@ -76,9 +75,8 @@ func (c *twoCustomers) check(asked string, harmed ...string) {
 		isHarmed := slices.Contains(harmed, account)
 		online := (account == payerAccount) != isHarmed
 		c.lab.Eventually(c.t, "the status is right about "+account, func() error {
-			status, err := c.lab.Clients[asked].Status(c.t.Context())
-			named := slices.ContainsFunc(status.Problems, func(p wire.NodeProblem) bool { return strings.Contains(p.Text, account) })
-			return errors.Join(err, errorUnless(named == isHarmed, fmt.Sprintf("its problems are %+v", status.Problems)))
+			said, err := c.knownHarm(asked)
+			return errors.Join(err, errorUnless(strings.Contains(said, account) == isHarmed, "it says: "+said))
 		})
 		if !isHarmed {
 			c.awaitVerdict(asked, guest, online)
@@ -91,6 +89,20 @@ func (c *twoCustomers) check(asked string, harmed ...string) {
 	}
 }
 
+// knownHarm returns the text of that problem in the status. If the text leaves cases out, it adds the whole list.
+func (c *twoCustomers) knownHarm(asked string) (said string, err error) {
+	status, err := c.lab.Clients[asked].Status(c.t.Context())
+	for _, p := range status.Problems {
+		if p.Code == "known_harm" {
+			said += p.Text
+		}
+	}
+	if strings.Contains(said, " more") {
+		said += c.lab.on(c.t, asked, "", 0, "harm")
+	}
+	return said, err
+}
+
 // awaitVerdict waits until a node says that a guest is online or cut off, and the kernel under it is up to date.
 func (c *twoCustomers) awaitVerdict(asked, guest string, online bool) {
 	c.t.Helper()
@@ -100,14 +112,19 @@ func (c *twoCustomers) awaitVerdict(asked, guest string, online bool) {
 	}
 	api := c.lab.Clients[asked]
 	c.lab.Eventually(c.t, guest+" is "+string(want), func() error {
+		status, err := api.Status(c.t.Context())
+		if err != nil {
+			return err
+		}
 		vm, err := api.VM(c.t.Context(), guest)
 		if err != nil {
 			return err
 		}
-		var node client.Node
-		if node, err = api.Node(c.t.Context(), vm.Node); err != nil {
+		node, err := api.Node(c.t.Context(), vm.Node)
+		if err != nil {
 			return err
 		}
-		return errorUnless(vm.Restriction.Verdict == want && node.Healthy && node.EnforcedIndex >= node.AppliedIndex, fmt.Sprintf("%+v on %+v", vm, node))
+		inForce := node.Healthy && node.EnforcedIndex >= status.Index
+		return errorUnless(vm.Restriction.Verdict == want && inForce, fmt.Sprintf("%+v on %+v", vm, node))
 	})
 }

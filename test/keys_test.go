@@ -77,7 +77,7 @@ func TestSlowDrillLostDisk(t *testing.T) {
 	// The lost machine comes back, to a fleet that has other keys and another epoch.
 	d.must("palisade settle 3")
 	customers.change("node-1")
-	if err := d.StartAgent(t.Context(), "node-3"); err != nil {
+	if err := errors.Join(d.Connect(), d.StartAgent(t.Context(), "node-3")); err != nil { // the test's clients need the new CA
 		t.Fatal(err)
 	}
 	customers.check("node-1", payerAccount, spammerAccount)
