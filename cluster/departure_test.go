@@ -67,7 +67,7 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 	lost[0].start().refusedAs(t, "was retired:")
 
 	forget()
-	if err := WipeIfRetired(t.Context(), id, func() error { return errors.New("it was wiped, with a write that the fleet lacks") }); err != nil {
+	if err := WipeIfRetired(t.Context(), id, func() error { return errors.New("a write that the fleet lacks was wiped") }); err != nil {
 		t.Error(err)
 	}
 	f.await("the VM to be recorded as harmed", func() bool { return stranded(survivor) })

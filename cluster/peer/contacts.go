@@ -398,7 +398,8 @@ func NewRetiredError(id string, at time.Time) *RefusedError {
 // NewLeftBehindError returns the error for a node that knows of a later epoch, and that no member has let in.
 func NewLeftBehindError(id string, epoch uint64) *RefusedError {
 	return &RefusedError{Known: true, Why: fmt.Sprintf(
-		"the fleet continues under epoch %d without node %s: it was retired, unless it rejoins once it reaches a member. %s", epoch, id, outside)}
+		"the fleet continues under epoch %d without node %s: it was retired, unless it rejoins once it reaches a member. %s",
+		epoch, id, outside)}
 }
 
 // outside is the advice in errors for a node that the fleet refuses.

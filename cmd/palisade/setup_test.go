@@ -139,7 +139,8 @@ func repeatJoin(t *testing.T, first blankMachine) {
 	}
 
 	// A retired machine keeps its config, which has a retired id.
-	const filled = "data_dir = %q\n[node]\nid = 'kvm2-2'\nname = \"kvm2\"\n[cluster]\nlisten = \"127.0.0.2:7420\"\ngossip = \"127.0.0.2:7421\"\n" +
+	const filled = "data_dir = %q\n[node]\nid = 'kvm2-2'\nname = \"kvm2\"\n" +
+		"[cluster]\nlisten = \"127.0.0.2:7420\"\ngossip = \"127.0.0.2:7421\"\n" +
 		"[api]\nsocket = %q\n[inventory]\ndriver = \"none\"\n"
 	keepConfig := func(text string) { m.must(os.WriteFile(m.path("config"), fmt.Appendf(nil, text, m.path("data"), m.path("s")), 0o600)) }
 	join := []string{"join", token, "--wait", "0"}
