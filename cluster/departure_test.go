@@ -94,7 +94,9 @@ func stranded(member *node) bool { return len(harm.Open(member.store.View(), tim
 func TestSlowTheOnlyVoterAsksBeforeItLeads(t *testing.T) {
 	t.Parallel()
 	const quick = 100 * time.Millisecond
-	f := realFleet(t, 2, func(_ string, o *Options) { o.Timing.Heartbeat, o.Timing.Election, o.Timing.Lease = quick, quick, quick })
+	f := realFleet(t, 2, func(_ string, o *Options) {
+		o.Timing.Heartbeat, o.Timing.Election, o.Timing.Lease = quick, quick, quick
+	})
 	voter := f.nodes[0].start()
 	f.await("the voter to lead", voter.leads) // the standby's port is closed
 	standby, _ := voter.c.dir.Peer(f.nodes[1].id)

@@ -142,7 +142,9 @@ func repeatJoin(t *testing.T, first blankMachine) {
 	const filled = "data_dir = %q\n[node]\nid = 'kvm2-2'\nname = \"kvm2\"\n" +
 		"[cluster]\nlisten = \"127.0.0.2:7420\"\ngossip = \"127.0.0.2:7421\"\n" +
 		"[api]\nsocket = %q\n[inventory]\ndriver = \"none\"\n"
-	keepConfig := func(text string) { m.must(os.WriteFile(m.path("config"), fmt.Appendf(nil, text, m.path("data"), m.path("s")), 0o600)) }
+	keepConfig := func(text string) {
+		m.must(os.WriteFile(m.path("config"), fmt.Appendf(nil, text, m.path("data"), m.path("s")), 0o600))
+	}
 	join := []string{"join", token, "--wait", "0"}
 	keepConfig(strings.Replace(filled, "id =", `"id" =`, 1))
 	m.run(false, "change it to a new id", join...)
