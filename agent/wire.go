@@ -235,6 +235,7 @@ func (w *wiring) newScheduler(h *host) {
 			lists, _ := h.lists.Standing() // lists are loaded by a loop of their own
 			return min(blocks, lists)
 		},
+		WaitEnforced: h.enforcer.WaitEnforced, Elements: h.enforcer.CountElements,
 		Registry: w.metrics, Logger: w.log.With("room", "scheduler"),
 	})
 	w.plan.add(stageFleet, "scheduler", scheduler.Run)

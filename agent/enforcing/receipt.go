@@ -94,6 +94,13 @@ func (e *Enforcer) elementsOf(id string) []enforce.Element {
 	return e.compiler.ElementsOf(id)
 }
 
+// CountElements returns how many kernel elements a block needs while it is in force.
+func (e *Enforcer) CountElements(b *fsm.Block) int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.compiler.Needs(b))
+}
+
 // listed returns what a block on a list has dropped since the agent started.
 func (e *Enforcer) listed(id string) enforce.Counter {
 	if e.lists == nil {

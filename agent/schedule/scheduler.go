@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	maxFires = 2_000 // blocks that start or end by one log entry
-
 	// maxPause is the longest pause between two steps while a block waits for its start or end.
 	maxPause   = 200 * time.Millisecond
 	stalePause = 10 * time.Millisecond // after a proposal that changed nothing
@@ -30,7 +28,7 @@ const (
 
 // Scheduler starts and ends blocks at their due times.
 //
-// The leader proposes a FireBlock for each block that is due by the fleet's Clock, and measures that clock before each proposal. A single
+// The leader proposes a FireBlock for each block that is due by the fleet's Clock, and measures that clock before each wave. A single
 // wrong clock, even the leader's own, can neither end a block early nor delay all others. The state accepts each FireBlock once, so a new
 // leader simply continues.
 //
@@ -57,6 +55,10 @@ type Options struct {
 	Started func(ids map[string]struct{})
 	// Enforced returns the log index up to which this node's kernel has all blocks and lists.
 	Enforced func() uint64
+	// WaitEnforced blocks until this node's kernel has the blocks of a log index, or ctx ends. It does not wait for lists.
+	WaitEnforced func(ctx context.Context, index uint64) error
+	// Elements returns how many elements a block has in this node's kernel while it is in force.
+	Elements func(*fsm.Block) int
 	Registry prometheus.Registerer
 	Logger   *slog.Logger
 }
@@ -137,40 +139,24 @@ func (s *Scheduler) fire(ctx context.Context, v *fsm.View, first time.Time) time
 	if !s.Clock.Measure(ctx, first) {
 		return maxPause
 	}
-	at := s.Clock.Now()
-	var ops []fsm.Op
-	for b := range v.Due() {
-		if b.Due().After(at) || len(ops) == maxFires {
-			break
-		}
-		ops = append(ops, fsm.FireBlock{ID: b.ID, Revision: b.Revision, At: at})
-	}
-	if len(ops) == 0 {
+	w := wave{Scheduler: s, first: first, at: s.Clock.Now(), measured: time.Now()}
+	if first.After(w.at) {
 		return time.Millisecond // the other voters' clocks have not reached the time yet
 	}
-	r, err := s.Propose(ctx, fsm.Command{Actor: "node:" + s.Node, Op: fsm.Batch{Ops: ops}})
-	if err == nil && r.Err != nil {
-		err = r.Err
+	w.run(ctx, v)
+	if w.count > 0 {
+		late := s.Clock.Now().Sub(first).Round(time.Microsecond)
+		s.Logger.Info("started or ended blocks that were due", "blocks", w.count, "index", w.index, "late", late)
 	}
-	if err != nil {
+	if w.err != nil {
 		if ctx.Err() == nil {
-			s.Logger.Warn("can't start or end what is due; trying again", "blocks", len(ops), "err", err)
+			s.Logger.Warn("can't start or end what is due; trying again", "err", w.err)
 		}
 		return s.rest(maxPause)
 	}
-	fired := 0
-	for i := range r.Items {
-		if r.Items[i].Err == nil {
-			fired++
-		}
-	}
-	if fired == 0 {
+	if w.count == 0 {
 		return s.rest(stalePause)
 	}
-	delay := s.Clock.Now().Sub(first)
-	s.fired.Add(float64(fired))
-	s.delay.Observe(delay.Seconds())
-	s.Logger.Info("started or ended blocks that were due", "blocks", fired, "index", r.Index, "late", delay.Round(time.Microsecond))
 	return 0
 }
 

@@ -35,6 +35,8 @@ type clockFleet struct {
 	kernel  uint64         // log index that the kernels enforce; 0: that of the store
 	lost    bool           // the next proposal is committed, but its outcome stays unknown
 	fires   map[string]int // number of changes by block
+
+	adjust func(*Options) // changes the options of schedulers; may be nil
 }
 
 func newClockFleet(t *testing.T) *clockFleet {
@@ -105,7 +107,7 @@ func (f *clockFleet) clock(node string) *Clock {
 func (f *clockFleet) run(ctx context.Context, node string) func() []string {
 	var mu sync.Mutex
 	var mine []string
-	s := New(Options{
+	o := Options{
 		Logger: slog.New(slog.DiscardHandler), Node: node, Store: f.store, Registry: prometheus.NewRegistry(),
 		Status: func() fsm.Status {
 			f.mu.Lock()
@@ -139,7 +141,13 @@ func (f *clockFleet) run(ctx context.Context, node string) func() []string {
 			}
 			return f.store.View().Index()
 		},
-	})
+		WaitEnforced: func(context.Context, uint64) error { return nil },
+		Elements:     func(*fsm.Block) int { return 8 },
+	}
+	if f.adjust != nil {
+		f.adjust(&o)
+	}
+	s := New(o)
 	go func() {
 		if err := s.Run(ctx); err != nil {
 			f.t.Error(err)
