@@ -45,6 +45,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	for el := range p.unknown {
 		kept[el.Treatment] = true
 	}
+	postponed := map[enforce.Element]bool{} // what remains of p.want after this change
 	for el, add := range p.want {
 		switch {
 		case add:
@@ -52,7 +53,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		case p.caughtUp && !unclaimed[el.Tap] && !p.strays[el], el.Overlaps(guards), el.MAC != fsm.MAC{} && slices.Contains(gateways, el.MAC):
 			d.Remove = append(d.Remove, el)
 		default:
-			kept[el.Treatment] = true
+			kept[el.Treatment], postponed[el] = true, false
 			if el.Tap != "" && !helps(el.Treatment) {
 				p.keptTaps[el.Tap] = true
 			}
@@ -60,7 +61,11 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	}
 	// The kernel refuses a whole transaction that deletes a chain in use. An element that has only a treatment stands for the chain.
 	d.Remove = slices.DeleteFunc(d.Remove, func(el enforce.Element) bool {
-		return el.Treatment != "" && kept[el.Treatment] && el == enforce.Element{Treatment: el.Treatment}
+		inUse := el.Treatment != "" && kept[el.Treatment] && el == enforce.Element{Treatment: el.Treatment}
+		if inUse {
+			postponed[el] = false
+		}
+		return inUse
 	})
 	trace.Log(ctx, "block", "compiled")
 	if e.answers != nil && (answering || p.caughtUp) { // an outdated state may lack blocks that the kernel has
@@ -76,12 +81,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	if !visited {
 		e.showPage(ctx, false)
 	}
-	for _, el := range d.Add {
-		delete(p.want, el)
-	}
-	for _, el := range d.Remove {
-		delete(p.want, el)
-	}
+	p.want = postponed // a new map: the old one keeps the size of the largest change, and each push would walk through all of it
 	e.tellFreed(d.Remove)
 	if !p.caughtUp {
 		e.mu.Lock()
