@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
@@ -27,6 +28,7 @@ const (
 type hosterFleet struct {
 	bench
 	size    int
+	ipv6    bool           // the added VMs have an IPv6 address, too
 	blocker *client.Client // has a token like that of fail2ban
 }
 
@@ -68,8 +70,12 @@ func (h *hosterFleet) addVMs(ctx context.Context) error {
 			_, err := h.clients[0].PutVM(ctx, vmID(i), client.VMRequest{Owner: owner, Addresses: []string{address}}, client.Write{})
 			return err
 		}
-		vm := fmt.Appendf(nil, `{"id":%q,"name":"web%d","owner":%q,"phase":"stopped","nics":[{"mac":"02:77:00:00:%02x:%02x","addresses":[%q]}]}`,
-			vmID(i), i, owner, i>>8, i&255, address)
+		addresses := strconv.Quote(address)
+		if h.ipv6 {
+			addresses += fmt.Sprintf(`,"2001:db8:77::%x"`, i+1)
+		}
+		vm := fmt.Appendf(nil, `{"id":%q,"name":"web%d","owner":%q,"phase":"stopped","nics":[{"mac":"02:77:00:00:%02x:%02x","addresses":[%s]}]}`,
+			vmID(i), i, owner, i>>8, i&255, addresses)
 		draft := filepath.Join(h.dir, vmID(i))
 		if err := os.WriteFile(draft, vm, 0o644); err != nil {
 			return err

@@ -141,7 +141,7 @@ func (b *bench) parts() []part {
 		{"routes", false, b.routes},
 		{"cost", false, b.cost}, {"products", false, b.costOfProducts}, {"million", false, b.costOfAMillion}, {"distance", false, b.distance},
 		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs}, {"gate", false, b.gate},
-		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold},
+		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold}, {"wave", false, b.wave},
 		{"idle", true, b.idle}, {"latency", true, b.latency}, {"steps", true, b.steps}, {"throughput", true, b.throughput},
 		{"churn", true, b.churn}, {"scale", true, b.scale}, {"bulk", true, b.inBulk}, {"schedule", true, b.schedule}, {"lists", true, b.lists},
 		{"browser", true, b.browser}, {"answer", true, b.answer},
