@@ -10,6 +10,35 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
 
+// newSize returns the size of a new set with few elements. Most sets are tiny at first, so that the first growth has little to copy: all
+// sets of a kind of block fill up at the same time, and urgent blocks wait meanwhile.
+func (k *Kernel) newSize(b nftset.Base) uint32 {
+	if b.Kind == nftset.Tap || b.Class != "" {
+		return k.opts.TapSize
+	}
+	return min(nftset.FirstSize, k.grownSize(b, 0))
+}
+
+// sizeFor returns the size of a new set for n elements.
+func (k *Kernel) sizeFor(b nftset.Base, n int) uint32 {
+	if size := k.newSize(b); n <= int(size) {
+		return size
+	}
+	return nftset.Fit(min(nftset.FirstSize, k.grownSize(b, 0)), n)
+}
+
+// grownSize returns the least size of a set that replaces a full one of the size old.
+func (k *Kernel) grownSize(b nftset.Base, old uint32) uint32 {
+	switch {
+	case b.Masked():
+		return k.opts.MaskedSize
+	case b.Kind == nftset.Tap, b.Class == "", old >= nftset.FirstSize: // on Proxmox VE, each blocked VM has 32 taps
+		return k.opts.ExactSize
+	default:
+		return min(nftset.FirstSize, k.opts.ExactSize)
+	}
+}
+
 // growEarly replaces sets that are nearly full by larger ones when nothing has changed for a second. Otherwise a block that meets a full
 // set would have to wait until all elements are copied, which took 0.7 s for the first 24,576.
 func (k *Kernel) growEarly(ctx context.Context) error {
@@ -19,7 +48,8 @@ func (k *Kernel) growEarly(ctx context.Context) error {
 	}
 	need := make(map[nftset.ID]int)
 	for id, s := range k.sets {
-		if s.Count > int(s.Size)/4*3 {
+		nearlyFull := s.Count > int(s.Size)/4*3
+		if nearlyFull || s.Size < k.sizeFor(id.Base, s.Count) { // a repair or an earlier release may have made it smaller
 			need[id] = int(s.Size) + 1
 		}
 	}
@@ -35,7 +65,8 @@ func (k *Kernel) grow(ctx context.Context, need map[nftset.ID]int) error {
 	bigger, elements := maps.Clone(k.sets), make(nftset.Grouped)
 	for id, n := range need {
 		old := k.sets[id]
-		s := &nftset.Live{Generation: old.Generation + 1, Size: nftset.Fit(max(old.Size, k.grownSize(id.Base)), n), Count: old.Count}
+		size := nftset.Fit(max(old.Size, k.grownSize(id.Base, old.Size)), n)
+		s := &nftset.Live{Generation: old.Generation + 1, Size: size, Count: old.Count}
 		s.Name = id.Base.Name(s.Generation)
 		bigger[id] = s
 		k.opts.Logger.InfoContext(ctx, "an nftables set grows", "family", id.Family, "set", s.Name, "size", s.Size)

@@ -19,7 +19,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 	if len(p.create)+len(p.drop) > 0 {
 		with = maps.Clone(k.sets)
 		for id, n := range p.create {
-			with[id] = &nftset.Live{Name: id.Base.Name(1), Generation: 1, Size: nftset.Fit(k.newSize(id.Base), n)}
+			with[id] = &nftset.Live{Name: id.Base.Name(1), Generation: 1, Size: k.sizeFor(id.Base, n)}
 		}
 		after = maps.Clone(with)
 		for _, id := range p.drop {
@@ -152,9 +152,11 @@ func (k *Kernel) queries(list []nfnetlink.Query, changes []blocklayout.Change, g
 			if c.Base.Kind == nftset.Chain || !c.Base.In(f) {
 				continue
 			}
-			q := nfnetlink.Query{Family: f, Set: c.Base.Name(1), Key: c.Key[:c.Base.KeyLen()], Gone: gone, Chain: c.Chain}
+			q := nfnetlink.Query{Family: f, Key: c.Key[:c.Base.KeyLen()], Gone: gone, Chain: c.Chain}
 			if s := k.sets[nftset.ID{Family: f, Base: c.Base}]; s != nil {
 				q.Set = s.Name
+			} else {
+				q.Set = c.Base.Name(1)
 			}
 			list = append(list, q)
 		}

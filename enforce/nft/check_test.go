@@ -3,6 +3,8 @@ package nft
 import (
 	"context"
 	"fmt"
+	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -359,4 +361,52 @@ func TestASetGrowsBeforeItIsFull(t *testing.T) {
 		t.Errorf("after a quiet time it has %d elements and room for %d", now.Count, now.Size)
 	}
 	verify(t, k)
+}
+
+// suspensions returns the elements that suspend the VMs with the numbers from first to before last.
+func suspensions(first, last int) (list []enforce.Element) {
+	for i := first; i < last; i++ {
+		for _, e := range []enforce.Element{
+			{MAC: fsm.MAC{2, 0, 0, 0, byte(i >> 8), byte(i)}},
+			{Prefix: netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, byte(i >> 8), byte(i)}), 32)},
+		} {
+			e.Treatment = "redirect_out"
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// TestAWaveMeetsNoFullLargeSet: urgent blocks wait while sets are copied. So 5,000 suspensions that come in batches may only make sets grow
+// that have few elements, whatever was in force before.
+func TestAWaveMeetsNoFullLargeSet(t *testing.T) {
+	const wave, batch, few = 5_000, 250, 256
+	for name, c := range map[string]struct {
+		before    int
+		firstSize uint32 // of the process that has added those
+		quiet     bool   // the sets have had time to grow since
+	}{
+		"empty":            {},
+		"after a boot":     {before: 1_000},
+		"after an upgrade": {before: 1_000, firstSize: 4_096, quiet: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNetNS(t)
+			k := adopted(t, n, func(o *Options) { o.ExactSize, o.TapSize = 0, c.firstSize })
+			apply(t, k, 1, suspensions(0, c.before), nil)
+			k = adopted(t, n, func(o *Options) { o.ExactSize, o.TapSize = 0, 0 })
+			if c.quiet {
+				noError(t, k.resize(t.Context()))
+			}
+			for i := c.before; i < c.before+wave; i += batch {
+				sets := maps.Clone(k.sets)
+				noError(t, k.Apply(t.Context(), enforce.Delta{Index: k.index + 1, Add: suspensions(i, i+batch)}))
+				for id, old := range sets {
+					if k.sets[id].Generation != old.Generation && old.Count > few {
+						t.Errorf("set %s %s was copied with %d elements", id.Family, old.Name, old.Count)
+					}
+				}
+			}
+		})
+	}
 }

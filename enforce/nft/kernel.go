@@ -173,23 +173,3 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		}
 	}
 }
-
-// newSize returns the size of a new set.
-func (k *Kernel) newSize(b nftset.Base) uint32 {
-	if b.Class == nftset.AnyClass {
-		return k.opts.TapSize
-	}
-	return min(nftset.FirstSize, k.grownSize(b))
-}
-
-// grownSize returns the least size of a set that replaces a full one.
-func (k *Kernel) grownSize(b nftset.Base) uint32 {
-	switch {
-	case b.Kind == nftset.Tap, b.Class != "" && b.Class != nftset.AnyClass:
-		return k.opts.TapSize
-	case b.Masked():
-		return k.opts.MaskedSize
-	default:
-		return k.opts.ExactSize
-	}
-}

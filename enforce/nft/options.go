@@ -15,9 +15,9 @@ type Options struct {
 	// NetNS is a file descriptor of the network namespace to work in; 0 is that of the caller. It is used for each connection and must stay
 	// open until Close.
 	NetNS int
-	// ExactSize is the least size of a set of single addresses once it has grown, MaskedSize that of a set of prefixes, and TapSize that of a
-	// set of interfaces or one with a treatment of its own. Defaults: 196,608, 16,384 and 4,096. A new set has room for at most
-	// 24,576 elements, and a full one is replaced by a set of at least double size. Growing is expensive, because each element is
+	// ExactSize is the size to which sets of single addresses and of interfaces grow, and MaskedSize that for sets of prefixes. TapSize is the
+	// first size of a set of interfaces or one with a treatment of its own. Defaults: 196,608, 16,384 and 256. A new set has room for at
+	// most 24,576 elements, and a full one is replaced by a set of at least double size. Growing is expensive, because each element is
 	// copied and read back.
 	ExactSize, MaskedSize, TapSize uint32
 	// ChunkElements limits how many elements one transaction changes. Default 1,000: an urgent change by another program then waits about 1
@@ -42,7 +42,7 @@ func (o Options) withDefaults(table string, chunkElements int) (Options, error) 
 	}
 	o.ExactSize = cmp.Or(o.ExactSize, 196_608)
 	o.MaskedSize = cmp.Or(o.MaskedSize, 16_384)
-	o.TapSize = cmp.Or(o.TapSize, 4_096)
+	o.TapSize = cmp.Or(o.TapSize, 256)
 	if size := max(o.ExactSize, o.MaskedSize, o.TapSize); size > 1<<24 {
 		return o, fmt.Errorf("sets of size %d: want at most %d", size, 1<<24)
 	}
