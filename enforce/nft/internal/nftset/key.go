@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
@@ -137,12 +139,11 @@ func Terms(class string) (t enforce.Terms, ok bool) {
 	if class == AnyClass {
 		return enforce.Terms{Kind: anyKind}, true
 	}
-	for _, k := range []fsm.Kind{fsm.Ports, fsm.Limit} {
-		for _, d := range []fsm.Direction{fsm.In, fsm.Out} {
-			if t = (enforce.Terms{Kind: k, Direction: d}); class == t.Class() {
-				return t, true
-			}
-		}
+	kind, direction, _ := strings.Cut(class, "_") // this runs several times for each element, so the usual classes allocate nothing
+	t = enforce.Terms{Kind: fsm.Kind(kind), Direction: fsm.Direction(direction)}
+	oneWay := t.Direction == fsm.In || t.Direction == fsm.Out
+	if oneWay && slices.Contains([]fsm.Kind{fsm.Ports, fsm.Limit, fsm.Reject, fsm.Redirect}, t.Kind) {
+		return t, true
 	}
 	t, ok = enforce.Treatment(class).Terms()
 	return t, ok && !t.Chained()

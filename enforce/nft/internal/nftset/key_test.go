@@ -16,3 +16,21 @@ func TestNames(t *testing.T) {
 		}
 	}
 }
+
+func TestTermsOfClasses(t *testing.T) {
+	for class, want := range map[string]bool{
+		"limit_in": true, "ports_out": true, "reject_in": true, "redirect_out": true,
+		"limit": false, "limit_both": false, "gate_in": false, "redirect_in_2": false,
+	} {
+		terms, ok := Terms(class)
+		if ok != want || ok && terms.Class() != class {
+			t.Errorf("class %s has the terms %+v, %t", class, terms, ok)
+		}
+		if !want {
+			continue
+		}
+		if n := testing.AllocsPerRun(10, func() { Terms(class) }); n > 0 {
+			t.Errorf("class %s needs %v allocations", class, n)
+		}
+	}
+}
