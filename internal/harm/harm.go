@@ -16,15 +16,18 @@ import (
 	"github.com/palisade/palisade/internal/objects"
 )
 
-// Harm is one thing that is wrong. At most one of Block, Missing and LostVM is set. Without any, the state can't show that it is gone.
+// Harm is one thing that is wrong. It has at most one of the conditions from Block to LostVM. Without any, the state can't show that the
+// harm is gone.
 type Harm struct {
 	Target  fsm.Target `json:"target,omitzero"`   // who is affected; zero if that is unknown
 	Text    string     `json:"text"`              // continues the name of Target, as in "is cut off by block b5"
 	Command string     `json:"command,omitempty"` // the command line that helps
 
-	Block   string   `json:"block,omitempty"`   // the id of a block that should not restrict Target
-	Missing *Missing `json:"missing,omitempty"` // a block that Target should have
-	LostVM  bool     `json:"lost_vm,omitempty"` // Target is a VM that runs on a retired node
+	Block     string     `json:"block,omitempty"`     // the id of a block that should not restrict Target
+	Missing   *Missing   `json:"missing,omitempty"`   // a block that Target should have
+	Exemption *fsm.Cause `json:"exemption,omitempty"` // what Target should be exempt from
+	Misdated  *Misdated  `json:"misdated,omitempty"`  // a block or an exemption whose times are wrong
+	LostVM    bool       `json:"lost_vm,omitempty"`   // Target is a VM that runs on a retired node
 
 	// Until is when the harm ends anyway, for example with a customer's time to pay; zero for never.
 	Until time.Time `json:"until,omitzero"`
@@ -35,6 +38,15 @@ type Missing struct {
 	Reason   string    `json:"reason"`
 	Kind     fsm.Kind  `json:"kind"`
 	StartsAt time.Time `json:"starts_at,omitzero"` // zero for at once
+	// Account had the target, if that is a VM. The block is not meant for another customer.
+	Account string `json:"account,omitempty"`
+}
+
+// Misdated has the id of a block or an exemption, and the times that it should not have.
+type Misdated struct {
+	ID       string    `json:"id"`
+	StartsAt time.Time `json:"starts_at,omitzero"`
+	EndsAt   time.Time `json:"ends_at,omitzero"`
 }
 
 // Stored is a Harm in the replicated state.

@@ -1,6 +1,7 @@
 package harm_test
 
 import (
+	"cmp"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -25,6 +26,7 @@ func TestWhenHarmIsGone(t *testing.T) {
 		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid", Kind: kind, StartsAt: start}}
 	}
 	limit := fsm.AddBlock{Target: web, Reason: "unpaid", Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	misdated := harm.Harm{Misdated: &harm.Misdated{ID: "b1", StartsAt: planned.StartsAt}}
 	network := fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.0/28")}
 	for name, c := range map[string]struct {
 		harm harm.Harm
@@ -55,8 +57,17 @@ func TestWhenHarmIsGone(t *testing.T) {
 		"added for its time":   {missing(fsm.Drop, hours(2)), []fsm.Op{planned}, true},
 		"network added": {harm.Harm{Target: network, Missing: &harm.Missing{Reason: "abuse"}},
 			[]fsm.Op{fsm.AddBlock{Target: network, Reason: "abuse"}}, true},
-		"not lost": {harm.Harm{Target: web, LostVM: true}, nil, true},
-		"lost":     {harm.Harm{Target: web, LostVM: true}, []fsm.Op{fsm.RetireNode{ID: "n9", Force: true}}, false},
+		"missing, VM unknown": {harm.Harm{Target: fsm.Target{VM: "other"}, Missing: &harm.Missing{Account: "ann"}}, nil, false},
+		"missing, same owner": {harm.Harm{Target: web, Missing: &harm.Missing{Account: "ann"}}, nil, false},
+		"missing, VM sold":    {harm.Harm{Target: web, Missing: &harm.Missing{Account: "bob"}}, nil, true},
+		"other exemption":     {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "abuse"}}, []fsm.Op{exempt(ann)}, false},
+		"exempt again":        {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "unpaid"}}, []fsm.Op{exempt(ann)}, true},
+		"misdated":            {misdated, []fsm.Op{planned}, false},
+		"start corrected":     {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", StartsAt: new(hours(1))}}, true},
+		"end corrected":       {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", EndsAt: new(hours(3))}}, true},
+		"misdated, lifted":    {misdated, []fsm.Op{planned, fsm.LiftBlock{ID: "b1"}}, true},
+		"not lost":            {harm.Harm{Target: web, LostVM: true}, nil, true},
+		"lost":                {harm.Harm{Target: web, LostVM: true}, []fsm.Op{fsm.RetireNode{ID: "n9", Force: true}}, false},
 	} {
 		f := apitest.New(t)
 		f.Form()
@@ -106,6 +117,42 @@ func TestTheCustomerIsNamed(t *testing.T) {
 	} {
 		if got := (harm.Harm{Target: target, Text: "is free"}).Describe(f.View()); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCommandsRepeatWhatIsMissing(t *testing.T) {
+	view, now := apitest.New(t).View(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
+	for want, b := range map[string]fsm.Block{
+		`--account 'a'\''; b' --reason r --at 2030-01-01T01:00:00Z --until 2030-01-01T02:00:00Z`: {
+			Target: fsm.Target{Account: "a'; b"}, Kind: fsm.Drop, StartsAt: now.Add(time.Hour), EndsAt: now.Add(2 * time.Hour)},
+		"--all-vms --reason r --kind ports --direction out --public-only --port tcp/25 --port udp/1-9 --port icmp": {
+			Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, StartsAt: now.Add(-time.Hour),
+			Ports: append(smtp, fsm.PortRange{Protocol: 17, First: 1, Last: 9}, fsm.PortRange{Protocol: 1})},
+		"--vm v --reason r --kind limit --rate 8000bit": {Target: fsm.Target{VM: "v"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}},
+		"--list l --reason r --kind limit --rate 9pps --until 2030-01-01T00:00:00Z": {
+			Target: fsm.Target{List: "l"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}, ConfirmBy: now},
+		"--prefix 192.0.2.7 --reason r --kind redirect --redirect-to 192.0.2.1:80 --while-held": {
+			Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}, Kind: fsm.Redirect, Holder: &fsm.Holder{},
+			RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")},
+	} {
+		b.Reason, b.Direction = "r", cmp.Or(b.Direction, fsm.Both)
+		if got := harm.MissingBlock(view, &b, now, "").Command; got != "palisade block add "+want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	for _, c := range []struct {
+		cause fsm.Cause
+		want  string
+	}{
+		{fsm.Cause{Reason: "unpaid"}, "--reason unpaid"}, {fsm.Cause{Incident: "mail"}, "--incident mail"},
+		{fsm.Cause{On: fsm.Target{List: "l"}}, "--list l"}, {fsm.Cause{Ports: smtp, Direction: fsm.Out}, "--port tcp/25 --direction out"},
+		{fsm.Cause{Incident: "mail", Rate: 9}, ""}, {fsm.Cause{Incident: "mail", Remote: netip.MustParsePrefix("192.0.2.0/24")}, ""},
+	} {
+		got := harm.MissingExemption(view, &fsm.Exemption{Subject: fsm.Target{VM: "v"}, From: c.cause}, "")[0].Command
+		if strings.TrimPrefix(got, "palisade exemption add --vm v ") != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }

@@ -32,12 +32,19 @@ func (h Harm) Gone(view *fsm.View, now time.Time) bool {
 	switch {
 	case !h.Until.IsZero() && !now.Before(h.Until):
 		return true
+	case h.Missing != nil: // an unknown VM may have been lost with its block, and is then registered again
+		sold := known && h.Missing.Account != "" && vm.Owner != h.Missing.Account
+		return sold || view.IsArchived(h.Target.VM) || h.replaced(view)
 	case h.Target.VM != "" && !known:
 		return true
 	case h.Block != "":
 		return !h.restricted(view)
-	case h.Missing != nil:
-		return h.replaced(view)
+	case h.Exemption != nil:
+		return slices.ContainsFunc(view.ExemptionsOn(h.Target), func(e *fsm.Exemption) bool {
+			return causeFlags(&e.From) == causeFlags(h.Exemption)
+		})
+	case h.Misdated != nil:
+		return !h.Misdated.unchanged(view)
 	case h.LostVM:
 		return !known || vm.State != fsm.VMLost
 	}
@@ -68,6 +75,14 @@ func (h Harm) replaced(view *fsm.View) bool {
 		suffices := b.Kind == h.Missing.Kind || b.Kind.CutsOff()
 		return b.Reason == h.Missing.Reason && suffices && !late
 	})
+}
+
+func (m *Misdated) unchanged(view *fsm.View) bool {
+	if b, known := view.Block(m.ID); known {
+		return !b.State.Over() && b.StartsAt.Equal(m.StartsAt) && b.EndsAt.Equal(m.EndsAt)
+	}
+	e, known := view.Exemption(m.ID)
+	return known && e.EndsAt.Equal(m.EndsAt)
 }
 
 // reaching returns the blocks that apply to a VM, an account or an address, or will.

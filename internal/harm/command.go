@@ -1,0 +1,110 @@
+package harm
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// addBlock returns the command line that adds a block like b.
+func addBlock(b *fsm.Block, start, end time.Time) string {
+	line := "palisade block add " + targetArguments(b.Target) + " --reason " + shellWord(b.Reason)
+	if b.Kind != fsm.Drop {
+		line += " --kind " + string(b.Kind)
+	}
+	if b.Direction != fsm.Both {
+		line += " --direction " + string(b.Direction)
+	}
+	if b.Rate.Bits > 0 {
+		line += fmt.Sprintf(" --rate %dbit", b.Rate.Bits)
+	}
+	if b.Rate.Packets > 0 {
+		line += fmt.Sprintf(" --rate %dpps", b.Rate.Packets)
+	}
+	if b.RedirectTo.IsValid() {
+		line += " --redirect-to " + shellWord(b.RedirectTo.String())
+	}
+	if b.PublicOnly {
+		line += " --public-only"
+	}
+	if b.Holder != nil {
+		line += " --while-held"
+	}
+	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
+}
+
+// addExemption returns the command line that grants an exemption like e, "" if "exemption add" can't.
+func addExemption(e *fsm.Exemption) string {
+	flags := causeFlags(&e.From)
+	if flags == "" {
+		return ""
+	}
+	return "palisade exemption add " + targetArguments(e.Subject) + flags + timeFlag("until", e.EndsAt)
+}
+
+func causeFlags(c *fsm.Cause) string {
+	switch {
+	case c.Rate > 0, c.Remote.IsValid(): // the flag --incident would exempt from more
+		return ""
+	case c.Incident != "":
+		return " --incident " + shellWord(c.Incident)
+	case c.On.List != "":
+		return " --list " + shellWord(c.On.List)
+	case len(c.Ports) > 0:
+		return portFlags(c.Ports) + " --direction " + string(c.Direction)
+	case c.Reason != "":
+		return " --reason " + shellWord(c.Reason)
+	}
+	return ""
+}
+
+func targetArguments(t fsm.Target) string {
+	switch {
+	case t.AllVMs:
+		return "--all-vms"
+	case t.VM != "":
+		return "--vm " + shellWord(t.VM)
+	case t.Account != "":
+		return "--account " + shellWord(t.Account)
+	case t.List != "":
+		return "--list " + shellWord(t.List)
+	}
+	return "--prefix " + t.String()
+}
+
+func portFlags(ports []fsm.PortRange) (flags string) {
+	names := map[uint8]string{1: "icmp", 6: "tcp", 17: "udp", 47: "gre", 50: "esp", 58: "icmpv6", 132: "sctp"}
+	for _, p := range ports {
+		port := names[p.Protocol]
+		if p.First > 0 {
+			port += "/" + strconv.Itoa(int(p.First))
+		}
+		if p.Last > p.First {
+			port += "-" + strconv.Itoa(int(p.Last))
+		}
+		flags += " --port " + shellWord(port)
+	}
+	return flags
+}
+
+// timeFlag returns a flag with a space before it, "" for the zero time.
+func timeFlag(name string, t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return " --" + name + " " + t.UTC().Format(time.RFC3339)
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@-]+$`)
+
+// shellWord quotes a word, because ids come from hypervisors and billing systems, and root pastes the command.
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
