@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
 			t.Errorf("format %d accepts an exemption that would last too long", format)
 		}
 		planned.StartsAt, brief.Duration = l.time.Add(time.Hour), time.Minute
+		planned.Incident, brief.Incident = "mail", "mail"
 		old := format < clockFormat
 		for _, op := range []AddBlock{planned, brief} {
 			if refused := s.View().CheckClock(op, l.time); (refused != nil) != old {
@@ -46,6 +48,39 @@ func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
 		}
 		if (b.State == BlockActive) != old {
 			t.Errorf("format %d: a block for later is %s", format, b.State)
+		}
+	}
+}
+
+// The clocks may be behind. A time that was counted from them would then fall due at their correction.
+func TestOnlyAutomaticBlocksGetTimesWhileTheStateIsAhead(t *testing.T) {
+	s := NewStore()
+	l := &log{stores: []*Store{s}, time: time.Unix(1800000000, 0).UTC(), actor: "test", format: Format}
+	ban := AddBlock{Target: Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: ReasonAttack, Note: "ban: ssh", Duration: time.Hour}
+	ofPolicy := AddBlock{Target: Target{Account: "a"}, Incident: "mail", Duration: time.Hour}
+	banID, policyID, staffID := l.ok(t, ban).Block.ID, l.ok(t, ofPolicy).Block.ID, l.ok(t, AddBlock{Target: Target{Account: "b"}}).Block.ID
+	behind := l.time.Add(-time.Hour)
+	soon := behind.Add(4 * time.Hour)
+	for _, op := range []Op{
+		AddBlock{StartsAt: soon}, AddBlock{EndsAt: soon}, AddBlock{Duration: time.Hour}, AddBlock{ConfirmWithin: time.Hour},
+		PatchBlock{ID: staffID, StartsAt: &soon}, PatchBlock{ID: staffID, EndsAt: &soon}, PatchBlock{ID: "b99", EndsAt: &soon},
+		Unblock{At: soon}, Unblock{Until: soon}, Unblock{Duration: time.Hour}, PutAccount{DoNotBlockUntil: soon},
+		GrantExemption{EndsAt: soon}, GrantExemption{Duration: time.Hour}, ChangeExemption{EndsAt: soon}, ChangeExemption{Duration: time.Hour},
+	} {
+		if s.View().CheckClock(op, behind) == nil {
+			t.Errorf("accepted: %#v", op)
+		}
+		if refused := s.View().CheckClock(op, l.time); refused != nil {
+			t.Errorf("refused with right clocks: %#v", op)
+		}
+	}
+	for _, op := range []Op{
+		AddBlock{}, AddBlock{StartsAt: behind}, PatchBlock{ID: staffID, EndsAt: &time.Time{}}, Unblock{}, LiftBlock{}, PutAccount{},
+		ban, ofPolicy, AddBlock{Reason: "quota", EndsAt: soon}, AddBlock{Original: staffID, EndsAt: soon},
+		PatchBlock{ID: banID, EndsAt: &soon}, PatchBlock{ID: policyID, EndsAt: &soon},
+	} {
+		if s.View().CheckClock(op, behind) != nil {
+			t.Errorf("refused: %#v", op)
 		}
 	}
 }

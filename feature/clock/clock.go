@@ -21,7 +21,7 @@ func New() feature.Feature {
 			Routes:  s.routes(),
 			Problems: []feature.Problem{{
 				Code: "state_time_ahead", Severity: fsm.Critical, After: 5 * time.Second, Look: s.problem,
-				Advice: "Tokens may count as expired, and exemptions with an end may be refused. If the voters' clocks are behind, correct them. If they are right, run palisade clock reset.",
+				Advice: "Tokens may count as expired, and blocks and exemptions with a start or an end are refused. If the voters' clocks are behind, correct them. If they are right, run palisade clock reset.",
 			}},
 		}
 	}}
