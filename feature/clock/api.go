@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/harm"
 )
 
 const showPath, resetPath = "/v1/clock", "/v1/clock/reset"
@@ -47,6 +48,10 @@ func (s *service) reset(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteI
 		view = f.View() // the reset is done, even if this node does not show it yet
 	}
 	out := describe(view, s.node.Now())
+	commit := func(ctx context.Context, c fsm.Command) (fsm.Result, error) { return f.Commit(ctx, c.Op) }
+	if err := harm.Record(ctx, view, commit, f.Caller(ctx), harmOf(view, s.node.Now())...); err != nil {
+		return nil, httpapi.Refuse(wire.CodeConflict, "the time was reset, but run the reset again: %v", err)
+	}
 	for _, item := range res.Items {
 		out.Rescheduled = append(out.Rescheduled, item.Block.ID)
 	}
@@ -55,7 +60,7 @@ func (s *service) reset(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteI
 
 func describe(view *fsm.View, now time.Time) fleetClock {
 	out := fleetClock{Now: now.UTC(), StateTime: view.Time(), Ahead: view.Ahead(now) > 0}
-	future := now.Add(10 * time.Second) // right clocks differ by less
+	future := now.Add(tolerance)
 	for b := range view.Blocks("") {
 		if what := affected(b, future); what != "" {
 			out.Review = append(out.Review, fmt.Sprintf("block %s on %s %s", b.ID, b.Target, what))

@@ -44,6 +44,9 @@ func (r *resetCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if c.Ahead && !r.Yes {
 		return errors.New("nothing was changed: a reset can't be undone. If it really is " + stamp(c.Now) + " now, add --yes")
 	}
+	if r.Yes && len(c.Review) > 0 && !t.JSON() {
+		defer t.Note("palisade harm lists the affected customers, and the commands that help\n")
+	}
 	return c.print(t)
 }
 

@@ -1,0 +1,53 @@
+package clock
+
+import (
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/harm"
+)
+
+// tolerance exceeds the difference between two correct clocks.
+const tolerance = 10 * time.Second
+
+// harmOf returns what a clock that was ahead has left wrong after the reset. What both began and ended under that clock has lasted as long
+// as it should. Bans concern no customer, and quotas correct their blocks by themselves.
+func harmOf(view *fsm.View, now time.Time) (harms []harm.Harm) {
+	const ended, dated = "which a wrong clock has ended early", "whose times a wrong clock may have set"
+	future := now.Add(tolerance)
+	for _, e := range view.ExemptionsEndedEarly(future) {
+		if !e.CreatedAt.After(future) {
+			harms = append(harms, harm.MissingExemption(view, e, ended)...)
+		}
+	}
+	for e := range view.Exemptions() {
+		if e.CreatedAt.After(future) && e.EndsAt.After(e.CreatedAt) {
+			harms = append(harms, harm.MisdatedExemption(e, dated, "palisade exemption edit "+e.ID+" --until TIME"))
+		}
+	}
+	for b := range view.Blocks("") {
+		switch {
+		case b.IsBan(), causes.IsOfQuota(b):
+		case !b.CreatedAt.After(future):
+			if endedEarly(b, future) {
+				harms = append(harms, harm.MissingBlock(view, b, now, ended))
+			}
+		case b.State == fsm.BlockPending:
+			harms = append(harms, harm.MisdatedBlock(b, dated, "--at TIME"))
+		case b.State == fsm.BlockActive && !b.EndsAt.IsZero():
+			harms = append(harms, harm.MisdatedBlock(b, dated, "--until TIME"))
+		}
+	}
+	return harms
+}
+
+func endedEarly(b *fsm.Block, future time.Time) bool {
+	switch b.LiftedBy {
+	case fsm.ByDueTime:
+		return b.EndsAt.After(future)
+	case fsm.ByNoConfirmation:
+		return b.ConfirmBy.After(future)
+	}
+	return false
+}
