@@ -161,7 +161,7 @@ func (w *wiring) newTrail() *trail.Keeper {
 	m, log := w.member, w.log.With("room", "audit")
 	k := trail.New(trail.Options{
 		Files: w.cfg.audit(log), Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp,
-		Members: m.cluster.Members, Ask: m.cluster.Ask, Registry: w.metrics, Logger: log,
+		Members: m.cluster.Members, Ask: m.cluster.Ask, Propose: m.cluster.Propose, Registry: w.metrics, Logger: log,
 	})
 	w.plan.add(stageFleet, "audit", k.Run)
 	w.vitals.Audit = k.Warning

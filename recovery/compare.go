@@ -1,6 +1,6 @@
 // Package recovery compares the state that a fleet has (from) with another one that is to replace it (to), for example from a backup. It
 // finds the blocks and the agreements, such as protected prefixes, that would be lost, those that would come back, and the ops that carry
-// over the losses. It is pure: no clock, no I/O.
+// over the losses. After a recovery, it finds the harm of the changes that were lost. It is pure: no clock, no I/O.
 package recovery
 
 import (

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -41,10 +42,13 @@ func (k *Keeper) fork(ctx context.Context, disk *audit.Log, mismatch error) erro
 		return mismatch // another call has replaced the files
 	}
 	aside := k.Files.Dir + asideSuffix + time.Now().UTC().Format("20060102T150405.000Z")
+	if err := os.WriteFile(filepath.Join(k.Files.Dir, unreviewedMark), nil, 0o600); err != nil {
+		return fmt.Errorf("mark the audit log of an earlier epoch: %w", err)
+	}
 	if err := errors.Join(disk.Close(), os.Rename(k.Files.Dir, aside)); err != nil {
 		return fmt.Errorf("set aside the audit log of an earlier epoch: %w", err)
 	}
-	k.disk = nil
+	k.disk, k.unreviewed = nil, true
 	empty, err := audit.Open(k.Files)
 	if err != nil {
 		return err

@@ -27,6 +27,14 @@ func (f *testFleet) apply(op fsm.Op, names ...string) {
 	}
 }
 
+func (f *testFleet) form() {
+	f.apply(fsm.FormFleet{
+		ID: "f1", CA: fsm.CA{ID: "c1", Certificate: []byte("der"), SealedKey: []byte("sealed")},
+		GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("sealed")},
+		Node:      fsm.Admission{ID: "n1", Format: fsm.Format, Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
+	}, "n1", "n2")
+}
+
 // TestAuditOfALostTime: a node has records that the fleet gave up when it was recovered: more than the fleet has had since, as many, or
 // fewer. The node sets these records aside, and its audit becomes equal to the fleet's.
 func TestAuditOfALostTime(t *testing.T) {
@@ -38,11 +46,7 @@ func TestAuditOfALostTime(t *testing.T) {
 func auditOfALostTime(t *testing.T, lost int) {
 	t.Helper()
 	f := newFleet(t, "n1", "n2")
-	f.apply(fsm.FormFleet{
-		ID: "f1", CA: fsm.CA{ID: "c1", Certificate: []byte("der"), SealedKey: []byte("sealed")},
-		GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("sealed")},
-		Node:      fsm.Admission{ID: "n1", Format: fsm.Format, Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
-	}, "n1", "n2")
+	f.form()
 	f.record(20, "n1", "n2")
 	at := f.index
 	f.record(lost, "n2") // n1 does not have these records, and the recovery gives them up

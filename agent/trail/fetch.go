@@ -92,6 +92,7 @@ func (k *Keeper) fetch(ctx context.Context, disk *audit.Log) (fetched, error) {
 			}
 		}
 		switch {
+		case err != nil && errors.Is(out.silent, fsm.ErrAuditChain): // the caller must learn of that one
 		case err != nil:
 			out.silent = fmt.Errorf("node %s: %w", m.ID, err)
 		case len(lines) > 0 && before.Seq > head.Seq && (out.oldest == nil || before.Seq < out.before):

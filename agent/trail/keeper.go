@@ -29,6 +29,7 @@ type Options struct {
 	CaughtUp <-chan struct{} // closed once the state was as new as the leader's
 	Members  func() []fsm.Member
 	Ask      func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
+	Propose  func(ctx context.Context, c fsm.Command) (fsm.Result, error)
 	Registry prometheus.Registerer
 	Logger   *slog.Logger
 }
@@ -49,6 +50,8 @@ type Keeper struct {
 
 	// missingSince is when Run found that this node lacks records that another node may have; zero if it lacks none.
 	missingSince time.Time
+	// unreviewed is set while a directory has unreviewedMark, and reviewFailed after an error of its review. Only Run uses them.
+	unreviewed, reviewFailed bool
 }
 
 // timing has the pauses of a Keeper.
@@ -74,6 +77,7 @@ func New(o Options) *Keeper {
 	k.metrics.failing = to.NewGauge(prometheus.GaugeOpts{Name: "palisade_audit_failing", Help: "1 while this node can't write its audit."})
 	k.metrics.failures = to.NewCounter(prometheus.CounterOpts{Name: "palisade_audit_failures_total",
 		Help: "Attempts to write the audit log that failed."})
+	k.unreviewed = len(k.unreviewedDirs()) > 0
 	o.Store.HoldAudit(0)
 	if _, err := k.open(); err != nil {
 		k.report(err)
@@ -123,7 +127,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		k.report(err)
 		wait := k.timing.settle
-		if err != nil {
+		if err != nil || !k.reviewAside(ctx) {
 			wait = k.timing.retry
 		} else if view, _, _ := watcher.Next(ctx); view == nil { // an error together with a view only means that the feed lacks events
 			break
@@ -183,7 +187,9 @@ func (k *Keeper) write(ctx context.Context) error {
 		}
 	}()
 	if !complete {
-		if err := k.fill(ctx, disk, lines); err != nil {
+		if err := k.fill(ctx, disk, lines); errors.Is(err, fsm.ErrAuditChain) {
+			return k.fork(ctx, disk, err) // the other nodes' records do not continue those on the disk
+		} else if err != nil {
 			return err
 		}
 		lines, complete = view.AuditSince(disk.Head().Seq)

@@ -27,8 +27,9 @@ type testFleet struct {
 	nodes map[string]*Keeper
 	index uint64
 
-	mu   sync.Mutex
-	down map[string]bool
+	mu       sync.Mutex
+	down     map[string]bool
+	proposed []fsm.Op
 }
 
 func newFleet(t *testing.T, names ...string) *testFleet {
@@ -45,7 +46,8 @@ func (f *testFleet) newNode(name, dir string) *Keeper {
 	close(caughtUp)
 	k := New(Options{
 		Files: audit.Options{Dir: filepath.Join(dir, "audit"), FileBytes: 64 << 10}, Node: name, Store: fsm.NewStore(), CaughtUp: caughtUp,
-		Members: f.members, Ask: f.ask, Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+		Members: f.members, Ask: f.ask, Propose: f.propose,
+		Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	})
 	k.timing = timing{settle: time.Millisecond, retry: 10 * time.Millisecond, expire: time.Hour, ask: time.Second, patience: time.Hour}
 	return k

@@ -137,7 +137,7 @@ var folders = []folder{
 
 	{"fsm", state, "the replicated state: commands, snapshots, views, changes. No clock, I/O, goroutines, randomness or logs"},
 	{"enforce", state, "computes the kernel's elements from the state, without I/O"},
-	{"recovery", state, "computes what a restore would lose"},
+	{"recovery", state, "computes what a restore would lose, and what a recovery has lost"},
 	{"feature/incident", state, "the types of incidents: abuse by VMs, and attacks on them"},
 	{"feature/tenancy", state, "the types for the history of VMs' names, accounts and addresses"},
 	{"internal/addrscope", state, "defines which traffic of a VM is public"},

@@ -1,0 +1,102 @@
+package recovery
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// auditRecord has the fields of a line of the audit log that LostChanges needs.
+type auditRecord struct {
+	Actor, Action, Object, Outcome string
+	Before, After                  *auditObject
+}
+
+// auditObject is a block or an exemption, as the audit log has it.
+type auditObject struct {
+	ID           string
+	Target       auditTarget
+	Kind         fsm.Kind
+	Direction    fsm.Direction
+	Reason, Note string
+	Actor        string
+	State        fsm.BlockState
+	Rate         struct {
+		Bits    uint64 `json:"bits_per_second"`
+		Packets uint64 `json:"packets_per_second"`
+	}
+	Ports      auditPorts
+	RedirectTo netip.AddrPort `json:"redirect_to"`
+	PublicOnly bool           `json:"public_only"`
+	CreatedAt  time.Time      `json:"created_at"`
+	StartsAt   time.Time      `json:"starts_at"`
+	EndsAt     time.Time      `json:"ends_at"`
+	ConfirmBy  time.Time      `json:"confirm_by"`
+	Holder     *struct{}
+	Override   *struct{}
+
+	Subject auditTarget
+	From    struct {
+		Reason, Incident, Author, Block string
+		On                              auditTarget
+		Ports                           auditPorts
+		Direction                       fsm.Direction
+		Rate                            uint64
+		Remote                          netip.Prefix
+	}
+	Block         string
+	Excluded      []string
+	WhileBlocked  bool `json:"while_blocked"`
+	NewBlocksOnly bool `json:"new_blocks_only"`
+}
+
+// auditTarget can be converted to fsm.Target.
+type auditTarget struct {
+	VM      string
+	Prefix  netip.Prefix
+	Account string
+	List    string
+	AllVMs  bool `json:"all_vms"`
+}
+
+type auditPorts []struct {
+	Protocol uint8
+	First    uint16 `json:"from"`
+	Last     uint16 `json:"to"`
+}
+
+func (ports auditPorts) ranges() (out []fsm.PortRange) {
+	for _, p := range ports {
+		out = append(out, fsm.PortRange(p))
+	}
+	return out
+}
+
+// block returns the block. Of its Holder and its Override, only their presence is kept.
+func (o *auditObject) block() *fsm.Block {
+	b := &fsm.Block{
+		ID: o.ID, Target: fsm.Target(o.Target), Kind: o.Kind, Direction: o.Direction, Reason: o.Reason, Note: o.Note, Actor: o.Actor,
+		State: o.State, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo, PublicOnly: o.PublicOnly,
+		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy,
+	}
+	if o.Holder != nil {
+		b.Holder = &fsm.Holder{}
+	}
+	if o.Override != nil {
+		b.Override = &fsm.Override{}
+	}
+	return b
+}
+
+func (o *auditObject) exemption() *fsm.Exemption {
+	c := &o.From
+	return &fsm.Exemption{
+		ID: o.ID, Subject: fsm.Target(o.Subject), CreatedAt: o.CreatedAt, EndsAt: o.EndsAt, Block: o.Block, Excluded: o.Excluded,
+		WhileBlocked: o.WhileBlocked, NewBlocksOnly: o.NewBlocksOnly,
+		From: fsm.Cause{
+			Reason: c.Reason, Incident: c.Incident, Author: c.Author, Block: c.Block, On: fsm.Target(c.On), Ports: c.Ports.ranges(),
+			Direction: c.Direction, Rate: c.Rate, Remote: c.Remote,
+		},
+	}
+}
