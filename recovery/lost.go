@@ -30,7 +30,7 @@ type lostExemption struct {
 	ended bool
 }
 
-const lostInRecovery = "a recovery or restore has lost"
+const lostInRecovery = "lost in a recovery or restore"
 
 // Add takes the next record. It skips those that it can't read, such as shortened ones.
 func (l *LostChanges) Add(line []byte) {
@@ -75,7 +75,7 @@ func (l *LostChanges) Harm(view *fsm.View, now time.Time, where string) (harms [
 	if len(l.others) > 0 {
 		const named = 10
 		kinds := text.FirstFew(slices.Sorted(maps.Keys(l.others)), named, ", ")
-		harms = append(harms, harm.Harm{Text: lostInRecovery + " changes of these kinds, unless they were carried over: " + kinds, Command: where})
+		harms = append(harms, harm.Harm{Text: "changes of these kinds may have been " + lostInRecovery + ": " + kinds, Command: where})
 	}
 	for _, id := range slices.Sorted(maps.Keys(l.exemptions)) {
 		harms = append(harms, l.exemptions[id].harm(view)...)
@@ -92,7 +92,7 @@ func (l *LostChanges) Harm(view *fsm.View, now time.Time, where string) (harms [
 		case !known && !b.added: // the fleet had it, and has forgotten it after its end
 		case lifted[blockCause{b.Target, b.Reason}].After(b.CreatedAt): // somebody has decided since
 		default:
-			harms = append(harms, harm.MissingBlock(view, b.Block, now, "which "+lostInRecovery))
+			harms = append(harms, harm.MissingBlock(view, b.Block, now, "which was "+lostInRecovery))
 		}
 	}
 	return harms
@@ -102,15 +102,15 @@ func (l *LostChanges) Harm(view *fsm.View, now time.Time, where string) (harms [
 func (b lostBlock) harmOfOpen(current *fsm.Block) []harm.Harm {
 	switch {
 	case b.State == fsm.BlockLifted:
-		return []harm.Harm{harm.WrongBlock(current, time.Time{}, "whose lift "+lostInRecovery)}
+		return []harm.Harm{harm.WrongBlock(current, time.Time{}, "whose lift was "+lostInRecovery)}
 	case b.State == fsm.BlockPending && b.Override == nil && b.StartsAt.After(current.StartsAt): // a pause comes with an exemption
-		return []harm.Harm{harm.WrongBlock(current, b.StartsAt, "whose later start "+lostInRecovery)}
+		return []harm.Harm{harm.WrongBlock(current, b.StartsAt, "whose later start was "+lostInRecovery)}
 	case b.EndsAt.Equal(current.EndsAt):
 		return nil
 	case b.EndsAt.IsZero():
-		return []harm.Harm{harm.MisdatedBlock(current, "whose new end "+lostInRecovery, "--no-end")}
+		return []harm.Harm{harm.MisdatedBlock(current, "whose new end was "+lostInRecovery, "--no-end")}
 	}
-	return []harm.Harm{harm.MisdatedBlock(current, "whose new end "+lostInRecovery, "--until "+b.EndsAt.Format(time.RFC3339))}
+	return []harm.Harm{harm.MisdatedBlock(current, "whose new end was "+lostInRecovery, "--until "+b.EndsAt.Format(time.RFC3339))}
 }
 
 func (e lostExemption) harm(view *fsm.View) []harm.Harm {
@@ -118,16 +118,16 @@ func (e lostExemption) harm(view *fsm.View) []harm.Harm {
 	known = known && current.CreatedAt.Equal(e.CreatedAt)
 	switch {
 	case e.ended && known:
-		return []harm.Harm{harm.MisdatedExemption(current, "whose end "+lostInRecovery, "palisade exemption rm "+e.ID)}
+		return []harm.Harm{harm.MisdatedExemption(current, "whose end was "+lostInRecovery, "palisade exemption rm "+e.ID)}
 	case e.ended:
 		return nil
 	case !known:
-		return harm.MissingExemption(view, e.Exemption, "which "+lostInRecovery)
+		return harm.MissingExemption(view, e.Exemption, "which was "+lostInRecovery)
 	case e.EndsAt.IsZero() || e.EndsAt.Equal(current.EndsAt):
 		return nil
 	}
 	command := "palisade exemption edit " + e.ID + " --until " + e.EndsAt.Format(time.RFC3339)
-	return []harm.Harm{harm.MisdatedExemption(current, "whose new end "+lostInRecovery, command)}
+	return []harm.Harm{harm.MisdatedExemption(current, "whose new end was "+lostInRecovery, command)}
 }
 
 type blockCause struct {
