@@ -466,11 +466,15 @@ func TestSlowDrillLostQuorum(t *testing.T) {
 	}
 	d.Lift(t, "node-2", before.ID)
 
-	// This time the lost voters are retired. When they come back, they are a majority of the old epoch.
 	if err := d.StartAgent(t.Context(), "node-3"); err != nil {
 		t.Fatal(err)
 	}
 	d.ready("node-3")
+	customers.undo()
+	d.AwaitApplied(t)
+	d.bothSidesLead(customers)
+
+	// This time the lost voters are retired. When they come back, they are a majority of the old epoch.
 	customers.undo()
 	d.AwaitApplied(t)
 	d.run("Drill: two retired voters come back")
