@@ -27,7 +27,7 @@ import (
 func main() {
 	o := options{}
 	flag.StringVar(&o.binary, "palisade", "bin/palisade", "the palisade binary")
-	flag.StringVar(&o.earlier, "earlier", "", "the binary of an earlier release, for the parts pairs and idle-pairs; empty leaves them out")
+	flag.StringVar(&o.earlier, "earlier", "", "the binary of an earlier release, for the parts whose names end in pairs; empty leaves them out")
 	flag.StringVar(&o.etcdload, "etcdload", "", "the etcdload binary; empty leaves etcd out")
 	flag.StringVar(&o.webProgram, "web", ".cache/web", "the program of test/bench/web, for the part apps")
 	flag.StringVar(&o.dir, "dir", "", "where the fleet and etcd keep their data (default: a new directory in /var/tmp)")
@@ -138,7 +138,7 @@ func (b *bench) parts() []part {
 	return []part{
 		{"followers", false, b.followers}, {"node", false, b.node}, {"packets", false, b.packets}, {"cores", false, b.cores},
 		{"record", false, b.record}, {"sense", false, b.sense}, {"move", false, b.move}, {"apps", false, b.apps}, {"pairs", false, b.pairs},
-		{"routes", false, b.routes},
+		{"routes", false, b.routes}, {"scale-pairs", false, b.scalePairs},
 		{"cost", false, b.cost}, {"products", false, b.costOfProducts}, {"million", false, b.costOfAMillion}, {"distance", false, b.distance},
 		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs}, {"gate", false, b.gate},
 		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold}, {"wave", false, b.wave},
@@ -495,7 +495,7 @@ func (b *bench) restarts(ctx context.Context) error {
 			took  *[]time.Duration
 			flush bool
 		}{{&kept, false}, {&empty, true}} {
-			took, err := b.restart(ctx, how.flush)
+			took, err := b.restart(ctx, b.fleet.Nodes()[2].Name, how.flush)
 			if err != nil {
 				return err
 			}
@@ -508,8 +508,7 @@ func (b *bench) restarts(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) restart(ctx context.Context, flush bool) (time.Duration, error) {
-	node := b.fleet.Nodes()[2].Name
+func (b *bench) restart(ctx context.Context, node string, flush bool) (time.Duration, error) {
 	if err := b.fleet.KillAgent(ctx, node, syscall.SIGKILL); err != nil {
 		return 0, err
 	}
