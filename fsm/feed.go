@@ -21,7 +21,9 @@ func (a *applier) emit(e Event) {
 	r := &eventRecord{a.lastEvent, e}
 	a.recordEvent(&r.Event)
 	a.buf = appendRecord(a.buf[:0], r)
-	a.keepEvent(&r.Event, a.buf)
+	a.keepEvent(e.Index, a.buf)
+	a.recent = append(a.recent, &r.Event)
+	a.recent = a.recent[max(0, len(a.recent)-a.limits.recent):]
 	if len(a.events) <= a.limits.events {
 		return
 	}
@@ -33,11 +35,9 @@ func (a *applier) emit(e Event) {
 }
 
 // keepEvent appends an event to the feed. record is the encoded eventRecord; the caller may reuse its memory.
-func (a *applier) keepEvent(e *Event, record []byte) {
-	a.events = append(a.events, storedEvent{e.Index, a.archives.events.add(record)})
+func (a *applier) keepEvent(index uint64, record []byte) {
+	a.events = append(a.events, storedEvent{index, a.archives.events.add(record)})
 	a.sum.add(digestOf(record))
-	a.recent = append(a.recent, e)
-	a.recent = a.recent[max(0, len(a.recent)-a.limits.recent):]
 }
 
 // event returns event number i of the feed, counted from the oldest one that is kept. Reading many events is faster if the caller passes
@@ -102,17 +102,23 @@ type Watcher struct {
 // events since the last one. There are none if the new log entries changed nothing.
 //
 // If the feed does not reach back far enough, it returns ErrCompacted together with the current View, also after a Restore that skipped
-// events. The caller then starts again from that View, and the next call continues after it. Any other error is the context's. The events
-// must not be changed.
+// events, led to an older state, or came before the watcher had seen any entry. The caller then starts again from that View, and the next
+// call continues after it. Any other error is the context's. The events must not be changed.
 func (w *Watcher) Next(ctx context.Context) (*View, []*Event, error) {
 	for {
 		v := w.store.View()
-		back := v.restored != w.restored && v.index < w.view // the store was restored to an older state
+		restored := v.restored != w.restored
 		w.restored = v.restored
-		if back || v.index > w.seen {
+		// The watchers of a starting agent begin at an empty state. Each would decode all events of the snapshot, and learn only what its
+		// View says.
+		if restored && (w.seen == 0 || v.index < w.view) {
+			w.seen, w.view = v.index, v.index
+			return v, nil, ErrCompacted
+		}
+		if v.index > w.seen {
 			events, complete := v.eventsSince(w.seen)
 			w.seen, w.view = v.index, v.index
-			if back || !complete {
+			if !complete {
 				return v, nil, ErrCompacted
 			}
 			return v, events, nil

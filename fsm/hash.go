@@ -34,7 +34,16 @@ func (h *multisetHash) subtract(o multisetHash) {
 	}
 }
 
+// encodedRecord is a record with the bytes from which it was decoded.
+type encodedRecord struct {
+	record record
+	bytes  []byte
+}
+
 func (a *applier) digest(r record) multisetHash {
+	if r == a.loaded.record {
+		return digestOf(a.loaded.bytes)
+	}
 	a.buf = appendRecord(a.buf[:0], r)
 	return digestOf(a.buf)
 }

@@ -20,9 +20,15 @@ var ErrSnapshot = errors.New("damaged snapshot")
 // Restore replaces the state by a snapshot. After an error the old state stays. The error is one that r returned, one that wraps
 // ErrSnapshot, or an *UnsupportedError for the snapshot of a newer build. Restore reads r to its end. A store that had halted applies
 // entries again.
-func (s *Store) Restore(r io.Reader) error {
+func (s *Store) Restore(r io.Reader) error { return s.restore(r, false) }
+
+// Reload is a faster Restore for a snapshot from this node's own disk. The hashes reveal damage just as well. But Reload does not check
+// that the records are valid in every field, so it must not be given a snapshot that somebody may have made up.
+func (s *Store) Reload(r io.Reader) error { return s.restore(r, true) }
+
+func (s *Store) restore(r io.Reader, own bool) error {
 	b := rebuild{
-		in:      recordReader{r: bufio.NewReaderSize(r, snapshotIOBytes), hash: sha256.New()},
+		in:      recordReader{r: bufio.NewReaderSize(r, snapshotIOBytes), hash: sha256.New(), own: own},
 		applier: applier{state: newState(), writer: writer{limits: s.limits}},
 	}
 	if err := b.run(); err != nil {
@@ -146,6 +152,7 @@ type recordReader struct {
 	r    *bufio.Reader
 	hash hash.Hash // of everything read
 	buf  []byte
+	own  bool // see Store.Reload
 }
 
 func (r *recordReader) full(b []byte) error {
@@ -165,13 +172,17 @@ func (r *recordReader) read(into record) error {
 	if size > maxRecordBytes {
 		return damaged("a record has %d bytes, at most %d are possible", size, maxRecordBytes)
 	}
-	r.hash.Write(binary.AppendUvarint(nil, size))
+	r.buf = binary.AppendUvarint(r.buf[:0], size)
+	r.hash.Write(r.buf)
 	if uint64(cap(r.buf)) < size {
 		r.buf = make([]byte, size)
 	}
 	r.buf = r.buf[:size]
 	if err := r.full(r.buf); err != nil {
 		return err
+	}
+	if s, partial := into.(skimmer); partial && r.own && s.skim(r.buf) {
+		return nil
 	}
 	return readRecord(r.buf, into)
 }

@@ -3,9 +3,11 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/netip"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,18 +52,45 @@ func sampleInFormat(tb testing.TB, format uint32) *Store {
 func TestSnapshotIsTheState(t *testing.T) {
 	s := sample(t)
 	image := snapshot(t, s.View())
-	restored := NewStore()
-	if err := restored.Restore(iotest.OneByteReader(bytes.NewReader(image))); err != nil {
-		t.Fatal(err)
-	}
-	if restored.View().Hash() != s.View().Hash() || !bytes.Equal(snapshot(t, restored.View()), image) {
-		t.Error("the restored state differs")
-	}
-	vm, _ := restored.View().VM("v1")
-	for _, e := range restored.View().eventsFrom(len(restored.View().events) - 6) {
-		if e.VM != nil && e.VM.Revision == vm.Revision && e.VM != vm {
-			t.Error("an event has its own copy of an object")
+	for name, read := range map[string]func(*Store, io.Reader) error{"Restore": (*Store).Restore, "Reload": (*Store).Reload} {
+		restored := NewStore()
+		if err := read(restored, iotest.OneByteReader(bytes.NewReader(image))); err != nil {
+			t.Fatal(err)
 		}
+		v := restored.View()
+		if v.Hash() != s.View().Hash() || recomputed(v) != v.sum || !bytes.Equal(snapshot(t, v), image) {
+			t.Errorf("%s: the state differs", name)
+		}
+		if !reflect.DeepEqual(v.eventsFrom(0), s.View().eventsFrom(0)) || v.items != s.View().items {
+			t.Errorf("%s: the history differs", name)
+		}
+		for _, m := range s.View().order {
+			if r := m.result(); !v.Answered(r.Actor, r.Key) {
+				t.Errorf("%s: the key %s is unknown", name, r.Key)
+			}
+		}
+	}
+}
+
+func TestReloadDoesNotDecodeTheHistory(t *testing.T) {
+	s := NewStore()
+	log := newLog(s)
+	const changes = 200
+	for i := range changes {
+		log.key = fmt.Sprint(i)
+		log.ok(t, Batch{Ops: []Op{PutGuard{Prefix: prefix("203.0.113.0/24"), Note: fmt.Sprint("note ", i)}}})
+	}
+	image := snapshot(t, s.View())
+	allocations := func(read func(*Store, io.Reader) error) float64 {
+		return testing.AllocsPerRun(1, func() {
+			if err := read(NewStore(), bytes.NewReader(image)); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+	// The item and the event of each change have a guard with a note.
+	if all, few := allocations((*Store).Restore), allocations((*Store).Reload); few > all-4*changes {
+		t.Errorf("Reload allocates %.0f times, Restore %.0f times", few, all)
 	}
 }
 
@@ -80,10 +109,11 @@ func damageIsFound(t *testing.T, step int) {
 	before := s.View()
 	damagedBy := func(what string, at int, b []byte) {
 		t.Helper()
-		err := s.Restore(bytes.NewReader(b))
-		var unsupported *UnsupportedError
-		if err == nil || !errors.Is(err, ErrSnapshot) && !errors.As(err, &unsupported) {
-			t.Errorf("%s at %d: %v", what, at, err)
+		for _, err := range []error{s.Restore(bytes.NewReader(b)), s.Reload(bytes.NewReader(b))} {
+			var unsupported *UnsupportedError
+			if err == nil || !errors.Is(err, ErrSnapshot) && !errors.As(err, &unsupported) {
+				t.Errorf("%s at %d: %v", what, at, err)
+			}
 		}
 		if s.View() != before {
 			t.Fatalf("%s at %d: the state changed", what, at)
@@ -207,6 +237,9 @@ func TestOldSnapshotsCanBeRead(t *testing.T) {
 	const want = "5cbfc80a1f22c29ba7c05b3be6de5fc6245be2c158c8604111ce7e6253b31656"
 	if got := s.View().Hash(); got != want {
 		t.Errorf("state hash is %s, was %s", got, want)
+	}
+	if err := s.Reload(bytes.NewReader(image)); err != nil || s.View().Hash() != want {
+		t.Errorf("Reload: %v, state hash %s", err, s.View().Hash())
 	}
 	// A state that today's build makes from the same commands has another hash, because it includes the last hash of the audit, which the
 	// first format did not have.

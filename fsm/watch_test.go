@@ -188,6 +188,20 @@ func TestWatcherIsToldWhenTheFeedIsTooShort(t *testing.T) {
 	}
 }
 
+func TestAWatcherOfAnEmptyStoreSkipsTheSnapshotsEvents(t *testing.T) {
+	s := NewStore()
+	early := s.Watch(0)
+	if err := s.Reload(bytes.NewReader(snapshot(t, sample(t).View()))); err != nil {
+		t.Fatal(err)
+	}
+	if v, events, err := next(t, early); !errors.Is(err, ErrCompacted) || v != s.View() {
+		t.Errorf("it gets %d events, %v", len(events), err)
+	}
+	if _, events, err := next(t, s.Watch(0)); err != nil || len(events) != len(s.View().events) {
+		t.Errorf("one that asks for them afterwards gets %d events, %v", len(events), err)
+	}
+}
+
 func TestWatcherAcrossRestore(t *testing.T) {
 	l := limits{results: 1, items: 4, over: 1, events: 3}
 	ahead := newStore(l)

@@ -122,9 +122,14 @@ func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
 func (a *Applier) SnapshotDue() bool { return a.Store.Halted() == nil && a.cost.due() }
 
 // Restore replaces the state by a snapshot.
-func (a *Applier) Restore(rc io.ReadCloser) error {
-	in := &countingReader{Reader: rc}
-	if err := a.Store.Restore(in); err != nil {
+func (a *Applier) Restore(rc io.ReadCloser) error { return a.restore(rc, a.Store.Restore) }
+
+// Reload is Restore for the snapshot that this node finds on its disk at its start, see fsm.Store.Reload.
+func (a *Applier) Reload(rc io.ReadCloser) error { return a.restore(rc, a.Store.Reload) }
+
+func (a *Applier) restore(r io.Reader, read func(io.Reader) error) error {
+	in := &countingReader{Reader: r}
+	if err := read(in); err != nil {
 		return fmt.Errorf("restore the state from a snapshot: %w", err)
 	}
 	a.cost.restored(in.bytes)

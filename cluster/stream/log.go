@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -90,7 +91,7 @@ func (f *localLog) replay(until uint64) error {
 	case f.applier.LastIndex() >= meta.Index: // the state is newer
 		f.follow(meta)
 	default:
-		if err := f.restore(meta.ID); err != nil {
+		if err := f.restore(meta.ID, f.applier.Reload); err != nil {
 			return err
 		}
 	}
@@ -117,12 +118,12 @@ func (f *localLog) replay(until uint64) error {
 }
 
 // restore replaces the state by that of a snapshot.
-func (f *localLog) restore(id string) error {
+func (f *localLog) restore(id string, read func(io.ReadCloser) error) error {
 	meta, rc, err := f.disk.Snapshots.Open(id)
 	if err != nil {
 		return err
 	}
-	err = f.applier.Restore(rc)
+	err = read(rc)
 	if err := errors.Join(err, rc.Close()); err != nil {
 		return err
 	}
@@ -192,7 +193,7 @@ func (f *localLog) install(sink raft.SnapshotSink) error {
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	if err := f.restore(sink.ID()); err != nil {
+	if err := f.restore(sink.ID(), f.applier.Restore); err != nil {
 		return err
 	}
 	return clearLog(f.logs)
