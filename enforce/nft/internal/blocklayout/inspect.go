@@ -161,15 +161,16 @@ func (in *Inspection) readElements(id nftset.ID, c candidate, present map[nftset
 		present[id.Base] = keys
 	}
 	var junk []nfnetlink.Element
+	decoder, chained := nftset.NewDecoder(id.Base), id.Base.Chained()
 	for _, e := range c.state.Elements {
-		el, ok := nftset.ElementOf(id.Base, e.Key, e.Chain)
+		el, ok := decoder.Element(e.Key, e.Chain)
 		if !ok {
 			junk = append(junk, e)
 			continue
 		}
 		keys[e.Key] = presence{keys[e.Key].families | familyBit(id.Family), e.Chain}
 		in.Held[el] = struct{}{}
-		if id.Base.Chained() {
+		if chained {
 			in.Jumps[nftset.Place{Base: id.Base, Key: e.Key}] = el.Treatment
 		}
 	}

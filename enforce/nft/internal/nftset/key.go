@@ -275,26 +275,46 @@ func KeyOfPrefix(p netip.Prefix) (b Base, k nfnetlink.Key) {
 	return b, k
 }
 
-// ElementOf is the inverse of KeyOf. chain is the chain of an element in a verdict map. ok is false for an element that we would not have
-// written.
-func ElementOf(b Base, k nfnetlink.Key, chain string) (e enforce.Element, ok bool) {
-	switch b.Kind {
+// Decoder is the inverse of KeyOf for the elements of one set. It parses each treatment once, instead of once for each element.
+type Decoder struct {
+	base    Base
+	chained bool
+	fits    map[enforce.Treatment]bool // whether KeyOf puts elements with a treatment into this set
+}
+
+// NewDecoder returns the Decoder of a set.
+func NewDecoder(b Base) Decoder {
+	b.Slot = 0
+	return Decoder{base: b, chained: b.Chained(), fits: map[enforce.Treatment]bool{}}
+}
+
+// Element returns the element with a key. chain is the chain of an element in a verdict map. ok is false for an element that we would not
+// have written.
+func (d Decoder) Element(k nfnetlink.Key, chain string) (e enforce.Element, ok bool) {
+	switch d.base.Kind {
 	case Tap:
 		e.Tap = nfnetlink.AttrText(k[:])
 	case MAC:
 		e.MAC = fsm.MAC(k[:len(e.MAC)])
 	case IPv4:
-		e.Prefix = netip.PrefixFrom(netip.AddrFrom4([4]byte(k[:4])), int(b.Bits))
+		e.Prefix = netip.PrefixFrom(netip.AddrFrom4([4]byte(k[:4])), int(d.base.Bits))
 	default:
-		e.Prefix = netip.PrefixFrom(netip.AddrFrom16([16]byte(k[:])), int(b.Bits))
+		e.Prefix = netip.PrefixFrom(netip.AddrFrom16([16]byte(k[:])), int(d.base.Bits))
 	}
-	e.Treatment = enforce.Treatment(b.Class)
-	if b.Chained() {
+	if _, same, err := KeyOf(e); err != nil || same != k {
+		return e, false
+	}
+	e.Treatment = enforce.Treatment(d.base.Class)
+	if d.chained {
 		e.Treatment = enforce.Treatment(chain)
 	}
-	b.Slot = 0
-	back, same, err := KeyOf(e)
-	return e, err == nil && back == b && same == k
+	fits, known := d.fits[e.Treatment]
+	if !known {
+		back, _, err := KeyOf(e)
+		fits = err == nil && back == d.base
+		d.fits[e.Treatment] = fits
+	}
+	return e, fits
 }
 
 // Spec declares a set of blocks. Each element counts what it drops. The sets of class AnyClass drop nothing, so they have no counters.
