@@ -3,6 +3,7 @@ package enforce
 import (
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
@@ -41,18 +42,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	c.answers, c.pages = 0, 0
 	c.localTaps, c.withFixedTaps = fixedTapsOf(l), make(map[part][]fsm.NIC)
 	c.resets++
-	for b := range v.Blocks("") {
-		if !l.inForce(b) {
-			continue
-		}
-		for p := range c.partsOf(b.Target, b.Kind == fsm.Redirect) {
-			if p.onlyPrefix() {
-				c.exchange(nil, c.expandOnce(p, b), nil)
-			} else if _, done := c.parts[p]; !done {
-				c.replace(p, nil)
-			}
-		}
-	}
+	c.addBlocks()
 	c.replaceAll(nil)
 	if len(old) == 0 {
 		d := Delta{Index: v.Index(), Add: slices.AppendSeq(make([]Element, 0, len(c.refs)), maps.Keys(c.refs))}
@@ -69,6 +59,35 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 		}
 	}
 	return c.delta(before)
+}
+
+// addBlocks compiles all blocks in force into an empty compiler.
+func (c *Compiler) addBlocks() {
+	// Nearly every prefix has one block. Looking for others in the state would take most of the time.
+	counts := make(map[netip.Prefix]int, c.view.CountActive())
+	var onPrefixes []*fsm.Block
+	for b := range c.view.Blocks("") {
+		if !c.local.inForce(b) {
+			continue
+		}
+		for p := range c.partsOf(b.Target, b.Kind == fsm.Redirect) {
+			if p.onlyPrefix() {
+				counts[b.Target.Prefix]++
+				onPrefixes = append(onPrefixes, b)
+			} else if _, done := c.parts[p]; !done {
+				c.replace(p, nil)
+			}
+		}
+	}
+	for _, b := range onPrefixes {
+		switch p, n := (part{target: b.Target}), counts[b.Target.Prefix]; {
+		case n == 1:
+			c.exchange(nil, compact(c.local.treat(b, c.identifyFor(p, b))), nil)
+		case n > 1:
+			c.exchange(nil, c.expand(p), nil)
+			delete(counts, b.Target.Prefix) // that was for all its blocks
+		}
+	}
 }
 
 // Update changes the compiler to v and l, given all events since the previous view. It has the same result as Reset, but only looks at what

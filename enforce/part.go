@@ -68,29 +68,18 @@ func (c *Compiler) expand(p part) []Element {
 	return compact(list)
 }
 
-// expandOnce is expand if b is the first block in force on the part's target, and returns nothing for the other blocks.
-func (c *Compiler) expandOnce(p part, b *fsm.Block) []Element {
-	for first := range c.view.OpenOn(p.target) {
-		if first.ID == b.ID {
-			return c.expand(p)
-		}
-		if c.local.inForce(first) {
-			break
-		}
-	}
-	return nil
-}
-
 // identify returns the elements by which packets of a part are recognized. There are none for a protected VM, or for one that has left the
 // account.
 func (c *Compiler) identify(p part) (id identity) {
-	switch vm, known := c.view.VM(p.vm); {
+	switch {
 	case p.target.List != "", p.target.AllVMs:
 		return id // these have tables of their own
 	case p.vm == "":
 		id.prefixes = c.guards.without(nil, p.target.Prefix)
 		id.once = id.prefixes
 		return id
+	}
+	switch vm, known := c.view.VM(p.vm); {
 	case p.target.Prefix.IsValid():
 		if known {
 			for _, a := range visitedIn(vm, p.target.Prefix) {
