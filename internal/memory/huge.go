@@ -25,8 +25,10 @@ func InHugePages(n int64) {
 	if err != nil || !bytes.Contains(mode, []byte("[madvise]")) || n < hugeHeap {
 		return
 	}
+	prefaulted := n / 4 * 3
+	ballastBytes := prefaulted * 100 / gcPercentBusy
 	// Go ends the process if the system refuses memory, so ask first.
-	asked, err := unix.Mmap(-1, 0, int(n), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	asked, err := unix.Mmap(-1, 0, int(n+ballastBytes), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil || unix.Munmap(asked) != nil {
 		return
 	}
@@ -34,9 +36,13 @@ func InHugePages(n int64) {
 	begin := uintptr(unsafe.Pointer(unsafe.SliceData(reserved)))
 	skip := -begin % hugePage
 	_ = unix.Madvise(reserved[skip:], unix.MADV_HUGEPAGE) // after an error the pages are small
+	// A collection before the prefaulted memory is full would save nothing. The next one begins when the heap has grown by gcPercentBusy
+	// of what was live in the last one, so this slice, whose pages are never touched, postpones it until then.
+	ballast := make([]byte, ballastBytes)
 	runtime.KeepAlive(reserved)
 	runtime.GC() // gives the reserved memory back to the heap, which fills it from the front
-	go provide(begin+skip, uintptr(n)/4*3)
+	runtime.KeepAlive(ballast)
+	go provide(begin+skip, uintptr(prefaulted))
 }
 
 // provide prefaults n bytes of the heap's address space. Their content stays as it is. Linux before 5.14 refuses.
