@@ -86,10 +86,13 @@ func (f *inForce) firstMatch(view *fsm.View, ours func(*fsm.Block) bool, now tim
 // redate deletes the times of blocks that no longer exist, and records now for blocks that changed after the log index.
 func (f *inForce) redate(view *fsm.View, after uint64, ours func(*fsm.Block) bool, now time.Time) {
 	f.unsaved = nil
-	maps.DeleteFunc(f.since, func(id string, _ receipt) bool { return forgotten(view, id) })
+	known := f.since
+	f.since = make(map[string]receipt, len(known)) // much faster than looking up each id in the state
 	for b := range view.Blocks("") {
 		if b.Index > after && ours(b) {
 			f.since[b.ID] = receipt{Index: view.Index(), At: now}
+		} else if r, ok := known[b.ID]; ok {
+			f.since[b.ID] = r
 		}
 	}
 }
