@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"testing"
 	"unsafe"
@@ -13,17 +14,24 @@ import (
 
 func TestTheHeapGrowsInHugePages(t *testing.T) {
 	InHugePages(1 << 50) // more than any system has; the process must not end
-	InHugePages(2 * hugeHeap)
+	defer debug.SetGCPercent(debug.SetGCPercent(gcPercentBusy))
+	InHugePages(4 * hugeHeap)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	list := make([][]byte, 1000)
 	for i := range list {
 		list[i] = bytes.Repeat([]byte{1}, 64<<10)
 	}
+	runtime.ReadMemStats(&after)
 	mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if now := memoryOf(t, "AnonHugePages"); (now < hugeHeap/2) != bytes.Contains(mode, []byte("[never]")) {
 		t.Errorf("of %d bytes, %d are in huge pages; the system's mode is %s", len(list)*64<<10, now, mode)
+	}
+	if n := after.NumGC - before.NumGC; n > 0 && bytes.Contains(mode, []byte("[madvise]")) {
+		t.Errorf("%d collections before the prefaulted memory is full", n)
 	}
 	runtime.KeepAlive(list)
 }
