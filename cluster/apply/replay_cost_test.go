@@ -110,3 +110,13 @@ func TestOnlyWhatASnapshotHasIsSaved(t *testing.T) {
 		t.Errorf("after restoring %d bytes: due %t, size %d, %v", size, a.SnapshotDue(), a.cost.size, err)
 	}
 }
+
+func TestAHaltedStateIsNeverDue(t *testing.T) {
+	a := New(fsm.NewStore(), NewMembership())
+	a.cost.applied(time.Second)
+	newerFormat := []byte{1 << 3, 127}
+	a.Apply(&raft.Log{Index: 1, Type: raft.LogCommand, Data: newerFormat})
+	if a.Store.Halted() == nil || a.SnapshotDue() {
+		t.Errorf("halted: %v, due: %t", a.Store.Halted(), a.SnapshotDue())
+	}
+}
