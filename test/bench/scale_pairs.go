@@ -63,11 +63,6 @@ func (b *bench) scalePairs(ctx context.Context) (err error) {
 	}
 	b.duration("restart after a month of a feed, median", after[ours], "")
 	b.report("the same, of the earlier release's without the feed", after[ours].Seconds()/before[earlier].Seconds(), "x", "<= 0.6 of 0.9.0")
-	took, err := mixed.restart(ctx, earlier, false)
-	if err != nil {
-		return err
-	}
-	b.duration("restart after a month of a feed, the earlier release", took, "")
 	return nil
 }
 
