@@ -85,6 +85,9 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 		b.Replace(blocklayout.DeclareTreatments(k.families, unused), ruleset.New(k.families))
 	}
 	commit := k.commit
+	if len(p.add) > 0 { // also without a new index, as for a VM that has started
+		commit = k.commitSure
+	}
 	if index != k.index {
 		b.SetMarker(index, "")
 		commit = k.commitSure

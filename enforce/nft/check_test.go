@@ -269,6 +269,10 @@ func TestOwnChangesAreNotLookedAt(t *testing.T) {
 	if !k.verifiedAt.undisturbed(momentOf(t, k)) {
 		t.Error("after a large change of our own, the next check would compare everything")
 	}
+	apply(t, k, 151, elements(prefix("10.7.0.2")), nil)
+	if !k.verifiedAt.undisturbed(momentOf(t, k)) {
+		t.Error("after an addition at the same log index, the next check would compare everything")
+	}
 	n.Run("nft", "delete", "element", "bridge", "palisade", "a4_32", "{", many[500].Prefix.Addr().String(), "}")
 	apply(t, k, 200, nil, many[100:101])
 	k.rest = time.Time{}
