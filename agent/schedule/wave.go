@@ -13,13 +13,14 @@ import (
 // therefore proposed in small batches, and no faster than the leader's kernel takes them.
 const (
 	// batchWork is the number of blocks and kernel elements that fill a log entry. A VM's suspension has about eight elements.
-	batchWork = 900
-	// commitWait is how long the next batch waits for the commit of the previous one. Distant voters get several batches per round trip.
+	batchWork = 450
+	// commitWait is how long the next batch waits for the commit of the previous one. If that is not enough, the batch is twice as large,
+	// so that distant voters get a wave in a few round trips.
 	commitWait = 25 * time.Millisecond
 	// kernelWait is how long the next batch waits for the leader's kernel. If that was not enough, batches wait only for stalledWait until
 	// the kernel has caught up: other nodes must not depend on a kernel that fails.
 	kernelWait  = time.Second
-	stalledWait = 40 * time.Millisecond
+	stalledWait = 20 * time.Millisecond
 )
 
 // wave starts and ends the blocks that were due at one measurement of the fleet's time.
@@ -59,44 +60,48 @@ func (w *wave) run(ctx context.Context, v *fsm.View) {
 func (w *wave) send(ctx context.Context, blocks []*fsm.Block) {
 	var proposals sync.WaitGroup
 	defer proposals.Wait()
+	limit := batchWork
 	for len(blocks) > 0 && !w.failed() {
-		n := w.batchSize(blocks)
+		n := w.batchSize(blocks, limit)
 		batch, done := blocks[:n], make(chan struct{})
 		proposals.Go(func() {
 			defer close(done)
 			w.propose(ctx, batch)
 		})
 		if blocks = blocks[n:]; len(blocks) > 0 {
-			w.pace(ctx, done)
+			limit = w.pace(ctx, done)
 		}
 	}
 }
 
 // batchSize returns how many of the blocks go into the next log entry: at least one.
-func (w *wave) batchSize(blocks []*fsm.Block) int {
+func (w *wave) batchSize(blocks []*fsm.Block, limit int) int {
 	work := 0
 	for i, b := range blocks {
 		work += 1 + w.Elements(b)
-		if work >= batchWork {
+		if work >= limit {
 			return i + 1
 		}
 	}
 	return len(blocks)
 }
 
-// pace waits until the next batch may be proposed. done is closed when the previous one has its result.
-func (w *wave) pace(ctx context.Context, done <-chan struct{}) {
+// pace waits until the next batch may be proposed, and returns the limit of its work. done is closed when the previous one has its result.
+func (w *wave) pace(ctx context.Context, done <-chan struct{}) (limit int) {
 	select {
 	case <-done:
+		limit = batchWork
 	case <-time.After(commitWait):
+		limit = 2 * batchWork
 	}
-	limit := kernelWait
+	timeout := kernelWait
 	if w.stalled {
-		limit = stalledWait
+		timeout = stalledWait
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	w.stalled = w.WaitEnforced(ctx, w.Store.View().Index()) != nil
+	return limit
 }
 
 // propose starts or ends blocks by one log entry. The state refuses those that have changed since the wave began.

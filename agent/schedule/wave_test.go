@@ -76,7 +76,7 @@ func TestBatchesAreLimitedByElements(t *testing.T) {
 	t.Parallel()
 	for elements, want := range map[int]int{0: batchWork, 8: perBatch, 10 * batchWork: 1} {
 		w := wave{Scheduler: &Scheduler{Options: Options{Elements: func(*fsm.Block) int { return elements }}}}
-		if got := w.batchSize(make([]*fsm.Block, 2*batchWork)); got != want {
+		if got := w.batchSize(make([]*fsm.Block, 2*batchWork), batchWork); got != want {
 			t.Errorf("a batch has %d blocks of %d elements, want %d", got, elements, want)
 		}
 	}
