@@ -14,6 +14,8 @@ import (
 	"github.com/palisade/palisade/pki"
 )
 
+const defaultAuditDays = 400
+
 func (c *Config) setDefaults() {
 	c.DataDir = cmp.Or(c.DataDir, "/var/lib/palisade")
 	c.Node.Name = cmp.Or(c.Node.Name, c.Node.ID)
@@ -21,7 +23,7 @@ func (c *Config) setDefaults() {
 	c.API.Socket = cmp.Or(c.API.Socket, hook.DefaultSocket)
 	c.Inventory.setDefaults()
 	c.Redirect.Port = cmp.Or(c.Redirect.Port, 8079)
-	c.Audit.KeepDays = cmp.Or(c.Audit.KeepDays, 400)
+	c.Audit.KeepDays = cmp.Or(c.Audit.KeepDays, defaultAuditDays)
 	c.Audit.MaxBytes = cmp.Or(c.Audit.MaxBytes, audit.DefaultMaxBytes)
 	c.Canary.Mode = cmp.Or(c.Canary.Mode, canaryOn)
 	c.Log.Level = cmp.Or(c.Log.Level, "info")

@@ -45,6 +45,8 @@ type CallBack struct {
 	IDs *idscope.Usage `json:"ids,omitempty"`
 	// Config has the config keys that must be equal on all nodes. A member of an earlier release leaves it out.
 	Config *sharedconfig.Keys `json:"config,omitempty"`
+	// Format is that of the fleet's log, which decides the keys in Config. Members that read only formats up to 16 leave it out.
+	Format uint32 `json:"format,omitempty"`
 }
 
 // callBackAnswer is the detail of a refusal with codeCalledBack.
@@ -129,7 +131,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 		return &peerpb.AdmitResponse{Refusal: refusal}
 	}
 	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip, IDs: idscope.UsageOf(view)}, Refusal: refusal}
-	out.Config = new(sharedconfig.OfFleet(view))
+	out.Config, out.Format = new(sharedconfig.OfFleet(view)), view.Format()
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })

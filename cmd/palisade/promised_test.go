@@ -101,13 +101,17 @@ func valueLines(usage string, v *kong.Value) []string {
 }
 
 func TestPromisedConfigKeys(t *testing.T) {
+	promisetest.Keep(t, "testdata/promised-config.txt", allConfigKeys(), *update)
+}
+
+func allConfigKeys() []string {
 	keys := configKeys("", reflect.TypeFor[agent.Config]())
 	for _, f := range features() {
 		if f.Config != nil {
 			keys = append(keys, configKeys(f.Name, reflect.TypeOf(f.Config))...)
 		}
 	}
-	promisetest.Keep(t, "testdata/promised-config.txt", keys, *update)
+	return keys
 }
 
 // configKeys returns a line for each key that a value of this type can have in the config file, with the kind of the key's value.

@@ -110,7 +110,7 @@ func (c *RestoreCmd) propose(ctx context.Context, g *Globals, n *newNode, p *age
 		out.Returning = append(out.Returning, r.String())
 	}
 	if fleet := sharedconfig.OfFleet(content.Store.View()); len(fleet) > 0 { // a backup of an earlier release has no keys
-		out.ConfigDiffers = n.SharedKeys().Differences(fleet)
+		out.ConfigDiffers = n.SharedKeys().ComparedIn(content.Store.View().Format()).Differences(fleet)
 	}
 	if !g.JSON() {
 		c.printPlan(g, p, content.Files, prefixes)

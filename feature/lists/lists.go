@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/sharedconfig"
 )
 
 // Config is the section [lists] of the config file.
@@ -28,6 +29,14 @@ func (c *Config) Validate() error {
 	c.Dir = cmp.Or(c.Dir, defaultDir)
 	if !filepath.IsAbs(c.Dir) {
 		return fmt.Errorf("dir: %q is not an absolute path", c.Dir)
+	}
+	return nil
+}
+
+// SharedKeys implements sharedconfig.Section. Any node may have to read the files, whose paths are in the replicated state.
+func (c *Config) SharedKeys() sharedconfig.Keys {
+	if dir := filepath.Clean(c.Dir); dir != defaultDir {
+		return sharedconfig.Keys{"lists.dir": sharedconfig.Digest([]string{dir})}
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func ofMembers(view *fsm.View) (all []nodeKeys) {
 	for _, n := range slices.SortedStableFunc(view.Members(), func(a, b *fsm.Node) int { return a.JoinedAt.Compare(b.JoinedAt) }) {
 		if n.Format >= format {
 			r, _ := published.Get(view, n.ID)
-			all = append(all, nodeKeys{n.ID, r.Keys})
+			all = append(all, nodeKeys{n.ID, r.all().ComparedIn(view.Format())})
 		}
 	}
 	return all
@@ -63,9 +63,9 @@ func Lookup(view *fsm.View, key string, own Keys) (value string, isAgreed bool) 
 
 // Publish returns the ops that store a node's keys; none if they are stored already.
 func Publish(view *fsm.View, node string, own Keys) []fsm.Op {
-	old, _ := published.Get(view, node)
-	next := Keys{}
-	for key := range old.Keys {
+	stored, _ := published.Get(view, node)
+	old, next := stored.all(), Keys{}
+	for key := range old {
 		next[key] = ""
 	}
 	for key, value := range own {
@@ -73,8 +73,8 @@ func Publish(view *fsm.View, node string, own Keys) []fsm.Op {
 			next[key] = value
 		}
 	}
-	op := published.Put(node, record{next}, nil)
-	if maps.Equal(next, old.Keys) || view.Readable(op) != nil {
+	op := published.Put(node, recordOf(next), nil)
+	if maps.Equal(next, old) || view.Readable(op) != nil {
 		return nil
 	}
 	return []fsm.Op{op}
@@ -101,7 +101,7 @@ func Agree(view *fsm.View) (ops []fsm.Op) {
 		}
 	}
 	if !maps.Equal(next, old.Keys) {
-		ops = append(ops, agreed.Replace(fleetID, record{next}, stored))
+		ops = append(ops, agreed.Replace(fleetID, record{Keys: next}, stored))
 	}
 	return ops
 }

@@ -47,6 +47,25 @@ func Digest[T any](list []T) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(slices.Compact(texts), "\n"))))
 }
 
+// laterFormat is the format of the first release that compares the sections in isLater.
+const laterFormat = 17
+
+func isLater(key string) bool {
+	section, _, _ := strings.Cut(key, ".")
+	return section == "api" || section == "audit" || section == "lists"
+}
+
+// ComparedIn returns the keys that a fleet with this format compares. Nodes of an earlier release would seem to lack the others.
+func (k Keys) ComparedIn(format uint32) Keys {
+	compared := Keys{}
+	for key, value := range k {
+		if format >= laterFormat || !isLater(key) {
+			compared[key] = value
+		}
+	}
+	return compared
+}
+
 func match(a, b string) bool { return a == b || a != "" && b != "" && (a == Any || b == Any) }
 
 // Differences returns a line for each section that is not as in the fleet, such as "[apps] lacks domain". It shows no values.
@@ -55,7 +74,8 @@ func (k Keys) Differences(fleet Keys) (lines []string) {
 	slices.Sort(all)
 	names := map[string][]string{} // by the beginning of their line
 	for _, key := range slices.Compact(all) {
-		section, name, _ := strings.Cut(key, ".")
+		dot := strings.LastIndexByte(key, '.')
+		section, name := key[:max(dot, 0)], key[dot+1:]
 		how := "differs in"
 		if k[key] == "" {
 			how = "lacks"

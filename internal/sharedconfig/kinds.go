@@ -1,12 +1,31 @@
 package sharedconfig
 
-import "github.com/palisade/palisade/internal/objects"
+import (
+	"maps"
+
+	"github.com/palisade/palisade/internal/objects"
+)
 
 // fleetID is the id of the only object in agreed.
 const fleetID = "fleet"
 
 type record struct {
 	Keys Keys `json:"keys"`
+	// Later has a node's keys that the release with format 16 does not publish. Its leader must not see them.
+	Later Keys `json:"later,omitempty"`
+}
+
+func recordOf(all Keys) record {
+	r := record{Keys: all.ComparedIn(format), Later: maps.Clone(all)}
+	maps.DeleteFunc(r.Later, func(key, _ string) bool { return !isLater(key) })
+	return r
+}
+
+func (r record) all() Keys {
+	all := Keys{}
+	maps.Copy(all, r.Keys)
+	maps.Copy(all, r.Later)
+	return all
 }
 
 var (

@@ -54,8 +54,8 @@ func (w *watcher) compare(ctx context.Context) error {
 		return reconcile.Idle, w.commit(ctx, sharedconfig.Agree(view))
 	}
 	return reconcile.Loop{
-		Node: w.node, Kinds: sharedconfig.Kinds(), Events: func(e *fsm.Event) bool { return e.Node != nil }, Reconcile: round,
-		Pause: 100 * time.Millisecond,
+		Node: w.node, Kinds: sharedconfig.Kinds(), Reconcile: round, Pause: 100 * time.Millisecond,
+		Events: func(e *fsm.Event) bool { return e.Node != nil || e.Type == fsm.EventFleetUpgraded },
 	}.Run(ctx)
 }
 

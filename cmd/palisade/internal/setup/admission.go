@@ -38,7 +38,7 @@ func (c *checker) admission(ctx context.Context) *agent.CallBack {
 		c.add("ports in", Warning, "not tried: %s does not call back; it has admitted this node before, or its version is older", c.Member)
 	}
 	if back != nil && back.Config != nil {
-		for _, line := range cfg.SharedKeys().Differences(*back.Config) {
+		for _, line := range cfg.SharedKeys().ComparedIn(back.Format).Differences(*back.Config) {
 			c.add("config", Warning, "%s; copy that section from another node's config, and restart the agent", line)
 		}
 	}
