@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -53,7 +52,7 @@ func printContact(ctx context.Context, t feature.Terminal, account string) error
 		Imported        []string  `json:"imported"`
 		EraseAt         time.Time `json:"erase_at"`
 	}
-	err := t.Get(ctx, "/v1/accounts/"+url.PathEscape(account)+"/profile", nil, &p)
+	err := t.Get(ctx, profilePath(account), nil, &p)
 	refusal, refused := errors.AsType[*client.Problem](err)
 	if refused && (refusal.Code == wire.CodeForbidden || refusal.Status == http.StatusNotFound) {
 		return nil

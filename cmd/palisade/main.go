@@ -67,6 +67,7 @@ type cli struct {
 	Join      JoinCmd      `cmd:"" help:"Join this node to a fleet."`
 	Check     CheckCmd     `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
 	Uninstall UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
+	Merge     MergeCmd     `cmd:"" help:"Carry the customers of a fleet over to another one."`
 	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
 	Keys      KeysCmd      `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
 

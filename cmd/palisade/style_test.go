@@ -20,7 +20,7 @@ func TestCommandsTakeATerminal(t *testing.T) {
 	checkRule(t, "let Run take a feature.Terminal instead of *Globals", map[string]string{
 		"it works on this machine": "agent, boot, check, init, join, recover, restore, uninstall, node bypass, hook libvirt",
 		"it can read standard input": "audit verify, backup show, block bulk, block sync, config apply, config diff, " +
-			"list put, list source, list edit, user add, user passwd, vm set",
+			"list put, list source, list edit, merge import, user add, user passwd, vm set",
 		"it can write a raw stream":   "audit export, backup make, block add, events, list show, man, completion",
 		"it sets up a special client": "status",
 	}, takes[*Globals])
