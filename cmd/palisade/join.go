@@ -25,6 +25,7 @@ type JoinCmd struct {
 	Name    string        `help:"Display name of this node; by default from the config file."`
 	Zone    string        `help:"Zone of this node; by default the token's zone."`
 	Again   bool          `help:"Bring back a member whose disk was set back, with a token from join-token create --node ID --again. Not for a copy of a node that still exists."`
+	Merge   bool          `help:"This node comes from another fleet: replace that fleet's blocks in the kernel, once this node has the new ones."`
 	Wait    time.Duration `default:"2m" help:"How long to wait until this node enforces what the fleet does; 0 does not wait."`
 }
 
@@ -69,6 +70,9 @@ func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.
 			return err
 		}
 		if err := c.pickPrefixes(ctx, g, n, o); err != nil {
+			return err
+		}
+		if err := c.disownKernel(ctx, n); err != nil {
 			return err
 		}
 	}
