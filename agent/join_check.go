@@ -9,9 +9,11 @@ import (
 	"os"
 	"slices"
 
+	"github.com/palisade/palisade/agent/guests"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/inventory"
 	"github.com/palisade/palisade/pki"
 )
 
@@ -51,6 +53,17 @@ func AskForCallBack(ctx context.Context, cfg Config, o JoinOptions) (*CallBack, 
 	return cluster.AskForCallBack(ctx, cluster.JoinOptions{
 		DataDir: cfg.DataDir, Remote: withPort(o.Remote), Token: token, Node: cfg.Node.ID, Address: peer, Gossip: gossip,
 	})
+}
+
+// AskForPreview asks the member at o.Remote what joining would do to the running VMs, without using up the token.
+func AskForPreview(ctx context.Context, cfg Config, o JoinOptions, vms []inventory.VM) (map[string][]string, error) {
+	token, err := pki.ParseJoinToken(o.Token)
+	if err != nil {
+		return nil, err
+	}
+	peer, gossip := cfg.Cluster.advertised()
+	join := cluster.JoinOptions{Remote: withPort(o.Remote), Token: token, Node: cfg.Node.ID, Address: peer, Gossip: gossip}
+	return cluster.AskForPreview(ctx, join, guests.Running(vms))
 }
 
 // TryKernel returns the kinds of blocks that the kernel lacks, and the tables of firewalls that close ports. It changes nothing.

@@ -130,6 +130,9 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 		}
 		return &peerpb.AdmitResponse{Refusal: refusal}
 	}
+	if len(req.GetVms()) > 0 {
+		return preview(view, req)
+	}
 	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip, IDs: idscope.UsageOf(view)}, Refusal: refusal}
 	out.Config, out.Format = new(sharedconfig.OfFleet(view)), view.Format()
 	var calls sync.WaitGroup

@@ -44,6 +44,7 @@ type Observer struct {
 
 	mu          sync.Mutex // guards the fields below
 	known       bool       // there was a report
+	introduced  bool       // the fleet has answered the proposal of the first report
 	report      inventory.Report
 	vms         []inventory.VM       // VMs of the report, corrected by what is known about arrivals before the hypervisor reports it
 	claims      map[string]bool      // VMs that arrived here and that the state does not show here yet

@@ -120,7 +120,8 @@ func (o *Observer) settle(ctx context.Context) {
 
 func (o *Observer) proposeOnce(ctx context.Context) error {
 	o.mu.Lock()
-	ops := o.decide(o.store.View(), time.Now())
+	view, reported := o.store.View(), o.known
+	ops := o.withJoinHarm(view, o.decide(view, time.Now()))
 	o.mu.Unlock()
 	var refused []error // a refusal of one VM must not prevent the others
 	for chunk := range slices.Chunk(ops, observeBatch) {
@@ -140,5 +141,8 @@ func (o *Observer) proposeOnce(ctx context.Context) error {
 			}
 		}
 	}
+	o.mu.Lock()
+	o.introduced = reported
+	o.mu.Unlock()
 	return errors.Join(refused...)
 }

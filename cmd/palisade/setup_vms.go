@@ -43,8 +43,27 @@ func reportVMs(ctx context.Context, t feature.Terminal, cfg *agent.Config) error
 		}
 		final = final || !loop.Sleep(limit, 250*time.Millisecond)
 	}
-	reportFindings(t, finding)
+	reportFindings(t, append([]setup.Finding{finding}, harmOn(ctx, api, cfg.Node.ID)...)...)
 	return ctx.Err()
+}
+
+// harmOn returns a warning for each known harm to a VM of a node, such as a block that has hit it when the node joined.
+func harmOn(ctx context.Context, api *client.Client, node string) (found []setup.Finding) {
+	var known struct {
+		Items []struct{ VM, Text, Command string }
+	}
+	warn := func(format string, args ...any) {
+		found = append(found, setup.Finding{Check: "blocks", Result: setup.Warning, Text: fmt.Sprintf(format, args...)})
+	}
+	if err := api.Get(ctx, "/v1/harm", nil, &known); err != nil && !isAbsent(err) {
+		warn("the agent can't be asked whether joining has restricted VMs: %v; see palisade status", err)
+	}
+	for _, h := range known.Items {
+		if vm, err := api.VM(ctx, h.VM); err == nil && vm.Node == node {
+			warn("%s; if that is wrong: %s", h.Text, h.Command)
+		}
+	}
+	return found
 }
 
 // reportFindings prints findings. With JSON output it prints only the warnings, to standard error.

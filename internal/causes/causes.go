@@ -36,7 +36,7 @@ func Of(view *fsm.View, t fsm.Target) (active, planned []Cause) {
 	for _, b := range view.Planned(t, vms) {
 		planned = append(planned, Cause{b, affected[b]})
 	}
-	for _, c := range onAll(view, vms) {
+	for _, c := range OnAll(view, vms) {
 		if c.Block.State == fsm.BlockPending {
 			planned = append(planned, c)
 		} else {
@@ -47,8 +47,8 @@ func Of(view *fsm.View, t fsm.Target) (active, planned []Cause) {
 	return active, planned
 }
 
-// onAll returns the open blocks on all VMs from which at least one of these VMs is not exempt.
-func onAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
+// OnAll returns the open blocks on all VMs from which at least one of these VMs is not exempt.
+func OnAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
 	blocks := slices.Collect(view.OpenOn(fsm.Target{AllVMs: true}))
 	if len(blocks) == 0 {
 		return nil

@@ -149,6 +149,7 @@ var folders = []folder{
 	{"internal/gateallow", state, "says which sources pass a block of the kind `gate`"},
 	{"internal/harm", state, "records what is known to be wrong for a customer, and tells when that is over"},
 	{"internal/idscope", state, "keeps numbered VM ids unique, as those of Proxmox VE and OpenVZ"},
+	{"internal/joining", state, "finds the blocks that would hit the VMs of a joining node by surprise"},
 	{"internal/language", state, "the texts for customers, in each language"},
 	{"internal/objects", state, "types and rules for the objects that features store"},
 	{"internal/objects/shared", state, "the kinds of objects that several features or the core read"},

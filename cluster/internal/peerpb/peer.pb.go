@@ -826,6 +826,7 @@ type AdmitRequest struct {
 	From          string                 `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`           // where it came from; set by the member it came to
 	Format        uint32                 `protobuf:"varint,11,opt,name=format,proto3" json:"format,omitempty"`      // highest command format that the node's build reads
 	Departure     *Departure             `protobuf:"bytes,12,opt,name=departure,proto3" json:"departure,omitempty"` // if it is set, only node counts beside it
+	Vms           []byte                 `protobuf:"bytes,13,opt,name=vms,proto3" json:"vms,omitempty"`             // JSON: the running VMs of a machine that asks what joining would do to them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -940,6 +941,13 @@ func (x *AdmitRequest) GetFormat() uint32 {
 func (x *AdmitRequest) GetDeparture() *Departure {
 	if x != nil {
 		return x.Departure
+	}
+	return nil
+}
+
+func (x *AdmitRequest) GetVms() []byte {
+	if x != nil {
+		return x.Vms
 	}
 	return nil
 }
@@ -3139,7 +3147,7 @@ const file_peer_proto_rawDesc = "" +
 	"\x04hops\x18\x01 \x01(\rR\x04hops\"A\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xbd\x02\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\xcf\x02\n" +
 	"\fAdmitRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x12\n" +
@@ -3153,7 +3161,8 @@ const file_peer_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\tR\x04from\x12\x16\n" +
 	"\x06format\x18\v \x01(\rR\x06format\x129\n" +
-	"\tdeparture\x18\f \x01(\v2\x1b.palisade.peer.v1.DepartureR\tdeparture\"Q\n" +
+	"\tdeparture\x18\f \x01(\v2\x1b.palisade.peer.v1.DepartureR\tdeparture\x12\x10\n" +
+	"\x03vms\x18\r \x01(\fR\x03vms\"Q\n" +
 	"\tDeparture\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05wiped\x18\x02 \x01(\bR\x05wiped\x12\x1c\n" +

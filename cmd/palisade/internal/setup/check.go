@@ -56,9 +56,10 @@ type Options struct {
 
 type checker struct {
 	Options
-	found     []Finding
-	listeners []io.Closer
-	datagrams net.PacketConn // on the gossip port; nil if that is not free
+	found      []Finding
+	listeners  []io.Closer
+	datagrams  net.PacketConn // on the gossip port; nil if that is not free
+	calledBack bool           // the member has accepted the token
 }
 
 func (c *checker) add(check string, result Result, format string, args ...any) {
@@ -140,6 +141,7 @@ func (c *checker) callBack(ctx context.Context) {
 	if back == nil {
 		return
 	}
+	c.calledBack = true
 	offset, cluster := time.Since(back.Time), &c.Config.Cluster
 	var closed []string
 	if back.PeerError != "" {

@@ -37,13 +37,20 @@ func (c *checker) hypervisor(ctx context.Context, root fs.FS) {
 func (c *checker) driver(ctx context.Context, name string, section inventory.Section) {
 	advice := "see docs/reference/hypervisors.md"
 	relay := relayUnit(&c.Config.Inventory, name)
-	if c.GrantsAccess && (relay != "" || name == "proxmox") {
+	if c.GrantsAccess && relay != "" {
+		return
+	}
+	vms, err := readVMs(ctx, section)
+	if c.calledBack && len(vms) > 0 {
+		defer c.blocks(ctx, vms)
+	}
+	if c.GrantsAccess && name == "proxmox" { // this command can read the VMs, but the agent can't yet
 		return
 	}
 	if relay != "" {
 		advice = "the agent needs the package's relay, which init and join enable: systemctl enable --now " + relay
 	}
-	switch vms, err := readVMs(ctx, section); {
+	switch {
 	case err != nil:
 		c.add("hypervisor", Warning, "%s can't be read, so no VM is seen here: %v; %s", name, err, advice)
 	case len(vms) == 0:

@@ -1,0 +1,26 @@
+package setup
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/inventory"
+)
+
+// blocks asks the fleet what joining would do to the running VMs of a driver.
+func (c *checker) blocks(ctx context.Context, vms []inventory.VM) {
+	const named = 20
+	preview, err := agent.AskForPreview(ctx, c.Config, agent.JoinOptions{Remote: c.Member, Token: c.Token}, vms)
+	switch {
+	case err != nil:
+		c.add("blocks", Warning, "not tried: %v", err)
+	case len(preview) == 0:
+		c.add("blocks", OK, "joining restricts no running VM, except those that the fleet knows and has blocked")
+	}
+	for _, effect := range slices.Sorted(maps.Keys(preview)) {
+		c.add("blocks", Warning, "on joining, %s will be %s", text.FirstFew(preview[effect], named, ", "), effect)
+	}
+}
