@@ -56,7 +56,8 @@ func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
 func TestOnlyAutomaticBlocksGetTimesWhileTheStateIsAhead(t *testing.T) {
 	s := NewStore()
 	l := &log{stores: []*Store{s}, time: time.Unix(1800000000, 0).UTC(), actor: "test", format: Format}
-	ban := AddBlock{Target: Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: ReasonAttack, Note: "ban: ssh", Duration: time.Hour}
+	attacker := Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}
+	ban := AddBlock{Target: attacker, Reason: ReasonAttack, Note: "ban: ssh", Duration: time.Hour}
 	ofPolicy := AddBlock{Target: Target{Account: "a"}, Incident: "mail", Duration: time.Hour}
 	banID, policyID, staffID := l.ok(t, ban).Block.ID, l.ok(t, ofPolicy).Block.ID, l.ok(t, AddBlock{Target: Target{Account: "b"}}).Block.ID
 	behind := l.time.Add(-time.Hour)

@@ -18,7 +18,8 @@ func TestHarmOfLostChanges(t *testing.T) {
 	ann := fsm.Target{Account: "ann"}
 	unpaid, planned := fsm.AddBlock{Target: ann, Reason: "unpaid"}, fsm.AddBlock{Target: ann, Reason: "unpaid", StartsAt: *at(1)}
 	timed := fsm.AddBlock{Target: ann, Reason: "unpaid", EndsAt: *at(1)}
-	mail := fsm.AddBlock{Target: ann, Reason: "abuse", Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
+	mail := fsm.AddBlock{Target: ann, Reason: "abuse", Kind: fsm.Ports, Direction: fsm.Out, Ports: smtp}
 	exempt := fsm.GrantExemption{Subject: ann, From: fsm.Cause{Reason: "unpaid"}, EndsAt: *at(2)}
 	exemptVM := fsm.GrantExemption{Subject: fsm.Target{VM: "web"}, From: exempt.From, EndsAt: *at(2)}
 	ban := fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: fsm.ReasonAttack, Note: "ban: ssh"}
@@ -39,20 +40,23 @@ func TestHarmOfLostChanges(t *testing.T) {
 		"its id is given out again": {nil, ops{unpaid}, ops{mail}, "block add --account ann --reason unpaid"},
 		"a ban":                     {nil, ops{ban}, nil, ""},
 		"a note":                    {ops{planned}, ops{fsm.PatchBlock{ID: "b1", Note: new("x")}}, nil, ""},
-		"a later start":             {ops{planned}, ops{fsm.PatchBlock{ID: "b1", StartsAt: at(2)}}, nil, "unblock b1 --until 2030-01-01T02:00:00Z"},
-		"a new end":                 {ops{unpaid}, ops{fsm.PatchBlock{ID: "b1", EndsAt: at(2)}}, nil, "block edit b1 --until 2030-01-01T02:00:00Z"},
-		"no end":                    {ops{timed}, ops{fsm.PatchBlock{ID: "b1", EndsAt: &time.Time{}}}, nil, "block edit b1 --no-end"},
-		"time to pay":               {ops{unpaid}, ops{exempt}, nil, "unblock b1 --until 2030-01-01T02:00:00Z"},
+		"a later start": {ops{planned}, ops{fsm.PatchBlock{ID: "b1", StartsAt: at(2)}}, nil,
+			"unblock b1 --until 2030-01-01T02:00:00Z"},
+		"a new end": {ops{unpaid}, ops{fsm.PatchBlock{ID: "b1", EndsAt: at(2)}}, nil,
+			"block edit b1 --until 2030-01-01T02:00:00Z"},
+		"no end":      {ops{timed}, ops{fsm.PatchBlock{ID: "b1", EndsAt: &time.Time{}}}, nil, "block edit b1 --no-end"},
+		"time to pay": {ops{unpaid}, ops{exempt}, nil, "unblock b1 --until 2030-01-01T02:00:00Z"},
 		"time to pay for a VM": {ops{fsm.DeclareVM{ID: "web", Owner: "ann"}, unpaid}, ops{exemptVM}, nil,
 			"unblock --vm web --from b1 --until 2030-01-01T02:00:00Z"},
 		"an exemption":             {nil, ops{exempt}, nil, "exemption add --account ann --reason unpaid --until 2030-01-01T02:00:00Z"},
 		"an exemption and its end": {nil, ops{exempt, fsm.EndExemption{ID: "e1"}}, nil, ""},
 		"the end of an exemption":  {ops{exempt}, ops{fsm.EndExemption{ID: "e1"}}, nil, "exemption rm e1"},
-		"an exemption's new end":   {ops{exempt}, ops{fsm.ChangeExemption{ID: "e1", EndsAt: *at(3)}}, nil, "exemption edit e1 --until 2030-01-01T03:00:00Z"},
-		"an exemption's note":      {ops{exempt}, ops{fsm.ChangeExemption{ID: "e1", Note: "x"}}, nil, ""},
-		"a refusal":                {nil, ops{fsm.PutAccount{}}, nil, ""},
-		"a download":               {nil, ops{fsm.PutObject{Kind: "download", ID: "backup"}}, nil, ""},
-		"another change":           {nil, ops{fsm.PutObject{Kind: "quota", ID: "a"}}, nil, "read"},
+		"an exemption's new end": {ops{exempt}, ops{fsm.ChangeExemption{ID: "e1", EndsAt: *at(3)}}, nil,
+			"exemption edit e1 --until 2030-01-01T03:00:00Z"},
+		"an exemption's note": {ops{exempt}, ops{fsm.ChangeExemption{ID: "e1", Note: "x"}}, nil, ""},
+		"a refusal":           {nil, ops{fsm.PutAccount{}}, nil, ""},
+		"a download":          {nil, ops{fsm.PutObject{Kind: "download", ID: "backup"}}, nil, ""},
+		"another change":      {nil, ops{fsm.PutObject{Kind: "quota", ID: "a"}}, nil, "read"},
 	} {
 		old, fleet := fsm.NewStore(), fsm.NewStore()
 		applyAll(t, old, start, "token:a", c.common)

@@ -62,7 +62,7 @@ func (k *Keeper) review(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer old.Close()
+	defer func() { _ = old.Close() }() // it was only read
 	common, err := lastCommon(ctx, old, disk)
 	if err != nil {
 		return err
@@ -95,10 +95,10 @@ func lastCommon(ctx context.Context, old, fleet *audit.Log) (uint64, error) {
 		}))
 		return chain
 	}
-	common := sort.Search(int(min(old.Head().Seq, fleet.Head().Seq)), func(i int) bool { //nolint:gosec // far below the limit of int
-		seq := uint64(i) + 1 //nolint:gosec // not negative
+	common := sort.Search(int(min(old.Head().Seq, fleet.Head().Seq)), func(i int) bool {
+		seq := uint64(i) + 1
 		a, b := hash(old, seq), hash(fleet, seq)
 		return a.Seq == seq && b.Seq == seq && a != b
 	})
-	return uint64(common), failed //nolint:gosec // not negative
+	return uint64(common), failed
 }

@@ -75,7 +75,8 @@ func lostChanges(t *testing.T, since int) {
 			t.Fatal("the review has failed")
 		}
 	}
-	if got := fmt.Sprint(f.proposed); len(f.proposed) != 2 || !strings.Contains(got, "unblock b1") || !strings.Contains(got, "--account spammer") {
+	got := fmt.Sprint(f.proposed)
+	if len(f.proposed) != 2 || !strings.Contains(got, "unblock b1") || !strings.Contains(got, "--account spammer") {
 		t.Errorf("recorded: %s", got)
 	}
 }

@@ -50,7 +50,7 @@ func (s *service) reset(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteI
 	out := describe(view, s.node.Now())
 	commit := func(ctx context.Context, c fsm.Command) (fsm.Result, error) { return f.Commit(ctx, c.Op) }
 	if err := harm.Record(ctx, view, commit, f.Caller(ctx), harmOf(view, s.node.Now())...); err != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the time was reset, but run the reset again: %v", err)
+		return nil, httpapi.Refuse(wire.CodeConflict, "the time was reset, but the harm was not recorded; run the reset again: %v", err)
 	}
 	for _, item := range res.Items {
 		out.Rescheduled = append(out.Rescheduled, item.Block.ID)

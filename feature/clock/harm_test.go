@@ -43,7 +43,8 @@ func TestAResetRecordsWhatItLeavesWrong(t *testing.T) {
 	block("payer", fsm.AddBlock{})
 	exempt("payer", time.Hour)
 	exempt("promised", time.Hour)
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: "attack", Note: "ban: ssh", Duration: time.Hour})
+	attacker := fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}
+	f.Apply(fsm.AddBlock{Target: attacker, Reason: "attack", Note: "ban: ssh", Duration: time.Hour})
 	passTime(24 * time.Hour)
 	block("served", fsm.AddBlock{Duration: time.Hour})
 	exempt("used", time.Hour)

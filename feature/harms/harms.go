@@ -42,7 +42,8 @@ type service struct {
 func (s *service) lead(ctx context.Context) error {
 	defer s.summary.Store(nil)
 	concerns := func(*fsm.Event) bool { return harm.Records.Count(s.node.View()) > 0 }
-	return reconcile.Loop{Node: s.node, Kinds: []string{harm.Records.Name()}, Events: concerns, Pause: time.Second, Reconcile: s.review}.Run(ctx)
+	loop := reconcile.Loop{Node: s.node, Kinds: []string{harm.Records.Name()}, Events: concerns, Pause: time.Second, Reconcile: s.review}
+	return loop.Run(ctx)
 }
 
 // review updates the problem, and deletes the records that are no longer needed. Otherwise a harm would return with the customer's next

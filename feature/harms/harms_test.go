@@ -20,7 +20,7 @@ func TestHarmIsAProblemUntilItIsGone(t *testing.T) {
 		s := &service{node: new(featuretest.Node(f, feature.Node{}))}
 		lead := func() context.CancelFunc {
 			ctx, cancel := context.WithCancel(t.Context())
-			go s.lead(ctx)
+			go func() { _ = s.lead(ctx) }()
 			return cancel
 		}
 		expect := func(after time.Duration, records int, want string) {

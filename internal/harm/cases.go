@@ -54,7 +54,9 @@ func MissingExemption(view *fsm.View, e *fsm.Exemption, why string) (harms []Har
 	if len(harms) > 0 || e.WhileBlocked {
 		return harms
 	}
-	return []Harm{{Target: e.Subject, Text: "lacks exemption " + e.ID + ", " + why, Exemption: &e.From, Until: e.EndsAt, Command: addExemption(e)}}
+	return []Harm{{
+		Target: e.Subject, Text: "lacks exemption " + e.ID + ", " + why, Exemption: &e.From, Until: e.EndsAt, Command: addExemption(e),
+	}}
 }
 
 // MisdatedBlock returns the harm that a block starts or ends at a wrong time. flags are those of "block edit" that correct it.
@@ -67,5 +69,7 @@ func MisdatedBlock(b *fsm.Block, why, flags string) Harm {
 
 // MisdatedExemption returns the harm that an exemption lasts too long.
 func MisdatedExemption(e *fsm.Exemption, why, command string) Harm {
-	return Harm{Target: e.Subject, Text: "has exemption " + e.ID + ", " + why, Misdated: &Misdated{ID: e.ID, EndsAt: e.EndsAt}, Command: command}
+	return Harm{
+		Target: e.Subject, Text: "has exemption " + e.ID + ", " + why, Misdated: &Misdated{ID: e.ID, EndsAt: e.EndsAt}, Command: command,
+	}
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
 )
 
 // Harm is one thing that is wrong. It has at most one of the conditions from Block to LostVM. Without any, the state can't show that the
@@ -48,25 +47,6 @@ type Misdated struct {
 	StartsAt time.Time `json:"starts_at,omitzero"`
 	EndsAt   time.Time `json:"ends_at,omitzero"`
 }
-
-// Stored is a Harm in the replicated state.
-type Stored struct {
-	Harm
-	// Dismissed hides the harm. The record stays for a while, so that whoever finds the harm again does not record it again.
-	Dismissed bool `json:"dismissed,omitempty"`
-}
-
-const (
-	maxRecords = 2_000
-	// reserved is the room for records that say how many others did not fit.
-	reserved = 100
-)
-
-// Records is the kind of the stored records.
-var Records = objects.Declare(objects.Spec[Stored]{
-	Name: "harm", Limit: maxRecords + reserved,
-	Formats: []objects.Format[Stored]{{Since: 17, Uses: func(s *Stored) bool { return !s.Dismissed }, Lost: "reports of known harm"}},
-})
 
 // id is the same on each node that finds the harm.
 func (h Harm) id() string {
