@@ -73,6 +73,6 @@ func TestSlowAScheduledBackupRestores(t *testing.T) {
 
 	customers.change("node-2")
 	run("node-1", "systemctl start palisade")
-	run("node-1", "palisade settle 2")
+	run("node-2", "palisade settle 2")
 	customers.check("node-2")
 }

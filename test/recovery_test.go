@@ -398,6 +398,9 @@ func (d *drill) rejoin(node, member string) {
 	token := d.on(d.t, member, "", 0, "join-token", "create")
 	d.means = map[string]string{"$TOKEN": regexp.MustCompile(`pjt1\S+`).FindString(token) + " --wait 0"}
 	commands := drillCommands(d.t, sectionOf(d.t, "../docs/guides/nodes.md", "Use a retired machine again"))
+	if _, err := os.Stat(filepath.Join(d.Dir(), node, "data", "retired")); err == nil { // a wiped node says that join is enough
+		commands = slices.DeleteFunc(commands, func(c [3]string) bool { return strings.HasPrefix(c[1], "mv ") })
+	}
 	for _, c := range append(commands, [3]string{1: "systemctl start palisade"}) { // join starts the agent only by systemd
 		if out, err := d.do(node, c[1]); err != nil {
 			d.t.Fatalf("%s# %s: %v\n%s", node, c[1], err, out)
@@ -510,12 +513,14 @@ func TestSlowDrillRestore(t *testing.T) {
 	d.saw(restore+"--yes --keep", "keep +b3: drop on vm101")
 	for _, n := range []string{"node-1", "node-2", "node-3"} {
 		d.ready(n)
-		if got := d.blocked(n); len(got) != 1 {
+		if got := d.blocked(n); len(got) != 2 {
 			t.Errorf("%s has the blocks %v", n, got)
 		}
 		if !d.enforced(n, g2.Addresses[0]) {
 			t.Errorf("%s no longer enforces a block that the backup did not have", n)
 		}
 	}
+	customers.check("node-1", payerAccount) // the backup lacks the payment
+	d.must("palisade unblock guest5 --reason unpaid")
 	customers.check("node-1")
 }
