@@ -33,7 +33,9 @@ type twoCustomers struct {
 // newCustomers gives two guests to the customers, and suspends the payer.
 func (l *lab) newCustomers(t *testing.T, payer, spammer string) *twoCustomers {
 	t.Helper()
-	l.awaitThreeVoters(t)
+	if len(l.Nodes()) >= 3 {
+		l.awaitThreeVoters(t)
+	}
 	c := &twoCustomers{lab: l, t: t, flows: l.Flows(t), out: map[string][]*probe.Flow{},
 		guests: map[string]string{payerAccount: payer, spammerAccount: spammer}}
 	outside, _ := l.Ends(t, fleet.Outside)

@@ -226,6 +226,22 @@ func TestSlowDrillDamagedStore(t *testing.T) {
 	customers.check("node-1")
 }
 
+func TestSlowDrillDamagedStoreOfTheOnlyNode(t *testing.T) {
+	t.Parallel()
+	d := drillOn(t, fleet.Options{Nodes: 1})
+	customers := d.newCustomers(t, "guest1", "guest2")
+	customers.change("node-1")
+	d.follow("```sh\nsystemctl stop palisade\ntruncate -s 4K /var/lib/palisade/raft/raft.db\nsystemctl start palisade\n```")
+	d.Eventually(t, "status says to keep the old store, and to recover", func() error {
+		out, _ := d.refused("node-1", "palisade status --retry-for 0s")
+		return errorUnless(regexp.MustCompile(`Keep\s+it(?s:.*)palisade\s+recover`).MatchString(out), out)
+	})
+	d.run("Drill: the only node's store is damaged")
+	d.saw("palisade recover --yes-lose-quorum $FLEET", `1 active block(?s:.*)read from the log and the snapshot in \S+raft.aside-`)
+	d.shows(t, "node-1", "node-1", "store_set_aside", "you can remove")
+	customers.check("node-1")
+}
+
 // TestSlowDrillEndedCertificate: certificates of this fleet are valid for seconds, and a node is away for longer.
 //
 //test:long its fleet runs too long for CI
