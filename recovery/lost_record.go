@@ -26,15 +26,16 @@ type auditObject struct {
 		Bits    uint64 `json:"bits_per_second"`
 		Packets uint64 `json:"packets_per_second"`
 	}
-	Ports      auditPorts
-	RedirectTo netip.AddrPort `json:"redirect_to"`
-	PublicOnly bool           `json:"public_only"`
-	CreatedAt  time.Time      `json:"created_at"`
-	StartsAt   time.Time      `json:"starts_at"`
-	EndsAt     time.Time      `json:"ends_at"`
-	ConfirmBy  time.Time      `json:"confirm_by"`
-	Holder     *struct{}
-	Override   *struct{}
+	Ports        auditPorts
+	RedirectTo   netip.AddrPort `json:"redirect_to"`
+	PublicOnly   bool           `json:"public_only"`
+	CreatedAt    time.Time      `json:"created_at"`
+	StartsAt     time.Time      `json:"starts_at"`
+	EndsAt       time.Time      `json:"ends_at"`
+	ConfirmBy    time.Time      `json:"confirm_by"`
+	MailCustomer string         `json:"mail_customer"`
+	Holder       *struct{}
+	Override     *struct{}
 
 	Subject auditTarget
 	From    struct {
@@ -78,7 +79,7 @@ func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
 		ID: o.ID, Target: fsm.Target(o.Target), Kind: o.Kind, Direction: o.Direction, Reason: o.Reason, Note: o.Note, Actor: o.Actor,
 		State: o.State, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo, PublicOnly: o.PublicOnly,
-		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy,
+		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
 	}
 	if o.Holder != nil {
 		b.Holder = &fsm.Holder{}

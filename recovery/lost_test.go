@@ -35,6 +35,8 @@ func TestHarmOfLostChanges(t *testing.T) {
 		"a block, repeated": {nil, ops{mail}, ops{mail}, ""},
 		"a block, changed": {nil, ops{unpaid, fsm.PatchBlock{ID: "b1", EndsAt: at(3)}}, nil,
 			"block add --account ann --reason unpaid --until 2030-01-01T03:00:00Z"},
+		"a secret block": {nil, ops{fsm.AddBlock{Target: ann, Reason: "abuse", MailCustomer: "no"}}, nil,
+			"block add --account ann --reason abuse --mail-customer no"},
 		"a block and its lift":      {nil, ops{unpaid, lift}, nil, ""},
 		"repeated and lifted since": {nil, ops{unpaid}, ops{unpaid, lift}, ""},
 		"its id is given out again": {nil, ops{unpaid}, ops{mail}, "block add --account ann --reason unpaid"},

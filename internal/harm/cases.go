@@ -2,6 +2,7 @@ package harm
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -23,6 +24,9 @@ func MissingBlock(view *fsm.View, b *fsm.Block, now time.Time, why string) Harm 
 	}
 	if vm, known := view.VM(b.Target.VM); known {
 		h.Missing.Account = vm.Owner
+	}
+	if b.Reason == fsm.ReasonUnpaid && strings.HasPrefix(b.Actor, "token:") {
+		h.Text += "; let " + b.Actor + " add it again, because it can't lift your block after a payment"
 	}
 	h.Command = addBlock(b, h.Missing.StartsAt, h.Until)
 	return h

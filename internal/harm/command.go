@@ -34,6 +34,9 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	if b.Holder != nil {
 		line += " --while-held"
 	}
+	if b.MailCustomer != "" { // otherwise a secret block would be mailed
+		line += " --mail-customer " + shellWord(b.MailCustomer)
+	}
 	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
 }
 

@@ -25,6 +25,12 @@ func TestWhenHarmIsGone(t *testing.T) {
 	missing := func(kind fsm.Kind, start time.Time) harm.Harm {
 		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid", Kind: kind, StartsAt: start}}
 	}
+	until := func(end time.Time) harm.Harm {
+		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid"}, Until: end}
+	}
+	byPolicy := func(end time.Time) fsm.Op {
+		return fsm.AddBlock{Target: web, Reason: "unpaid", Incident: "mail", EndsAt: end}
+	}
 	limit := fsm.AddBlock{Target: web, Reason: "unpaid", Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	misdated := harm.Harm{Misdated: &harm.Misdated{ID: "b1", StartsAt: planned.StartsAt}}
 	network := fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.0/28")}
@@ -57,17 +63,24 @@ func TestWhenHarmIsGone(t *testing.T) {
 		"added for its time":   {missing(fsm.Drop, hours(2)), []fsm.Op{planned}, true},
 		"network added": {harm.Harm{Target: network, Missing: &harm.Missing{Reason: "abuse"}},
 			[]fsm.Op{fsm.AddBlock{Target: network, Reason: "abuse"}}, true},
-		"missing, VM unknown": {harm.Harm{Target: fsm.Target{VM: "other"}, Missing: &harm.Missing{Account: "ann"}}, nil, false},
-		"missing, same owner": {harm.Harm{Target: web, Missing: &harm.Missing{Account: "ann"}}, nil, false},
-		"missing, VM sold":    {harm.Harm{Target: web, Missing: &harm.Missing{Account: "bob"}}, nil, true},
-		"other exemption":     {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "abuse"}}, []fsm.Op{exempt(ann)}, false},
-		"exempt again":        {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "unpaid"}}, []fsm.Op{exempt(ann)}, true},
-		"misdated":            {misdated, []fsm.Op{planned}, false},
-		"start corrected":     {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", StartsAt: new(hours(1))}}, true},
-		"end corrected":       {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", EndsAt: new(hours(3))}}, true},
-		"misdated, lifted":    {misdated, []fsm.Op{planned, fsm.LiftBlock{ID: "b1"}}, true},
-		"not lost":            {harm.Harm{Target: web, LostVM: true}, nil, true},
-		"lost":                {harm.Harm{Target: web, LostVM: true}, []fsm.Op{fsm.RetireNode{ID: "n9", Force: true}}, false},
+		"added on one VM only": {harm.Harm{Target: ann, Missing: &harm.Missing{Reason: "unpaid"}},
+			[]fsm.Op{fsm.AddBlock{Target: web, Reason: "unpaid"}}, false},
+		"added by a policy for a while": {missing(fsm.Drop, time.Time{}), []fsm.Op{byPolicy(hours(1))}, false},
+		"added by a policy for good":    {missing(fsm.Drop, time.Time{}), []fsm.Op{byPolicy(time.Time{})}, true},
+		"added by a policy, too short":  {until(hours(2)), []fsm.Op{byPolicy(hours(1))}, false},
+		"added by a policy, as long":    {until(hours(2)), []fsm.Op{byPolicy(hours(2))}, true},
+		"shortened by staff":            {until(hours(2)), []fsm.Op{fsm.AddBlock{Target: web, Reason: "unpaid", EndsAt: hours(1)}}, true},
+		"missing, VM unknown":           {harm.Harm{Target: fsm.Target{VM: "other"}, Missing: &harm.Missing{Account: "ann"}}, nil, false},
+		"missing, same owner":           {harm.Harm{Target: web, Missing: &harm.Missing{Account: "ann"}}, nil, false},
+		"missing, VM sold":              {harm.Harm{Target: web, Missing: &harm.Missing{Account: "bob"}}, nil, true},
+		"other exemption":               {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "abuse"}}, []fsm.Op{exempt(ann)}, false},
+		"exempt again":                  {harm.Harm{Target: ann, Exemption: &fsm.Cause{Reason: "unpaid"}}, []fsm.Op{exempt(ann)}, true},
+		"misdated":                      {misdated, []fsm.Op{planned}, false},
+		"start corrected":               {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", StartsAt: new(hours(1))}}, true},
+		"end corrected":                 {misdated, []fsm.Op{planned, fsm.PatchBlock{ID: "b1", EndsAt: new(hours(3))}}, true},
+		"misdated, lifted":              {misdated, []fsm.Op{planned, fsm.LiftBlock{ID: "b1"}}, true},
+		"not lost":                      {harm.Harm{Target: web, LostVM: true}, nil, true},
+		"lost":                          {harm.Harm{Target: web, LostVM: true}, []fsm.Op{fsm.RetireNode{ID: "n9", Force: true}}, false},
 	} {
 		f := apitest.New(t)
 		f.Form()
@@ -117,6 +130,19 @@ func TestTheCustomerIsNamed(t *testing.T) {
 	} {
 		if got := (harm.Harm{Target: target, Text: "is free"}).Describe(f.View()); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAdviceWarnsThatBillingLiftsOnlyItsOwnBlocks(t *testing.T) {
+	view := apitest.New(t).View()
+	for _, c := range []struct {
+		actor, reason string
+		warns         bool
+	}{{"token:billing", "unpaid", true}, {"token:billing", "abuse", false}, {"user:ann", "unpaid", false}} {
+		h := harm.MissingBlock(view, &fsm.Block{Target: fsm.Target{VM: "v"}, Actor: c.actor, Reason: c.reason}, time.Now(), "")
+		if strings.Contains(h.Text, "can't lift") != c.warns {
+			t.Errorf("%+v: %s", c, h.Text)
 		}
 	}
 }

@@ -68,12 +68,14 @@ func (h Harm) restricted(view *fsm.View) bool {
 }
 
 // replaced reports whether another block does the job of the missing one. It must have the same reason: a block for an unpaid bill ends
-// with the payment, and would then free a spammer.
+// with the payment, and would then free a spammer. So would a policy's block that ends earlier.
 func (h Harm) replaced(view *fsm.View) bool {
 	return slices.ContainsFunc(slices.AppendSeq(reaching(view, h.Target), view.OpenOn(h.Target)), func(b *fsm.Block) bool {
+		partial := h.Target.Account != "" && b.Target != h.Target // it is on one of the account's VMs or addresses
+		brief := b.Incident != "" && !b.EndsAt.IsZero() && (h.Until.IsZero() || b.EndsAt.Before(h.Until))
 		late := b.State == fsm.BlockPending && b.StartsAt.After(h.Missing.StartsAt)
 		suffices := b.Kind == h.Missing.Kind || b.Kind.CutsOff()
-		return b.Reason == h.Missing.Reason && suffices && !late
+		return b.Reason == h.Missing.Reason && suffices && !partial && !brief && !late
 	})
 }
 
