@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -27,7 +28,7 @@ func (m *merger) originalOf(b *client.Block) string {
 func (m *merger) addBlocks(ctx context.Context) error {
 	var originals []*client.Block
 	var body bytes.Buffer
-	synced := map[mergedSync]int{}
+	synced, billed := map[mergedSync]int{}, map[string]int{}
 	for i := range m.Blocks {
 		b := &m.Blocks[i]
 		switch sync := (mergedSync{b.Actor, b.Reason}); {
@@ -40,12 +41,19 @@ func (m *merger) addBlocks(ctx context.Context) error {
 			if err := json.NewEncoder(&body).Encode(m.requestFor(b)); err != nil {
 				return err
 			}
+			if b.Reason == fsm.ReasonUnpaid && strings.HasPrefix(b.Actor, "token:") {
+				billed[b.Actor]++
+			}
 			m.copies[b.ID], originals = "pending", append(originals, b) // the file can have a block twice, if it started during the export
 		}
 	}
 	for _, s := range slices.SortedFunc(maps.Keys(synced), func(a, b mergedSync) int { return strings.Compare(a.Actor, b.Actor) }) {
 		m.t.Note("left out: %s of %s for %s; run its sync against this fleet before the nodes join\n",
 			count(synced[s], "block"), cell(s.Actor), cell(s.Reason))
+	}
+	for _, actor := range slices.Sorted(maps.Keys(billed)) {
+		m.t.Note("note: %s can't lift the copies of its %s for unpaid; unblock those customers yourself when they pay\n",
+			cell(actor), count(billed[actor], "block"))
 	}
 	if len(originals) == 0 {
 		return nil

@@ -40,6 +40,9 @@ type merger struct {
 // Run implements the command. The exit code is 3 if something was refused.
 func (c *MergeImportCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	raw, err := g.readUnpacked(c.File)
+	if err == nil {
+		raw, err = decodeText(raw)
+	}
 	if err != nil {
 		return usageError{err}
 	}
@@ -115,9 +118,9 @@ func (m *merger) check(ctx context.Context, sameAccounts bool) error {
 			vms = append(vms, known.ID)
 		}
 	}
-	for i := range m.Accounts {
-		if ours[m.Accounts[i].ID] && !sameAccounts {
-			accounts = append(accounts, m.Accounts[i].ID)
+	for _, id := range m.accountIDs() {
+		if ours[id] && !sameAccounts {
+			accounts = append(accounts, id)
 		}
 	}
 	for i := range m.Lists {
@@ -138,6 +141,25 @@ func (m *merger) check(ctx context.Context, sameAccounts bool) error {
 		return usagef("%w\nnothing was changed", err)
 	}
 	return nil
+}
+
+// accountIDs returns all accounts that the file names. Accounts lacks those that have only a block, an exemption or a quota.
+func (f *mergeFile) accountIDs() []string {
+	ids := map[string]bool{}
+	for i := range f.Accounts {
+		ids[f.Accounts[i].ID] = true
+	}
+	for i := range f.Blocks {
+		ids[f.Blocks[i].Target.Account] = true
+	}
+	for i := range f.Exemptions {
+		ids[f.Exemptions[i].Subject.Account] = true
+	}
+	for i := range f.Quotas {
+		ids[f.Quotas[i].Account] = true
+	}
+	delete(ids, "")
+	return slices.Sorted(maps.Keys(ids))
 }
 
 func collision(what string, ids []string, advice string) error {
