@@ -153,17 +153,17 @@ func TestAVanishedDebtorKeepsNoOtherServiceFromEnding(t *testing.T) {
 	b := shopWithDebtor(t)
 	b.sendTable(http.StatusOK, "", "", lastOwes+"4,di,active,c\n")
 	b.sendTable(http.StatusOK, `"vanished":["4"]`, "", tableHeader+"1,ann,active,a\n2,bob,active,b\n")
-	b.wantStates("active active suspended ended")
+	b.wantStates("active active suspended ended") //nolint:dupword // the states of four services
 }
 
 func TestAnEndedRowCountsOnlyForALiveServiceOrAsAnEvent(t *testing.T) {
 	b := shopWithDebtor(t)
 	const old = "7,di,Terminated,c\n"
 	b.sendTable(http.StatusOK, `"refused":1`, "", lastOwes+old+"8,di,ended,c\n8,di,active,c\n")
-	b.wantStates("active active suspended")
+	b.wantStates("active active suspended") //nolint:dupword // the states of three services
 	b.want(http.StatusOK, "", http.MethodPost, servicesPath+"?format=table&by=id&queried_at="+b.now.UTC().Format(time.RFC3339Nano),
 		"shop-token", tableHeader+old)
-	b.wantStates("active active suspended ended")
+	b.wantStates("active active suspended ended") //nolint:dupword // the states of four services
 }
 
 func TestATableLiftsTheBlocksOfAnEarlierSyncOnlyIfAllowed(t *testing.T) {

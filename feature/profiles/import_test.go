@@ -16,14 +16,15 @@ func imported(c importCmd, content string) string {
 	}
 	var lines []string
 	for _, change := range file.changes {
-		line := change.Account
+		cells := []string{change.Account}
 		for _, f := range change.fields() {
-			line += "/"
+			cell := ""
 			if *f.value != nil {
-				line += **f.value
+				cell = **f.value
 			}
+			cells = append(cells, cell)
 		}
-		lines = append(lines, line)
+		lines = append(lines, strings.Join(cells, "/"))
 	}
 	return strings.Join(append(lines, file.unusable...), "\n")
 }

@@ -38,13 +38,13 @@ func (b *bed) readings(mail string) string {
 	}
 	var list reportList
 	b.call("GET", "/v1/reports", "", &list)
-	all := describe(&first)
+	all := []string{describe(&first)}
 	for _, r := range list.Items {
 		if strings.HasPrefix(r.ID, first.ID+"-") {
-			all += describe(&r)
+			all = append(all, describe(&r))
 		}
 	}
-	return all
+	return strings.Join(all, "")
 }
 
 func (b *bed) expectReadings(name, mail string, want ...string) {
