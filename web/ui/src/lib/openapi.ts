@@ -1333,6 +1333,20 @@ export interface components {
             prefix: string;
             why: string;
         };
+        HarmCase: {
+            accounts?: string[] | null;
+            command?: string;
+            id: string;
+            since: string;
+            text: string;
+            vm?: string;
+        };
+        HarmDismissal: {
+            ids: string[];
+        };
+        HarmList: {
+            items: components["schemas"]["HarmCase"][];
+        };
         Health: {
             nodes: components["schemas"]["NodeHealth"][];
             silent: components["schemas"]["SilentNode"][];
@@ -3876,6 +3890,9 @@ export type GossipKey = components["schemas"]["GossipKey"];
 export type Guard = components["schemas"]["Guard"];
 export type GuardRequest = components["schemas"]["GuardRequest"];
 export type Guarded = components["schemas"]["Guarded"];
+export type HarmCase = components["schemas"]["HarmCase"];
+export type HarmDismissal = components["schemas"]["HarmDismissal"];
+export type HarmList = components["schemas"]["HarmList"];
 export type Health = components["schemas"]["Health"];
 export type HealthzOutputBody = components["schemas"]["HealthzOutputBody"];
 export type Held = components["schemas"]["Held"];
