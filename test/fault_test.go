@@ -317,6 +317,15 @@ func firstTable(ruleset string) string {
 	return ruleset
 }
 
+// newestSnapshot returns the highest log index among the paths of raft's complete snapshots.
+func newestSnapshot(paths string) (index uint64) {
+	for _, m := range regexp.MustCompile(`/\d+-(\d+)-\d+/state\.bin`).FindAllStringSubmatch(paths, -1) {
+		n, _ := strconv.ParseUint(m[1], 10, 64) // it has only digits
+		index = max(index, n)
+	}
+	return index
+}
+
 // TestSlowANodeThatWasAwayCatchesUpBySnapshot writes more than the leader's log keeps, while an agent is dead. It uses its own fleet,
 // because there are many blocks.
 func TestSlowANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
@@ -327,7 +336,13 @@ func TestSlowANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
 		_, err := l.Clients["node-1"].AddBlock(t.Context(), client.BlockRequest{Target: client.Target{Prefix: "203.0.113.1"}}, client.Write{})
 		return err
 	})
-	const writers, each = 64, 270 // 17,280: the cluster takes a snapshot after 16,384 entries, and keeps 10,240 of them in its log
+	before, err := l.Clients["node-1"].Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A snapshot may be taken at any time, and at the latest 16,384 entries after the previous one. The log keeps 10,240 entries.
+	const writers, each = 64, 420 // 26,880 is more than the sum
+	trimsAt := before.Index + 10_240 + 100
 	var wg sync.WaitGroup
 	for w := range writers {
 		wg.Go(func() {
@@ -348,8 +363,8 @@ func TestSlowANodeThatWasAwayCatchesUpBySnapshot(t *testing.T) {
 	l.Eventually(t, "the others have taken a snapshot", func() error {
 		for _, n := range []string{"node-1", "node-2"} {
 			out, err := l.Exec(t.Context(), n, "find", l.Dir()+"/"+n+"/data/raft", "-name", "state.bin")
-			if err != nil || len(out) == 0 {
-				return fmt.Errorf("%s has none: %w", n, err)
+			if err != nil || newestSnapshot(string(out)) < trimsAt {
+				return errors.Join(fmt.Errorf("%s has none after index %d: %s", n, trimsAt, out), err)
 			}
 		}
 		return nil
