@@ -78,6 +78,14 @@ func (*MergeExportCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 			return err
 		}
 	}
+	suspects, err := f.readSuspects(ctx, api)
+	if err != nil {
+		return err
+	}
+	if muted := f.muteBlocksOf(suspects); muted > 0 {
+		t.Note("note: cases of child abuse stay behind. The copies of %s on their suspects are never mailed, "+
+			"but the customer's page shows the reason of those in force\n", count(muted, "block"))
+	}
 	return t.PrintJSON(f)
 }
 
