@@ -20,13 +20,14 @@ func (o *Observer) withJoinHarm(view *fsm.View, ops []fsm.Op) []fsm.Op {
 	}
 	var harms []harm.Harm
 	for _, vm := range Running(o.vms) {
+		target := fsm.Target{VM: vm.ID}
 		for _, b := range joining.Surprises(view, vm) {
 			h := harm.Harm{
-				Target: fsm.Target{VM: vm.ID}, Block: b.ID, Command: "palisade unblock " + vm.ID + " --from " + b.ID,
+				Target: target, Block: b.ID, Command: "palisade unblock " + harm.TargetArguments(target) + " --from " + b.ID,
 				Text: fmt.Sprintf("is %s, which was made before %s brought the VM into the fleet", joining.Effect(b), o.node),
 			}
 			if b.Target.VM != "" { // that VM has the same address
-				h.Command = "palisade explain --vm " + vm.ID
+				h.Command = "palisade explain " + harm.TargetArguments(target)
 			}
 			harms = append(harms, h)
 		}

@@ -51,7 +51,8 @@ func TestOnlyANodesFirstReportRecordsSurprisingBlocks(t *testing.T) {
 		b.apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
 		b.apply(fsm.AddBlock{Target: fsm.Target{Account: "7"}})
 		c.play(b)
-		if got := harm.Open(b.store.View(), time.Now()); len(got) != c.harms {
+		if got := harm.Open(b.store.View(), time.Now()); len(got) != c.harms ||
+			c.harms > 0 && got[0].Command != "palisade unblock --vm web --from b1" {
 			t.Errorf("%s: %+v, want %d", name, got, c.harms)
 		}
 	}

@@ -51,7 +51,7 @@ func MissingExemption(view *fsm.View, e *fsm.Exemption, why string) (harms []Har
 			harms = append(harms, h)
 		case len(parts) > 0:
 			h.Target = e.Subject
-			h.Command = "palisade unblock " + targetArguments(e.Subject) + " --from " + b.ID + timeFlag("until", e.EndsAt)
+			h.Command = "palisade unblock " + TargetArguments(e.Subject) + " --from " + b.ID + timeFlag("until", e.EndsAt)
 			harms = append(harms, h)
 		}
 	}

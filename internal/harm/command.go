@@ -12,7 +12,7 @@ import (
 
 // addBlock returns the command line that adds a block like b.
 func addBlock(b *fsm.Block, start, end time.Time) string {
-	line := "palisade block add " + targetArguments(b.Target) + " --reason " + shellWord(b.Reason)
+	line := "palisade block add " + TargetArguments(b.Target) + " --reason " + shellWord(b.Reason)
 	if b.Kind != fsm.Drop {
 		line += " --kind " + string(b.Kind)
 	}
@@ -46,7 +46,7 @@ func addExemption(e *fsm.Exemption) string {
 	if flags == "" {
 		return ""
 	}
-	return "palisade exemption add " + targetArguments(e.Subject) + flags + timeFlag("until", e.EndsAt)
+	return "palisade exemption add " + TargetArguments(e.Subject) + flags + timeFlag("until", e.EndsAt)
 }
 
 func causeFlags(c *fsm.Cause) string {
@@ -65,7 +65,8 @@ func causeFlags(c *fsm.Cause) string {
 	return ""
 }
 
-func targetArguments(t fsm.Target) string {
+// TargetArguments returns the arguments that name a target in a command line, quoted for a shell.
+func TargetArguments(t fsm.Target) string {
 	switch {
 	case t.AllVMs:
 		return "--all-vms"
