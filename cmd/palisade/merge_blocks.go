@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -41,7 +40,7 @@ func (m *merger) addBlocks(ctx context.Context) error {
 			if err := json.NewEncoder(&body).Encode(m.requestFor(b)); err != nil {
 				return err
 			}
-			if b.Reason == fsm.ReasonUnpaid && strings.HasPrefix(b.Actor, "token:") {
+			if b.Reason == "unpaid" && strings.HasPrefix(b.Actor, "token:") {
 				billed[b.Actor]++
 			}
 			m.copies[b.ID], originals = "pending", append(originals, b) // the file can have a block twice, if it started during the export
