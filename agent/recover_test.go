@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // stoppedNode is the data directory of a fleet's only node.
@@ -31,7 +32,7 @@ func newStoppedNode(t *testing.T) *stoppedNode {
 		Gossip: "127.0.0.1:7421", Commands: []fsm.Op{fsm.DeclareVM{ID: "early"}}, Logger: n.log})
 	n.must(err)
 	n.snapshot("n1")
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "unix:0", Op: fsm.DeclareVM{ID: "latest-vm"}})
+	data, err := fsmtest.Marshal(fsm.Command{Time: time.Now(), Actor: "unix:0", Op: fsm.DeclareVM{ID: "latest-vm"}})
 	n.must(err)
 	n.open(1, func(s *logstore.Store) error {
 		return errors.Join(s.SetFormat(fsm.Format), s.Logs.StoreLog(&raft.Log{Index: 4, Term: 1, Data: data}))
