@@ -37,7 +37,7 @@ func Salvage(dir string, logger *slog.Logger) (*Offline, error) {
 		}
 		break // older stores have less
 	}
-	return current, nil
+	return current, nil //nolint:nilerr // an old store that can't be read does not matter if the current one has a state
 }
 
 func readDamaged(store fsm.SetAside, logger *slog.Logger) (*Offline, error) {

@@ -77,7 +77,7 @@ func TestReloadDoesNotDecodeTheHistory(t *testing.T) {
 	log := newLog(s)
 	const changes = 200
 	for i := range changes {
-		log.key = fmt.Sprint(i)
+		log.key = strconv.Itoa(i)
 		log.ok(t, Batch{Ops: []Op{PutGuard{Prefix: prefix("203.0.113.0/24"), Note: fmt.Sprint("note ", i)}}})
 	}
 	image := snapshot(t, s.View())

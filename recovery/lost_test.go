@@ -14,7 +14,7 @@ import (
 
 func TestHarmOfLostChanges(t *testing.T) {
 	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	at := func(hour time.Duration) *time.Time { return new(start.Add(hour * time.Hour)) }
+	at := func(hour int) *time.Time { return new(start.Add(time.Duration(hour) * time.Hour)) }
 	ann := fsm.Target{Account: "ann"}
 	unpaid, planned := fsm.AddBlock{Target: ann, Reason: "unpaid"}, fsm.AddBlock{Target: ann, Reason: "unpaid", StartsAt: *at(1)}
 	timed := fsm.AddBlock{Target: ann, Reason: "unpaid", EndsAt: *at(1)}

@@ -96,7 +96,7 @@ func (c *twoCustomers) knownHarm(asked string) (said string, err error) {
 	status, err := c.lab.Clients[asked].Status(c.t.Context())
 	for _, p := range status.Problems {
 		if p.Code == "known_harm" {
-			said += p.Text
+			said = p.Text // only the leader reports it
 		}
 	}
 	if strings.Contains(said, " more") {

@@ -45,8 +45,8 @@ func TestHarmIsAProblemUntilItIsGone(t *testing.T) {
 		f.Apply(fsm.LiftBlock{ID: b.ID})
 		expect(time.Minute, 0, "")
 
-		ends := func(text string, hours time.Duration) harm.Harm {
-			return harm.Harm{Text: text, Until: time.Now().Add(hours * time.Hour)}
+		ends := func(text string, hours int) harm.Harm {
+			return harm.Harm{Text: text, Until: time.Now().Add(time.Duration(hours) * time.Hour)}
 		}
 		f.Apply(fsm.Batch{Ops: harm.Ops(f.View(), ends("a", 1), ends("b", 2), ends("c", 3), ends("d", 4))})
 		f.Apply(harm.Records.Put("h1", harm.Stored{Dismissed: true}, nil))

@@ -80,7 +80,8 @@ func TargetArguments(t fsm.Target) string {
 	return "--prefix " + t.String()
 }
 
-func portFlags(ports []fsm.PortRange) (flags string) {
+func portFlags(ports []fsm.PortRange) string {
+	var flags strings.Builder
 	names := map[uint8]string{1: "icmp", 6: "tcp", 17: "udp", 47: "gre", 50: "esp", 58: "icmpv6", 132: "sctp"}
 	for _, p := range ports {
 		port := names[p.Protocol]
@@ -90,9 +91,9 @@ func portFlags(ports []fsm.PortRange) (flags string) {
 		if p.Last > p.First {
 			port += "-" + strconv.Itoa(int(p.Last))
 		}
-		flags += " --port " + shellWord(port)
+		flags.WriteString(" --port " + shellWord(port))
 	}
-	return flags
+	return flags.String()
 }
 
 // timeFlag returns a flag with a space before it, "" for the zero time.

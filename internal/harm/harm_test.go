@@ -16,7 +16,7 @@ import (
 func TestWhenHarmIsGone(t *testing.T) {
 	now := time.Now()
 	ann, web := fsm.Target{Account: "ann"}, fsm.Target{VM: "vm-1"}
-	hours := func(n time.Duration) time.Time { return now.Add(n * time.Hour) }
+	hours := func(n int) time.Time { return now.Add(time.Duration(n) * time.Hour) }
 	unpaid := fsm.AddBlock{Target: ann, Reason: "unpaid"}
 	planned := fsm.AddBlock{Target: ann, Reason: "unpaid", StartsAt: hours(2)}
 	exempt := func(t fsm.Target) fsm.Op {
