@@ -2,8 +2,11 @@ package browser
 
 import (
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/input"
+
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // TestSlowAPlotIsZoomedByMouseAndFinger zooms into a plot, first by dragging the mouse over it and then with two fingers.
@@ -25,13 +28,24 @@ func TestSlowAPlotIsZoomedByMouseAndFinger(t *testing.T) {
 		left, top := at(x)
 		b.run("move the mouse", input.DispatchMouseEvent(kind, left, top).WithButton(input.Left).WithClickCount(1))
 	}
-	mouse(input.MouseMoved, .2)
-	mouse(input.MousePressed, .3)
-	mouse(input.MouseMoved, .5)
-	mouse(input.MouseMoved, .6)
-	mouse(input.MouseReleased, .6)
 	const chosen = `document.querySelector('[data-traffic] [data-stretch]')`
-	b.until("the mouse has chosen a stretch", chosen)
+	// The panels above the plot grow when their data arrive. If that moves the plot during a gesture, the gesture misses it.
+	choose := func(what string, gesture func()) {
+		t.Helper()
+		wait.Poll{Pause: 250 * time.Millisecond, Limit: patience}.Reached(func() (ok bool) {
+			gesture()
+			b.js("!!"+chosen, &ok)
+			return ok
+		})
+		b.until(what, chosen)
+	}
+	choose("the mouse has chosen a stretch", func() {
+		mouse(input.MouseMoved, .2)
+		mouse(input.MousePressed, .3)
+		mouse(input.MouseMoved, .5)
+		mouse(input.MouseMoved, .6)
+		mouse(input.MouseReleased, .6)
+	})
 	b.click("Reset zoom")
 	b.until("it follows again", "!"+chosen)
 
@@ -44,10 +58,11 @@ func TestSlowAPlotIsZoomedByMouseAndFinger(t *testing.T) {
 		}
 		b.run("move fingers", input.DispatchTouchEvent(kind, points))
 	}
-	fingers(input.TouchStart, .3)
-	fingers(input.TouchStart, .3, .5)
-	fingers(input.TouchMove, .1, .7)
-	fingers(input.TouchEnd)
-	b.until("two fingers have chosen a stretch", chosen)
+	choose("two fingers have chosen a stretch", func() {
+		fingers(input.TouchStart, .3)
+		fingers(input.TouchStart, .3, .5)
+		fingers(input.TouchMove, .1, .7)
+		fingers(input.TouchEnd)
+	})
 	b.quiet()
 }
