@@ -50,6 +50,11 @@ func (c *MergeImportCmd) Run(ctx context.Context, g *Globals, api *client.Client
 	if err := json.Unmarshal(raw, &m.mergeFile); err != nil || m.Fleet == "" {
 		return usagef("%s is not the complete output of palisade merge export", c.File)
 	}
+	for old := range c.VMPrefix { // with a mistyped prefix, the blocks would keep ids that other customers' VMs may get
+		if !slices.ContainsFunc(m.VMs, func(vm client.VM) bool { return strings.HasPrefix(vm.ID, old) }) {
+			return usagef("--vm-prefix: no VM in %s has an id that begins with %q; nothing was changed", c.File, old)
+		}
+	}
 	c.rename(&m.mergeFile)
 	if err := m.check(ctx, c.SameAccounts); err != nil {
 		return err
