@@ -8,9 +8,9 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 )
 
-// DisownKernel prepares a node that comes from another fleet. The kernel's blocks and lists stay in force until the agent has caught up
-// with its new fleet, and are then replaced. Without it, they would count as blocks that the new fleet has lost if their log index is
-// higher than that fleet's.
+// DisownKernel resets the log index that is stored with the kernel's rules, for a node that moves here from another fleet. The old rules
+// stay in force until the agent has caught up, and are then replaced. Without the reset, a higher index would make the agent keep them as
+// blocks that this fleet has lost in a recovery.
 func DisownKernel(ctx context.Context, cfg Config) error {
 	kernel, lists, err := openBlocking(nft.Options{Dormancy: cfg.passiveFiles(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -158,8 +158,8 @@ func (c *Cluster) onDeparture(ctx context.Context, node string, d *peerpb.Depart
 	return &peerpb.AdmitResponse{Refusal: &peerpb.Refusal{Code: string(fsm.CodeNodeRetired)}}
 }
 
-// recordStranded records the VMs of a retired node that runs as harmed, and reports whether that has worked. It names all of them, because
-// the fleet can't know which blocks that node's kernel has.
+// recordStranded is called when a retired node turns out to be running. It records known harm for each of its VMs, because the fleet
+// no longer knows which blocks that kernel has. It returns false if the records could not be written.
 func (c *Cluster) recordStranded(ctx context.Context, node string) bool {
 	view := c.store.View()
 	var harms []harm.Harm

@@ -74,7 +74,7 @@ func (w *wave) send(ctx context.Context, blocks []*fsm.Block) {
 	}
 }
 
-// batchSize returns how many of the blocks go into the next log entry: at least one.
+// batchSize returns how many blocks, from the front of the slice, fill one log entry. It is at least 1.
 func (w *wave) batchSize(blocks []*fsm.Block, limit int) int {
 	work := 0
 	for i, b := range blocks {

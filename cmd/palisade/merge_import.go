@@ -59,7 +59,7 @@ func (c *MergeImportCmd) Run(ctx context.Context, g *Globals, api *client.Client
 	if err := m.check(ctx, c.SameAccounts); err != nil {
 		return err
 	}
-	// Exemptions follow the blocks, because some of them would refuse a new block.
+	// Blocks are imported before exemptions, because an existing exemption can make the API refuse a new block.
 	for _, step := range []func(context.Context) error{m.addLists, m.addVMs, m.addBlocks, m.addExemptions, m.addAccounts, m.addQuotas} {
 		if err := step(ctx); err != nil {
 			return fmt.Errorf("%w; it is safe to repeat the command", err)

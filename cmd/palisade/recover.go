@@ -76,7 +76,8 @@ func printRecoverPlan(t feature.Terminal, p *agent.RecoverPlan) {
 		printf(t, "NOTE      this node lost its store once and was not filled since: it may lack what it acknowledged\n")
 	}
 	if s := p.Salvaged; s != nil {
-		printf(t, "NOTE      this is read from the log and the snapshot in %s, whose checksums are right; the log may have lost its end\n", cell(s.Path))
+		printf(t, "NOTE      this is read from the log and the snapshot in %s\n", cell(s.Path))
+		printf(t, "          their checksums are right, but the last entries of the log may be missing\n")
 		if !s.At.IsZero() {
 			printf(t, "          that store was set aside at %s\n", s.At.Format(time.RFC3339))
 		}

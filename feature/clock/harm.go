@@ -11,8 +11,8 @@ import (
 // tolerance exceeds the difference between two correct clocks.
 const tolerance = 10 * time.Second
 
-// harmOf returns what a clock that was ahead has left wrong after the reset. What both began and ended under that clock has lasted as long
-// as it should. Bans concern no customer, and quotas correct their blocks by themselves.
+// harmOf returns the blocks and exemptions that are still wrong after a clock reset. It skips those that both began and ended under the
+// wrong clock, because their duration was right. It also skips bans, which affect no customer, and quotas, which correct their own blocks.
 func harmOf(view *fsm.View, now time.Time) (harms []harm.Harm) {
 	const ended, dated = "which a wrong clock has ended early", "whose times a wrong clock may have set"
 	future := now.Add(tolerance)

@@ -1,5 +1,5 @@
-// Package harms reports the harm that the fleet has recorded as a problem, until the harm is gone or an admin dismisses it. See
-// internal/harm.
+// Package harms shows the records of internal/harm in "palisade status" and "palisade harm". A record is shown until its cause is fixed,
+// or an admin dismisses it.
 package harms
 
 import (

@@ -1,6 +1,6 @@
-// Package harm records what the fleet knows to be wrong for a customer, such as a payment that a recovery has lost. Each record says how to
-// tell from the state that the harm is gone. feature/harms reports the records as a problem. Nothing here changes a block: only people know
-// what has been agreed with the customer since.
+// Package harm stores cases in which a customer is wrongly blocked or unblocked, for example because a recovery has lost a payment. Each
+// record has a condition that tells when it is resolved. feature/harms shows the open ones. No block is changed automatically, because only
+// staff know what has been agreed with the customer since.
 package harm
 
 import (
@@ -90,7 +90,7 @@ func Ops(view *fsm.View, harms ...Harm) (ops []fsm.Op) {
 // Proposer commits a command.
 type Proposer = func(context.Context, fsm.Command) (fsm.Result, error)
 
-// Record commits the Ops of harms. It can safely be repeated.
+// Record writes new cases to the replicated state. It skips those that are already stored, so it is safe to retry.
 func Record(ctx context.Context, view *fsm.View, propose Proposer, actor string, harms ...Harm) error {
 	const perEntry = 250 // keeps a log entry near 100 kB
 	for ops := range slices.Chunk(Ops(view, harms...), perEntry) {

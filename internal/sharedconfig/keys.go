@@ -47,10 +47,10 @@ func Digest[T any](list []T) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(slices.Compact(texts), "\n"))))
 }
 
-// laterFormat is the format of the first release that compares the sections in isLater.
-const laterFormat = 17
+// addedKeysFormat is the data format from which nodes also compare the keys of addedInFormat17. Older nodes don't publish them.
+const addedKeysFormat = 17
 
-func isLater(key string) bool {
+func addedInFormat17(key string) bool {
 	section, _, _ := strings.Cut(key, ".")
 	return section == "api" || section == "audit" || section == "lists"
 }
@@ -59,7 +59,7 @@ func isLater(key string) bool {
 func (k Keys) ComparedIn(format uint32) Keys {
 	compared := Keys{}
 	for key, value := range k {
-		if format >= laterFormat || !isLater(key) {
+		if format >= addedKeysFormat || !addedInFormat17(key) {
 			compared[key] = value
 		}
 	}

@@ -17,7 +17,7 @@ type record struct {
 
 func recordOf(all Keys) record {
 	r := record{Keys: all.ComparedIn(format), Later: maps.Clone(all)}
-	maps.DeleteFunc(r.Later, func(key, _ string) bool { return !isLater(key) })
+	maps.DeleteFunc(r.Later, func(key, _ string) bool { return !addedInFormat17(key) })
 	return r
 }
 

@@ -66,7 +66,7 @@ func (b *bench) scalePairs(ctx context.Context) (err error) {
 	return nil
 }
 
-// restartInTurns restarts the agents of some nodes in turn, and returns the median time of each.
+// restartInTurns restarts each node's agent once per round, and returns the median restart time by node.
 func (b *bench) restartInTurns(ctx context.Context, rounds int, nodes ...string) (map[string]time.Duration, error) {
 	const (
 		snapshotCheck = 10 * time.Second // an agent has taken a due snapshot by then

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/inventory"
 )
 
-// blocks asks the fleet what joining would do to the running VMs of a driver.
+// blocks checks whether the fleet's existing blocks would apply to these running VMs once the node has joined.
 func (c *checker) blocks(ctx context.Context, vms []inventory.VM) {
 	const named = 20
 	preview, err := agent.AskForPreview(ctx, c.Config, agent.JoinOptions{Remote: c.Member, Token: c.Token}, vms)

@@ -275,7 +275,7 @@ func KeyOfPrefix(p netip.Prefix) (b Base, k nfnetlink.Key) {
 	return b, k
 }
 
-// Decoder is the inverse of KeyOf for the elements of one set. It parses each treatment once, instead of once for each element.
+// Decoder converts the kernel's keys of one set back to elements. It caches parsed treatments, which many elements share.
 type Decoder struct {
 	base    Base
 	chained bool
