@@ -2,7 +2,6 @@ package harms
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -78,7 +77,7 @@ func (s *service) dismiss(ctx context.Context, f httpapi.Fleet, in *dismissInput
 		o, _ := harm.Records.Object(view, id)
 		h, known := harm.Records.Decode(o)
 		if !known {
-			return nil, httpapi.RefuseField("body.ids", id, fmt.Sprintf("no such case: %q. It may be resolved already; nothing was dismissed", id))
+			return nil, httpapi.RefuseField("body.ids", id, "no such case: %q. It may be resolved already; nothing was dismissed", id)
 		}
 		h.Dismissed = true
 		ops = append(ops, harm.Records.Put(id, h, o))
