@@ -48,11 +48,16 @@ func (r *Rig) Monitor(node string) (*Monitor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("monitor the kernel of %s: %w", node, err)
 	}
-	go func() { m.ended <- m.record(events) }()
+	go func() {
+		m.ended <- m.record(events)
+		for range events { // lets the listener finish; it reports EBADF if it is closed between two reads
+			continue
+		}
+	}()
 	return m, nil
 }
 
-// record reads events until the listener is closed or fails.
+// record reads events until the end mark, or until the listener fails.
 func (m *Monitor) record(events <-chan *nftables.MonitorEvent) (err error) {
 	for event := range events {
 		switch event.Type {
@@ -66,7 +71,7 @@ func (m *Monitor) record(events <-chan *nftables.MonitorEvent) (err error) {
 			}
 		case nftables.MonitorEventTypeNewTable:
 			if table, _ := event.Data.(*nftables.Table); table != nil && table.Name == endMark {
-				err = errors.Join(err, m.listener.Close())
+				return err
 			}
 		default:
 		}
