@@ -44,6 +44,8 @@ type Block struct {
 	Forced bool `pb:"130,since=16" audit:"forced"`
 	// MailCustomer is "yes" or "no" if the block's author has decided whether the customer is mailed. Otherwise the reason decides.
 	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
+	// NewOnly is set if a block on a list lets packets pass that may be replies. Its Direction is Out.
+	NewOnly bool `pb:"140,since=17" audit:"new_only"`
 	// Index is the log index at which the state or the exceptions last changed. A node whose kernel has reached it enforces the block if
 	// it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`

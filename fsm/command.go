@@ -66,6 +66,7 @@ type AddBlock struct {
 	Replaces string `pb:"93,since=13" audit:"replaces"`
 
 	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
+	NewOnly      bool   `pb:"140,since=17" audit:"new_only"` // with it, Direction defaults to Out
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

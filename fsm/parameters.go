@@ -21,9 +21,17 @@ const (
 // publicPortsFormat added PublicOnly to blocks of kind Ports, and to blocks on all VMs.
 const publicPortsFormat = 9
 
+// direction returns the direction of the block that op adds.
+func (op AddBlock) direction() Direction {
+	if op.NewOnly {
+		return cmp.Or(op.Direction, Out)
+	}
+	return cmp.Or(op.Direction, Both)
+}
+
 // CheckTreatment returns the refusal of op for its kind, direction and parameters, nil if a block can have them.
 func (op AddBlock) CheckTreatment() *Error {
-	b := &Block{Kind: cmp.Or(op.Kind, Drop), Direction: cmp.Or(op.Direction, Both), Rate: op.Rate, RedirectTo: op.RedirectTo}
+	b := &Block{Kind: cmp.Or(op.Kind, Drop), Direction: op.direction(), Rate: op.Rate, RedirectTo: op.RedirectTo}
 	b.PublicOnly = op.PublicOnly
 	_, refused := checkParameters(b, op.Ports, Format)
 	return refused
@@ -38,6 +46,10 @@ func checkParameters(b *Block, ports []PortRange, format uint32) ([]PortRange, *
 	switch {
 	case b.Target.List != "" && b.Kind != Drop:
 		return nil, &Error{CodeInvalid, "kind", "a list can only have blocks of kind drop; other kinds are for a VM, a prefix or an account"}
+	case b.NewOnly && b.Target.List == "":
+		return nil, &Error{CodeInvalid, "new_only", "belongs to a block on a list"}
+	case b.NewOnly && b.Direction != Out:
+		return nil, &Error{CodeInvalid, "direction", "with new_only, only packets from listed addresses are dropped: give out, or no direction"}
 	case b.PublicOnly && format < publicPortsFormat && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
 		return nil, &Error{CodeInvalid, "public_only", "belongs to a limit of a VM or an account"}
 	case b.PublicOnly && (b.Kind != Limit && b.Kind != Ports || b.Target.Prefix.IsValid()):

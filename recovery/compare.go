@@ -153,7 +153,7 @@ func end(b *fsm.Block) time.Time {
 
 func same(a, b *fsm.Block) bool {
 	return a.Kind == b.Kind && a.Direction == b.Direction && a.Rate == b.Rate && a.RedirectTo == b.RedirectTo &&
-		slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly
+		slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly && a.NewOnly == b.NewOnly
 }
 
 // hold returns the ops that carry over a block of the old state, and its VM if the restored state does not have that.
@@ -166,7 +166,7 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	op := fsm.AddBlock{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
 		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
-		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer,
+		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer, NewOnly: b.NewOnly,
 	}
 	if c.from.HasExemptions() {
 		op.Original = cmp.Or(b.Original, b.ID)

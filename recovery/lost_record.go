@@ -29,6 +29,7 @@ type auditObject struct {
 	Ports        auditPorts
 	RedirectTo   netip.AddrPort `json:"redirect_to"`
 	PublicOnly   bool           `json:"public_only"`
+	NewOnly      bool           `json:"new_only"`
 	CreatedAt    time.Time      `json:"created_at"`
 	StartsAt     time.Time      `json:"starts_at"`
 	EndsAt       time.Time      `json:"ends_at"`
@@ -79,7 +80,7 @@ func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
 		ID: o.ID, Target: fsm.Target(o.Target), Kind: o.Kind, Direction: o.Direction, Reason: o.Reason, Note: o.Note, Actor: o.Actor,
 		State: o.State, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo, PublicOnly: o.PublicOnly,
-		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
+		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer, NewOnly: o.NewOnly,
 	}
 	if o.Holder != nil {
 		b.Holder = &fsm.Holder{}

@@ -94,6 +94,7 @@ type BlockAddCmd struct {
 	Sort
 	AllVMs     bool   `name:"all-vms" xor:"sort" help:"Instead of TARGET: every VM, now and later. Only with --port or --rate; see exemption add."`
 	PublicOnly bool   `help:"With --port or --rate: spare traffic between private addresses. Not for an address as TARGET."`
+	NewOnly    bool   `help:"With --list: listed addresses can't connect to your VMs, but your VMs can still connect to them."`
 	Kind       string `enum:",${kinds}" default:"" placeholder:"KIND" help:"One of ${kinds}; drop if not given and not implied by --rate, --port or --redirect-to."`
 	Direction  string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"Seen from the target: both (the default), in (to it) or out (from it). Packets from an attacker have the direction out, if the attacker is TARGET."`
 	Rate       rate   `placeholder:"RATE" help:"Limit (throttle) traffic to this rate in each direction, for example 10mbit or 5000pps."`
@@ -150,7 +151,10 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
 		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly, WhileHeld: c.WhileHeld,
-		MailCustomer: c.MailCustomer,
+		MailCustomer: c.MailCustomer, NewOnly: c.NewOnly,
+	}
+	if c.NewOnly {
+		req.Direction = cmp.Or(c.Direction, "out")
 	}
 	req.Target.AllVMs = c.AllVMs
 	if c.In != "" {
@@ -181,7 +185,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 	}
 	warnOfOpenAddresses(ctx, g, api, &w.Block)
 	done := "blocked"
-	if w.Block.Kind != "drop" || w.Block.State == "pending" {
+	if w.Block.Kind != "drop" || w.Block.State == "pending" || w.Block.NewOnly {
 		done = what(&w.Block)
 	}
 	return printWritten(g, w, c.Wait, done)

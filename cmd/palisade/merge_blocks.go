@@ -83,7 +83,7 @@ func (m *merger) requestFor(b *client.Block) client.BlockRequest {
 	r := client.BlockRequest{
 		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo, Reason: b.Reason,
 		Note: strings.TrimSpace(fmt.Sprintf("%s %s%s by %s]", b.Note, m.origin(), b.ID, b.Actor)), PublicNote: b.PublicNote,
-		EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, MailCustomer: b.MailCustomer, Force: m.force,
+		EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, NewOnly: b.NewOnly, MailCustomer: b.MailCustomer, Force: m.force,
 	}
 	start := time.Now()
 	if b.StartsAt.After(start) {

@@ -172,7 +172,9 @@ func what(b *client.Block) string {
 	if b.RedirectTo != "" {
 		words = append(words, "to "+b.RedirectTo)
 	}
-	if b.Direction != "both" {
+	if b.NewOnly {
+		words = append(words, "new-only")
+	} else if b.Direction != "both" {
 		words = append(words, b.Direction)
 	} else if len(b.Ports) > 0 { // closing port 25 against spam also stops incoming mail, which few expect
 		words = append(words, "in+out")

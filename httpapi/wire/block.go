@@ -12,7 +12,7 @@ const Kinds = "drop, reject, limit, ports, redirect, gate"
 type BlockRequest struct {
 	Target     Target `json:"target" doc:"Exactly one of vm, prefix, account, list and all_vms"`
 	Kind       string `json:"kind,omitempty" enum:"drop,reject,limit,ports,redirect,gate" doc:"drop if empty"`
-	Direction  string `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the target; both if empty"`
+	Direction  string `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the target; both if empty, or out with new_only"`
 	Rate       *Rate  `json:"rate,omitempty" doc:"For kind limit: the rate that passes in each direction. For kind gate: packets of new connections; if it is empty, the rate follows the VM's load, from 100 per second"`
 	Ports      []Port `json:"ports,omitempty" nullable:"false" minItems:"1" maxItems:"16" doc:"For kind ports: the ports that are closed. Short forms are \"tcp/25\", \"udp/1000-2000\" and \"icmp\""`
 	RedirectTo string `json:"redirect_to,omitempty" maxLength:"64" doc:"For kind redirect: the HTTP server that answers visitors; empty: the node itself" example:"192.0.2.1:80"`
@@ -28,6 +28,8 @@ type BlockRequest struct {
 	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the role admin"`
 
 	PublicOnly bool `json:"public_only,omitempty" doc:"For kinds ports and limit on a VM, an account or all VMs: spare traffic between private addresses, multicast and link-local traffic"`
+
+	NewOnly bool `json:"new_only,omitempty" doc:"For a list: listed addresses can't connect to your VMs, but your VMs can still connect to them. The direction must be out or empty"`
 
 	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer"`
 

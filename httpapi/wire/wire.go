@@ -66,6 +66,7 @@ type Block struct {
 	Rate        *Rate         `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	Ports       []Port        `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
 	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
+	NewOnly     bool          `json:"new_only,omitempty" doc:"Of a block on a list: only new connections from listed addresses are stopped"`
 	Holder      *Target       `json:"holder,omitempty" doc:"With while_held: the account, or the VM without one, for which the prefix is blocked"`
 	RedirectTo  string        `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`

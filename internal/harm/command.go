@@ -31,6 +31,9 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	if b.PublicOnly {
 		line += " --public-only"
 	}
+	if b.NewOnly {
+		line += " --new-only"
+	}
 	if b.Holder != nil {
 		line += " --while-held"
 	}

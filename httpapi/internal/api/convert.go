@@ -44,7 +44,7 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
 		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly, Holder: wireHolder(b.Holder),
-		UnblockNote: b.UnblockNote,
+		UnblockNote: b.UnblockNote, NewOnly: b.NewOnly,
 	}
 	if b.Override != nil {
 		out.OverriddenAt = b.Override.At

@@ -42,6 +42,7 @@ func EffectOf(b *fsm.Block) (wire.Effect, string) {
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	b := e.Block
 	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort), PublicOnly: b.PublicOnly}
+	out.NewOnly = b.NewOnly
 	if b.Kind == fsm.Limit || b.Kind == fsm.Gate && b.Rate.Packets > 0 {
 		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
 	}
@@ -78,6 +79,9 @@ func effectText(b *fsm.Block, e *wire.Effect) string {
 		text = map[fsm.Direction]string{fsm.In: "incoming closed", fsm.Out: "outgoing closed"}[b.Direction]
 		if text == "" {
 			text = "closed"
+		}
+		if b.NewOnly {
+			text = "new outgoing connections closed"
 		}
 	}
 	switch {

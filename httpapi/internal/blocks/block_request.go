@@ -66,7 +66,7 @@ func AddFields(b *wire.BlockRequest) api.Fields {
 	for name, value := range map[string]any{
 		"kind": b.Kind, "direction": b.Direction, "rate": b.Rate, "ports": nil, "redirect_to": b.RedirectTo, "reason": b.Reason,
 		"note": nil, "starts_at": b.StartsAt, "ends_at": b.EndsAt, "duration": b.Duration, "confirm_within": b.ConfirmWithin,
-		"public_only": b.PublicOnly, "public_note": nil, "while_held": b.WhileHeld, "mail_customer": b.MailCustomer,
+		"public_only": b.PublicOnly, "public_note": nil, "while_held": b.WhileHeld, "mail_customer": b.MailCustomer, "new_only": b.NewOnly,
 	} {
 		out[name] = api.At("body."+name, value)
 	}
@@ -91,7 +91,7 @@ func AddOp(c *api.Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Proble
 	op = fsm.AddBlock{
 		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote,
 		StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force, PublicOnly: b.PublicOnly, WhileHeld: b.WhileHeld,
-		MailCustomer: b.MailCustomer,
+		MailCustomer: b.MailCustomer, NewOnly: b.NewOnly,
 	}
 	if op.Target, p = targetOf("body.target", b.Target); p != nil {
 		return op, p

@@ -27,6 +27,7 @@ type blockRule struct {
 	Ports      []wire.Port `json:"ports,omitempty"`
 	RedirectTo string      `json:"redirect_to,omitempty"`
 	PublicOnly bool        `json:"public_only,omitempty"`
+	NewOnly    bool        `json:"new_only,omitempty"`
 	Reason     string      `json:"reason"`
 }
 
@@ -42,7 +43,7 @@ func ruleOf(view *fsm.View, b *fsm.Block) blockRule {
 	w := api.WireBlock(view, b)
 	return blockRule{
 		Target: w.Target, Kind: w.Kind, Direction: w.Direction, Rate: w.Rate, Ports: append([]wire.Port(nil), w.Ports...),
-		RedirectTo: w.RedirectTo, PublicOnly: w.PublicOnly, Reason: w.Reason,
+		RedirectTo: w.RedirectTo, PublicOnly: w.PublicOnly, NewOnly: w.NewOnly, Reason: w.Reason,
 	}
 }
 
