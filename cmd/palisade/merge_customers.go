@@ -30,16 +30,21 @@ func (m *merger) addLists(ctx context.Context) error {
 	return nil
 }
 
+// importedAddresses returns the addresses that an import declares for a VM.
+func importedAddresses(vm *client.VM) []string {
+	if vm.State == "gone" { // another VM may have its addresses by now
+		return nil
+	}
+	return vm.Declared
+}
+
 func (m *merger) addVMs(ctx context.Context) error {
 	for i := range m.VMs {
 		vm := &m.VMs[i]
 		if _, known := m.known[vm.ID]; known {
 			continue
 		}
-		request := client.VMRequest{Name: vm.Name, Owner: vm.Owner, SourceGuard: vm.SourceGuard}
-		if vm.State != "gone" { // otherwise another VM may have its addresses by now
-			request.Addresses = vm.Declared
-		}
+		request := client.VMRequest{Name: vm.Name, Owner: vm.Owner, SourceGuard: vm.SourceGuard, Addresses: importedAddresses(vm)}
 		_, err := m.api.PutVM(ctx, vm.ID, request, client.Write{})
 		if err := m.count("VM", vm.ID, err); err != nil {
 			return err

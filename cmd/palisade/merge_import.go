@@ -214,7 +214,7 @@ func (m *merger) readFleet(ctx context.Context) (accounts map[string]bool, err e
 // sameVM reports whether a VM of this fleet is the one from the file, which an earlier import has declared.
 func sameVM(known, vm *client.VM) bool {
 	if len(known.NICs) == 0 {
-		return known.Name == vm.Name && known.Owner == vm.Owner
+		return known.Name == vm.Name && known.Owner == vm.Owner && slices.Equal(known.Declared, importedAddresses(vm))
 	}
 	for _, nic := range known.NICs {
 		for _, other := range vm.NICs {

@@ -34,3 +34,21 @@ func TestAnImportedExemptionFreesNoMoreThanTheOriginal(t *testing.T) {
 		}
 	}
 }
+
+func TestADeclaredVMIsTheImportedOneOnlyIfAllItsDataMatch(t *testing.T) {
+	one, other := []string{"192.0.2.1"}, []string{"192.0.2.2"}
+	for name, c := range map[string]struct {
+		known, imported client.VM
+		same            bool
+	}{
+		"imported before":           {client.VM{Name: "a", Owner: "o", Declared: one}, client.VM{Name: "a", Owner: "o", Declared: one}, true},
+		"gone, and imported before": {client.VM{Declared: []string{}}, client.VM{State: "gone", Declared: one}, true},
+		"another address":           {client.VM{Declared: one}, client.VM{Declared: other}, false},
+		"another name":              {client.VM{Name: "a"}, client.VM{Name: "b"}, false},
+		"another owner":             {client.VM{Owner: "o"}, client.VM{Owner: "p"}, false},
+	} {
+		if got := sameVM(&c.known, &c.imported); got != c.same {
+			t.Errorf("%s: sameVM is %v", name, got)
+		}
+	}
+}
