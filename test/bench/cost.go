@@ -12,10 +12,8 @@ import (
 // cost measures what Palisade costs packets that it does not block, beside the same node without it and one with ipset.
 func (b *bench) cost(ctx context.Context) error {
 	return b.costAfter(ctx, (*costs).ofNoise, (*costs).ofStatefulRule, row("nothing blocked", "<= 1.15"),
-		(*costs).addBlocks, row("1,000 blocks, 20,000 prefixes", "bridged <= 1.25"), (*costs).ofIPSet, (*costs).ofTCP, (*costs).ofFlood,
-		(*costs).closeMail, (*costs).addQuotas,
-		row("the same with mail closed for all and quotas", "bridged <= 1.61, br_netfilter <= 1.68, routed <= 1.70"),
-		(*costs).ofOtherTools)
+		(*costs).addBlocks, row("1,000 blocks, 25,000 prefixes", "bridged <= 1.25"), (*costs).ofIPSet, (*costs).ofTCP, (*costs).ofFlood,
+		(*costs).closeMail, (*costs).addQuotas, (*costs).ofEverything)
 }
 
 // costOfProducts measures what a block on all VMs and quotas add to these packets.
@@ -39,30 +37,23 @@ func row(what, target string) costStep {
 
 // costAfter starts three nodes (without a filter, with ipset, with Palisade) and runs the measurements on them.
 func (b *bench) costAfter(ctx context.Context, steps ...costStep) (err error) {
-	var nodes []*costNode
+	c := costs{bench: b}
 	defer func() {
-		for _, n := range nodes {
+		for _, n := range c.nodes {
 			err = errors.Join(err, n.close(ctx))
 		}
 	}()
 	for _, prefix := range []string{"palcostb", "palcosti", "palcostw"} {
-		o := fleet.Options{Prefix: prefix, Nodes: 1, GuestsPerNode: bridgedGuests, RoutedGuests: routedGuests}
-		err := b.upOf(ctx, o)
-		if b.fleet != nil { // also one that is half built
-			nodes, b.fleet = append(nodes, &costNode{Fleet: b.fleet, outside: prefix + "-n0"}), nil
-		}
-		if err != nil {
+		if err := c.startNode(ctx, b, prefix); err != nil {
 			return err
 		}
 	}
-	c := costs{bench: b, bare: nodes[0], ipset: nodes[1], ours: nodes[2]}
+	c.bare, c.ipset, c.ours = c.nodes[0], c.nodes[1], c.nodes[2]
 	if err := errors.Join(c.bare.removePalisade(ctx), c.ipset.removePalisade(ctx), c.avoidIncidents(ctx)); err != nil {
 		return err
 	}
-	for _, step := range steps {
-		if err := step(&c, ctx); err != nil {
-			return err
-		}
+	if err := c.run(ctx, steps...); err != nil {
+		return err
 	}
 	return c.checkNoIncident(ctx)
 }
@@ -71,6 +62,25 @@ func (b *bench) costAfter(ctx context.Context, steps ...costStep) (err error) {
 type costs struct {
 	*bench
 	ours, bare, ipset *costNode
+	nodes             []*costNode // all that must be closed
+}
+
+// startNode adds a node that runs the binary of b.
+func (c *costs) startNode(ctx context.Context, b *bench, prefix string) error {
+	err := b.upOf(ctx, fleet.Options{Prefix: prefix, Nodes: 1, GuestsPerNode: bridgedGuests, RoutedGuests: routedGuests})
+	if b.fleet != nil { // also one that is half built
+		c.nodes, b.fleet = append(c.nodes, &costNode{Fleet: b.fleet, outside: prefix + "-n0"}), nil
+	}
+	return err
+}
+
+func (c *costs) run(ctx context.Context, steps ...costStep) error {
+	for _, step := range steps {
+		if err := step(c, ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ofNoise compares two nodes without a filter, so it must run before addBlocks.
@@ -134,52 +144,68 @@ func (c *costs) ofFlood(ctx context.Context) error {
 	return err
 }
 
-// onEachPath reports for each path the mean of four ways: IPv4 and IPv6, to and from the VM. It leaves br_netfilter off.
+// costPath is a way in which a node connects a VM.
+type costPath struct {
+	name      string
+	guest     int
+	netfilter bool
+	target    string // with everything on, relative to the other tools
+}
+
+func costPaths() []costPath {
+	return []costPath{
+		{"bridged", freeGuest, false, "<= 0.9"}, {"br_netfilter", freeGuest, true, "<= 1.2"}, {"routed", routedGuest, false, "<= 1.2"},
+	}
+}
+
+// onEachPath reports the cost of a packet on each path, and keeps it in n.cost. It leaves br_netfilter off.
 func (c *costs) onEachPath(ctx context.Context, what string, n *costNode, target string) error {
-	var all []float64
-	for _, path := range []struct {
-		name      string
-		guest     int
-		netfilter bool
-	}{{"bridged", freeGuest, false}, {"br_netfilter", freeGuest, true}, {"routed", routedGuest, false}} {
-		// iptables sees bridged packets only through br_netfilter, which is then a part of its cost.
-		needed := path.netfilter || n.usesIPTables && path.guest == freeGuest
-		if err := errors.Join(n.useNetfilter(ctx, needed), c.bare.useNetfilter(ctx, path.netfilter)); err != nil {
-			return err
-		}
-		ratio, bare, err := c.meanOfWays(path.name, n, path.guest)
+	n.cost = nil
+	for _, path := range costPaths() {
+		ratio, added, err := c.meanOfWays(ctx, path, n)
 		if err != nil {
 			return fmt.Errorf("%s, %s: %w", what, path.name, err)
 		}
 		c.report(what+", "+path.name, ratio, "x", target)
-		c.report(what+", "+path.name+", added", (ratio-1)*bare.Seconds()*1e6, "cores/Mpps", "")
-		all = append(all, ratio)
+		c.report(what+", "+path.name+", added", added.Seconds()*1e6, "cores/Mpps", "")
+		n.cost = append(n.cost, ratio)
 	}
-	c.report(what+", all paths", mean(all), "x", "")
+	c.report(what+", all paths", mean(n.cost), "x", "")
 	return nil
 }
 
-// meanOfWays returns the cost of a packet on n as a ratio to the node without a filter, and the time of a packet on that node.
-func (c *costs) meanOfWays(path string, n *costNode, g int) (ratio float64, bare time.Duration, err error) {
+// meanOfWays returns the cost of a packet on n as a ratio to the node without a filter, and the time that n adds. These are
+// means of eight ways: UDP and TCP, IPv4 and IPv6, to and from the VM.
+func (c *costs) meanOfWays(ctx context.Context, path costPath, n *costNode) (ratio float64, added time.Duration, err error) {
+	// iptables sees bridged packets only through br_netfilter, which is then a part of its cost.
+	needed := path.netfilter || n.usesIPTables && path.guest == freeGuest
+	if err := errors.Join(n.useNetfilter(ctx, needed), c.bare.useNetfilter(ctx, path.netfilter)); err != nil {
+		return 0, 0, err
+	}
 	before, err := n.monitorTime()
 	if err != nil {
 		return 0, 0, err
 	}
-	var ratios, nanos []float64
-	for _, w := range []way{{outsideHost, g, false}, {g, outsideHost, false}, {outsideHost, g, true}, {g, outsideHost, true}} {
-		r, err := compare(n, c.bare, w.smallPackets)
-		if err != nil {
-			return 0, 0, err
+	var ratios, nanos, more []float64
+	for _, protocol := range []func(way, *costNode) (turn, error){way.smallPackets, way.smallSegments} {
+		g := path.guest
+		for _, w := range []way{{outsideHost, g, false}, {g, outsideHost, false}, {outsideHost, g, true}, {g, outsideHost, true}} {
+			r, err := compare(n, c.bare, func(n *costNode) (turn, error) { return protocol(w, n) })
+			if err != nil {
+				return 0, 0, err
+			}
+			bare := float64(r.without) / packetsPerTurn
+			ratios, nanos, more = append(ratios, r.ratio), append(nanos, bare), append(more, (r.ratio-1)*bare)
 		}
-		ratios, nanos = append(ratios, r.ratio), append(nanos, float64(r.without)/packetsPerTurn)
 	}
-	c.say("%s: IPv4 to and from the VM %.2f, IPv6 %.2f; without a filter %.0f ns", path, ratios[:2], ratios[2:], mean(nanos))
+	c.say("%s, IPv4 to and from the VM, then IPv6: UDP %.2f of %.0f ns, TCP %.2f of %.0f ns",
+		path.name, ratios[:4], mean(nanos[:4]), ratios[4:], mean(nanos[4:]))
 	after, err := n.monitorTime()
-	inMonitor := float64(after-before) / float64(len(ratios)*smallPacketCount) / mean(nanos)
+	inMonitor := float64(after-before) / float64(len(ratios)*smallPacketCount)
 	if n.monitor != nil {
-		c.say("%s: FastNetMon's own process adds %.2f", path, inMonitor)
+		c.say("%s: FastNetMon's own process adds %.2f", path.name, inMonitor/mean(nanos))
 	}
-	return mean(ratios) + inMonitor, time.Duration(mean(nanos)), err
+	return mean(ratios) + inMonitor/mean(nanos), time.Duration(mean(more) + inMonitor), err
 }
 
 func mean(list []float64) float64 {

@@ -93,6 +93,37 @@ func (w way) smallPackets(n *costNode) (turn, error) {
 	}, nil
 }
 
+// smallSegments sends requests and answers of one small TCP packet each, and times only the sending. Each carries the ACK of the previous
+// one. Several connections are written in a row, so that reading the clock adds little.
+func (w way) smallSegments(n *costNode) (turn, error) {
+	const connections = 16
+	var ends [2][connections]int
+	for i := range connections {
+		var err error
+		if ends[0][i], ends[1][i], err = w.connect(n); err != nil {
+			return nil, err
+		}
+	}
+	payload := make([]byte, smallPayload)
+	return func() (sum time.Duration, _ error) {
+		for i := range packetsPerTurn / connections {
+			begin := threadTime()
+			for _, fd := range ends[i%2] {
+				if _, err := unix.Write(fd, payload); err != nil {
+					return 0, err
+				}
+			}
+			sum += threadTime() - begin
+			for _, fd := range ends[1-i%2] {
+				if err := n.until(len(payload), func() (int, error) { return unlessBusy(unix.Read(fd, payload)) }); err != nil {
+					return 0, err
+				}
+			}
+		}
+		return sum, nil
+	}, nil
+}
+
 // stream sends TCP. One thread writes and reads, so that the figure does not depend on where the scheduler puts two threads.
 func (w way) stream(n *costNode) (turn, error) {
 	sender, receiver, err := w.connect(n)
@@ -132,6 +163,7 @@ func (w way) connect(n *costNode) (sender, receiver int, err error) {
 	if err := errors.Join(
 		unix.SetsockoptString(sender, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno"),
 		unix.SetsockoptInt(sender, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1),
+		unix.SetsockoptInt(listener, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1),
 		unix.SetsockoptInt(sender, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, bytesPerTurn),
 		unix.SetsockoptInt(listener, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, bytesPerTurn),
 		unix.Listen(listener, 1),

@@ -28,6 +28,7 @@ type costNode struct {
 	vhost        vhost  // has no cards while the guests are behind veths
 	usesIPTables bool
 	monitor      *fastNetMon // nil if none runs
+	cost         []float64   // of a packet on each of costPaths, as last measured
 }
 
 // way is a sender, a receiver and an IP version.

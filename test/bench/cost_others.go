@@ -26,9 +26,9 @@ func (c *costs) ofIPSet(ctx context.Context) error {
 	return c.onEachPath(ctx, "the same in ipset", c.ipset, "")
 }
 
-// ofOtherTools measures what Palisade replaces: ipset, a rule for port 25, accounting for each VM, and FastNetMon. Accounting is measured
-// in its fastest form, and in its usual one.
-func (c *costs) ofOtherTools(ctx context.Context) (err error) {
+// ofEverything measures Palisade with everything on, and what it replaces: ipset, a rule for port 25, accounting for each VM, and
+// FastNetMon. Their accounting is measured in its fastest form, and in its usual one.
+func (c *costs) ofEverything(ctx context.Context) (err error) {
 	n := c.ipset
 	const noAlarm = 1 << 30 // packets a second; as with avoidIncidents
 	if n.monitor, err = c.startFastNetMon(ctx, n.Fleet, costHost, noAlarm); err != nil {
@@ -38,8 +38,14 @@ func (c *costs) ofOtherTools(ctx context.Context) (err error) {
 	if err := n.loadAccounting(ctx, accountingBySets); err != nil {
 		return err
 	}
+	if err := c.onEachPath(ctx, "everything on", c.ours, ""); err != nil {
+		return err
+	}
 	if err := c.onEachPath(ctx, "iptables, FastNetMon, ipset counters", n, ""); err != nil {
 		return err
+	}
+	for i, path := range costPaths() {
+		c.report("everything on, relative to these tools, "+path.name, c.ours.cost[i]/n.cost[i], "x", path.target)
 	}
 	if err := errors.Join(n.checkSetsHaveCounted(ctx), n.loadAccounting(ctx, accountingByRules)); err != nil {
 		return err
@@ -106,19 +112,19 @@ func (n *costNode) monitorTime() (time.Duration, error) {
 func (n *costNode) loadIPSet(ctx context.Context, blocked, list []netip.Prefix) error {
 	n.usesIPTables = true
 	var script strings.Builder
-	script.WriteString("create blocked4 hash:net\ncreate blocked6 hash:net family inet6\ncreate feed hash:net\n")
-	for _, p := range blocked {
-		fmt.Fprintf(&script, "add %s %s\n", map[bool]string{true: "blocked4", false: "blocked6"}[p.Addr().Is4()], p)
-	}
-	for _, p := range list {
-		fmt.Fprintf(&script, "add feed %s\n", p)
+	for name, prefixes := range map[string][]netip.Prefix{"blocked": blocked, "feed": list} {
+		fmt.Fprintf(&script, "create %[1]s4 hash:net\ncreate %[1]s6 hash:net family inet6\n", name)
+		for _, p := range prefixes {
+			fmt.Fprintf(&script, "add %s%d %s\n", name, map[bool]int{true: 4, false: 6}[p.Addr().Is4()], p)
+		}
 	}
 	cmd, err := n.Command(ctx, costHost, "sh", "-ec", `ipset -exist restore
 		for side in src dst; do
 			iptables -t raw -A PREROUTING -m set --match-set blocked4 $side -j DROP
 			ip6tables -t raw -A PREROUTING -m set --match-set blocked6 $side -j DROP
 		done
-		iptables -t raw -A PREROUTING -m set --match-set feed src -j DROP`)
+		iptables -t raw -A PREROUTING -m set --match-set feed4 src -j DROP
+		ip6tables -t raw -A PREROUTING -m set --match-set feed6 src -j DROP`)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -33,7 +35,7 @@ func (c *costs) checkNoIncident(ctx context.Context) error {
 }
 
 func (c *costs) addBlocks(ctx context.Context) error {
-	list := randomPrefixes(20_000)
+	list := append(randomPrefixes(20_000), randomPrefixes6(5_000)...)
 	addresses, err := c.blockAThousand(ctx)
 	if err != nil {
 		return err
@@ -62,30 +64,53 @@ func (c *costs) addAMillion(ctx context.Context) error {
 	return c.blockList(ctx, "million", randomPrefixes(1_000_000))
 }
 
-// blockAThousand blocks three guests, and strangers' addresses and networks, in all ways. It returns those of the strangers.
-func (c *costs) blockAThousand(ctx context.Context) (strangers []netip.Prefix, err error) {
+// blockAThousand blocks four guests, and strangers' addresses and networks, in all ways. It returns the addresses of them all. Two of the
+// guests are suspended, and have networks close to the measured guests.
+func (c *costs) blockAThousand(ctx context.Context) (blocked []netip.Prefix, err error) {
 	kinds := []client.BlockRequest{
 		{}, {Kind: "ports", Direction: "out", Ports: []client.Port{{Protocol: "tcp", From: 25}}}, {Kind: "redirect"}, {Kind: "reject"},
 		{Kind: "limit", Rate: &client.Rate{BitsPerSecond: 1e7}}, {Direction: "out"},
 	}
+	guests := map[int]int{0: blockedGuest, 1: blockedGuest + 1, 2: blockedGuest + 2, 2 + len(kinds): routedGuest + 1} // by block
 	var lines bytes.Buffer
 	for i := range 1000 {
 		request := kinds[i%len(kinds)]
-		if i < 3 {
-			request.Target.VM = c.ours.Guests()[blockedGuest+i].VM
+		if guest, ok := guests[i]; ok {
+			g := c.ours.Guests()[guest]
+			request.Target.VM = g.VM
+			addresses, err := c.addressesOf(ctx, g, request.Kind == "redirect")
+			if err != nil {
+				return nil, err
+			}
+			blocked = append(blocked, addresses...)
 		} else {
 			text := []string{"100.64.%d.%d/32", "100.64.%d.%d/32", "100.%d.%d.0/24", "2001:db8:%d::%d/128", "2001:db8:%d:%d::/64"}[i%5]
 			request.Target.Prefix = fmt.Sprintf(text, 65+i/250, i%250)
-			strangers = append(strangers, netip.MustParsePrefix(request.Target.Prefix))
-		}
-		if request.Kind == "redirect" && i >= 3 {
-			request.Kind = "drop" // only VMs have a page
+			blocked = append(blocked, netip.MustParsePrefix(request.Target.Prefix))
+			if request.Kind == "redirect" {
+				request.Kind = "drop" // only VMs have a page
+			}
 		}
 		if err := json.NewEncoder(&lines).Encode(request); err != nil {
 			return nil, err
 		}
 	}
-	return strangers, c.bulk(ctx, lines.Bytes(), 1000)
+	return blocked, c.bulk(ctx, lines.Bytes(), 1000)
+}
+
+// addressesOf returns a guest's addresses. With networks, it first gives the guest a /29 in the /24 of its neighbours, and the /64 after
+// theirs.
+func (c *costs) addressesOf(ctx context.Context, g fleet.Guest, networks bool) ([]netip.Prefix, error) {
+	v4, v6 := netip.MustParseAddr(g.Addresses[0]), netip.MustParseAddr(g.Addresses[1])
+	own := []netip.Prefix{netip.PrefixFrom(v4, 32), netip.PrefixFrom(v6, 128)}
+	if !networks {
+		return own, nil
+	}
+	a, b := v4.As4(), v6.As16()
+	a[3], b[7] = 248, b[7]+1
+	own = append(own, netip.PrefixFrom(netip.AddrFrom4(a), 29), netip.PrefixFrom(netip.AddrFrom16(b), 64).Masked())
+	_, err := c.ours.Palisade(ctx, "vm", "set", g.VM, "--address", own[2].String(), "--address", own[3].String())
+	return own, err
 }
 
 // blockList drops what comes from some prefixes, and waits until that is in force.
@@ -111,6 +136,18 @@ func randomPrefixes(n int) (all []netip.Prefix) {
 		}
 		a := [4]byte{byte(20 + rnd.IntN(79)), byte(rnd.IntN(256)), byte(rnd.IntN(256)), byte(rnd.IntN(256))}
 		all = append(all, netip.PrefixFrom(netip.AddrFrom4(a), bits).Masked())
+	}
+	return all
+}
+
+// randomPrefixes6 returns IPv6 prefixes as in the list of a country, with some single networks and addresses as in a feed.
+func randomPrefixes6(n int) (all []netip.Prefix) {
+	rnd := rand.New(rand.NewPCG(6, uint64(n)))
+	for range n {
+		var a [16]byte
+		binary.BigEndian.PutUint64(a[:], 0x2a<<56|rnd.Uint64()>>12)
+		binary.BigEndian.PutUint64(a[8:], rnd.Uint64())
+		all = append(all, netip.PrefixFrom(netip.AddrFrom16(a), []int{29, 29, 32, 32, 32, 40, 48, 48, 64, 128}[rnd.IntN(10)]).Masked())
 	}
 	return all
 }

@@ -62,7 +62,10 @@ func (n *costNode) socket(e endpoint, kind int) (fd int, bound unix.Sockaddr, er
 	return fd, bound, err
 }
 
-const batchSize = 64
+const (
+	batchSize    = 64
+	smallPayload = 18 // bytes; with UDP and IPv4, they fill the smallest Ethernet frame
+)
 
 // packetBatch is the argument of sendmmsg and recvmmsg.
 type packetBatch [batchSize]struct {
@@ -70,10 +73,9 @@ type packetBatch [batchSize]struct {
 	_      uint32 // bytes transferred
 }
 
-// newPacketBatch returns datagrams that fill the smallest Ethernet frame when they are sent over IPv4.
 func newPacketBatch() *packetBatch {
 	var batch packetBatch
-	payload := make([]byte, 18)
+	payload := make([]byte, smallPayload)
 	vector := &unix.Iovec{Base: &payload[0]}
 	vector.SetLen(len(payload))
 	for i := range batch {

@@ -13,7 +13,7 @@ func (b *bench) taps(ctx context.Context) error {
 	}
 	noise := func(c *costs, ctx context.Context) error { return c.overTaps(ctx, "noise: no filter", c.ipset) }
 	return b.costAfter(ctx, (*costs).useTaps, noise, ours("nothing blocked"), checkCounted((*costNode).bytesInCounters),
-		(*costs).addBlocks, ours("1,000 blocks, 20,000 prefixes"),
+		(*costs).addBlocks, ours("1,000 blocks, 25,000 prefixes"),
 		(*costs).closeMail, (*costs).addQuotas, ours("the same, mail closed, quotas"), checkCounted((*costNode).bytesInQuota))
 }
 
