@@ -84,6 +84,13 @@ func TestAssets(t *testing.T) {
 	}
 }
 
+// The media type does not depend on the node's table of types.
+func TestAFontHasItsType(t *testing.T) {
+	if kind := kindOf("assets/inter.woff2"); kind != "font/woff2" {
+		t.Errorf("a font is sent as %s", kind)
+	}
+}
+
 // Nothing in the page needs what the policy forbids, and nothing is loaded from elsewhere.
 func TestPolicy(t *testing.T) {
 	res := ask(t, http.MethodGet, "/", "")

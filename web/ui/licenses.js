@@ -9,7 +9,7 @@ export function licenses(file) {
   return {
     name: 'licenses',
     generateBundle(_, bundle) {
-      const modules = Object.values(bundle).flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []));
+      const modules = Object.values(bundle).flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : chunk.originalFileNames));
       const names = modules.flatMap((id) => /^\0(vite)\//.exec(id)?.[1] ?? /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(id)?.[1] ?? []);
       const sections = [...new Set(names)].sort().flatMap((name) => {
         const files = readdirSync(`node_modules/${name}`).filter((f) => /^(licen[cs]e|notice)/i.test(f));

@@ -1,4 +1,5 @@
 import { mount } from 'svelte';
+import './styles/font.css';
 import './styles/base.css';
 import './styles/parts.css';
 import './styles/shell.css';

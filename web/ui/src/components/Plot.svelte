@@ -13,7 +13,7 @@
   import { axisTimes, local } from '../lib/time';
   import Lanes from './Lanes.svelte';
   type Color = 'bad' | 'accent' | 'warn' | 'pending' | 'ok' | 'move' | 'lost';
-  let { data, labels, height = 190, unit, title, colors = ['bad', 'accent', 'warn', 'pending', 'ok', 'move', 'lost'], dashed = -1, stretch, lanes = [] }: {
+  let { data, labels, height = 190, unit, title, colors = ['accent', 'warn', 'pending', 'ok', 'move', 'bad', 'lost'], dashed = -1, stretch, lanes = [] }: {
     /** The first row has the times in seconds since 1970. Then there is one row of values for each label. */
     data: (number | null)[][]; labels: string[]; height?: number; unit: string; title: string; colors?: Color[];
     /** Index of the line that is a limit, and not a measured value. It is dashed. */
@@ -44,7 +44,7 @@
   function build(): () => void {
     const css = getComputedStyle(document.documentElement);
     const value = (name: string) => css.getPropertyValue('--' + name).trim();
-    const axis: uPlot.Axis = { stroke: value('muted'), grid: { stroke: value('line'), width: 1 }, ticks: { show: false }, font: '11px system-ui, sans-serif' };
+    const axis: uPlot.Axis = { stroke: value('muted'), grid: { stroke: value('line'), width: 1 }, ticks: { show: false }, font: `11px ${value('font')}` };
     const opts: uPlot.Options = {
       width: Math.max(200, box.clientWidth),
       height,
