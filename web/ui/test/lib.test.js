@@ -166,3 +166,10 @@ test('a VM that has only the defaults of the fleet looks healthy', async () => {
   assert.equal(lookOf({ ...details, running: 0 }, false), '');
   assert.equal(lookOf({ ...details, active: [mail, { ...mail, source: 'block' }] }, false), 'warn');
 });
+
+test('an age has one unit, and a time to come counts seconds only in its last minute', async () => {
+  const { distance } = await vite.ssrLoadModule('/src/lib/time.ts');
+  const said = (seconds) => distance(seconds * 1000, ['d', 'h', 'min', 's', 'ms']);
+  assert.deepEqual([-2.4, -59, -59.6, -368, -3599, -7190, -47 * 3600].map(said), ['2 s', '59 s', '1 min', '6 min', '59 min', '1 h', '1 d']);
+  assert.deepEqual([59, 368, 7190, 47 * 3600, 200 * 3600].map(said), ['59 s', '6 min', '1 h 59 min', '1 d 23 h', '8 d']);
+});

@@ -70,6 +70,18 @@ export function span(ms: number, units: readonly [string, string, string, string
   return parts.slice(first, first + 2).filter(([n]) => n > 0).map(([n, u]) => `${n} ${u}`).join(' ');
 }
 
+/**
+ * How far a time is from now, as people say it. A past time (negative ms) has one unit: 6 min. The coming week keeps a second unit, because
+ * "in 1 d" would be a poor answer for 47 hours, but counts seconds only in the last minute.
+ */
+export function distance(ms: number, units: Parameters<typeof span>[1]): string {
+  const [day, hour, minute] = [86_400_000, 3_600_000, 60_000];
+  const abs = Math.round(Math.abs(ms) / 1000) * 1000;
+  const steps = ms < 0 || ms > 7 * day ? [day, hour, minute] : [minute];
+  const step = steps.find((s) => abs >= s) ?? 1000;
+  return span(abs - (abs % step), units);
+}
+
 /** Writes a Date as a user would type it. */
 export function toField(d: Date): string {
   const p = (n: number) => String(n).padStart(2, '0');
