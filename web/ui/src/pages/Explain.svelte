@@ -31,7 +31,7 @@
     }
     busy = false;
   }
-  const look = { pass: 'ok', drop: 'bad', reject: 'bad', redirect: 'warn', limit: 'warn', unknown: 'warn' } as const;
+  const look = { pass: 'ok', drop: 'blocked', reject: 'blocked', redirect: 'warn', limit: 'warn', unknown: 'warn' } as const;
 </script>
 
 <div class="page">

@@ -22,7 +22,7 @@
   const live = new Live((signal) => get<Policies>('/v1/policies', undefined, { signal }), { since: () => fleet.rev.objects });
   let edit = $state.raw<{ policy: Policy | null; revision: number } | null>(null);
   let gone = $state.raw<Policy | null>(null);
-  const looks = { tell: '', propose: 'warn', act: 'bad' } as const;
+  const looks = { tell: '', propose: 'warn', act: 'accent' } as const;
 </script>
 
 <div class="page">

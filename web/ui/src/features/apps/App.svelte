@@ -57,7 +57,7 @@
         <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do onclick={() => (act = 'restart')}><Icon name="pulse" />{texts.restart}</Do>
-        <Do look="danger" onclick={() => (act = 'delete')}><Icon name="trash" />{t().common.delete}</Do>
+        <Do onclick={() => (act = 'delete')}><Icon name="trash" />{t().common.delete}</Do>
       {/if}
     </div>
     {#if a.reason}<p class="notice {a.state === 'failed' || a.state === 'blocked' ? 'bad' : 'warn'}"><Icon name="warn" /><Said text={a.reason} max={600} /></p>{/if}
