@@ -51,7 +51,7 @@ func TestSlowStaffLetCustomersThrough(t *testing.T) {
 	b.clickOn("#vm-same")
 	b.until("the same customer keeps it", `!document.querySelector('[data-effect=exemption]')`)
 	b.confirm("Save")
-	b.until("the owner has changed", closed+" && "+says(".facts", "bakery"))
+	b.until("the owner has changed", closed+" && "+says("[data-key-facts]", "bakery"))
 	b.visit("/exemptions")
 	b.click("Change the exemption: guest1")
 	b.write(note, " by card")

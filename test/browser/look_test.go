@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -43,4 +45,38 @@ func TestSlowBlocksAreReadAtAGlance(t *testing.T) {
 			b.shoot("glance-vms-" + name)
 		}
 	}
+}
+
+// TestSlowAPhoneLeadsFromTheFiguresToABlock goes through the figures of the overview, the tabs, the folded filters, and the headers of a VM
+// and an account.
+func TestSlowAPhoneLeadsFromTheFiguresToABlock(t *testing.T) {
+	l := lab(t)
+	l.Block(t, "node-1", client.Target{VM: "guest1"})
+	b := open(t, l, "node-1")
+	b.login("operator")
+	b.size(360, 740, true)
+	b.until("the figures count blocks and nodes", says("[data-figure=blacklist] strong", "1")+" && "+says("[data-figure=nodes]", "3/3"))
+	var faces int
+	if b.js(`document.fonts.load('1em Inter', 'aя').then(loaded => loaded.length)`, &faces); faces != 2 {
+		t.Errorf("a Latin and a Cyrillic letter load %d subsets of the font, want 2", faces)
+	}
+
+	const filtersShown = `document.querySelector('[role=search] select')?.checkVisibility()`
+	b.clickOn(`nav.bottom a[href="/incidents"]`)
+	b.until("the filters are folded", button("Filters")+" && "+filtersShown+" === false")
+	b.click("Filters")
+	b.until("the filters are shown", filtersShown)
+	b.visit("/vms?search=guest&blocked=true")
+	b.until("a folded filter that is set is counted", says("[role=search] [aria-expanded=false]", "Filters 1"))
+
+	for path, name := range map[string]string{"/vms/" + id(t, l, "guest2"): "guest2", "/accounts/newcomer": "newcomer"} {
+		b.visit(path)
+		b.until("the header has the name and facts", says("[data-page-header] h1", name)+` && document.querySelector('[data-key-facts] dd')`)
+		b.fits(path, 360)
+		b.click("Block " + name)
+		b.until("the dialog has the subject of the page", says("dialog [data-target]", name))
+		b.press(kb.Escape)
+		b.until("the dialog is closed", `!document.querySelector('dialog[open]')`)
+	}
+	b.quiet()
 }

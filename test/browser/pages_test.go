@@ -160,7 +160,7 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 	b.until("the form has what was there", `document.querySelector('#a-note')?.value === 'before'`)
 	note("a colleague's")
 	l.Block(t, "node-2", client.Target{Prefix: "203.0.113.77"}) // makes the page request the account again
-	b.until("the page knows it", `document.querySelector('main .facts').innerText.includes("a colleague's")`)
+	b.until("the page knows it", says("[data-account-note]", "a colleague's"))
 	b.click("Save")
 	b.until("it is refused", `document.querySelector('dialog[open] .notice.bad')`)
 	var a struct{ Note string }

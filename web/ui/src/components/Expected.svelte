@@ -39,7 +39,7 @@
 {:else if incident.below_threshold}
   <p class="notice"><Icon name="check" /><span>{detection().belowThreshold}</span></p>
 {:else if fleet.sees('operator') && !incident.owner_now}
-  <div><Do onclick={() => (open = true)}><Icon name="check" />{detection().expect}</Do></div>
+  <Do onclick={() => (open = true)}><Icon name="check" />{detection().expect}</Do>
 {/if}
 {#if open}
   <Ask title={detection().expect} word={detection().mark} scope="operator" run={save} onclose={() => (open = false)}>

@@ -39,7 +39,7 @@
   <a class="brand" href="/" aria-label="Palisade"><svg viewBox="0 0 32 32" aria-hidden="true"><path fill="currentColor" d="M4 27V11l4-5 4 5v16zm8.500 0V8l4-5 4 5v19zm8.500 0V11l4-5 4 5v16z" /></svg><span>Palisade</span></a>
   {#if fleet.who?.scope !== 'metrics'}<Search />{/if}
   <div class="state"><FleetPill /></div>
-  <Do look="main" scope={fleet.blockScope} label={t().block.open} onclick={() => ui.blockSubject()}><Icon name="ban" /><span class="word">{t().block.open}</span></Do>
+  <Do scope={fleet.blockScope} label={t().block.open} onclick={() => ui.blockSubject()}><Icon name="ban" /><span class="word">{t().block.open}</span></Do>
   <button type="button" class="btn quiet icon-only wide" onclick={() => look.set(next)} aria-label={t().theme.change(t().theme[look.theme], t().theme[next])} title={t().theme.change(t().theme[look.theme], t().theme[next])}><Icon name={themeIcon[look.theme]} /></button>
   <details class="menu" bind:this={menu}>
     <summary class="btn quiet"><Icon name="user" /><span class="sr">{t().user.menu}</span><span class="who"><Name text={fleet.who?.session?.display_name ?? who(fleet.who?.actor ?? '')} max={16} /></span></summary>

@@ -36,8 +36,6 @@
   .label { justify-self: end; padding-right: 8px; line-height: 1; }
   svg { width: 100%; display: block; background: var(--raised); border-radius: 3px; }
   rect { fill: currentColor; opacity: .75; }
-  rect.accent { color: var(--accent); }
-  .label.accent { color: var(--accent); }
   a:hover rect { opacity: 1; }
   a:focus-visible { outline: none; }
   a:focus-visible rect { opacity: 1; stroke: var(--text); stroke-width: 2; vector-effect: non-scaling-stroke; }

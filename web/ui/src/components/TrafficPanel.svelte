@@ -35,7 +35,7 @@
     const blocks = new Map([...(beside.value?.blocks ?? []), ...holds].filter((b) => b.state !== 'pending').map((b) => [b.id, b]));
     return [
       { icon: 'siren', look: 'warn', label: t().incidents.title, bars: (beside.value?.incidents ?? []).map(barOf) },
-      { icon: 'ban', look: 'bad', label: t().nav.blacklist, bars: [...blocks.values()].map(barOfBlock) },
+      { icon: 'ban', look: 'blocked', label: t().nav.blacklist, bars: [...blocks.values()].map(barOfBlock) },
     ];
   });
   const data = $derived(live.value?.known ? plotted(live.value.of, measure) : []);

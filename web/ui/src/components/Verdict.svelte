@@ -64,9 +64,9 @@
 {#if banners && incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
 {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !d}<Loading />{/if}
 {#if d}
-  <section class="panel" data-verdict={d.state} aria-label={t().verdict.title}>
+  <section class={causes.length ? 'panel' : 'summary'} data-verdict={d.state} aria-label={t().verdict.title}>
     <h2 data-headline data-state={d.state} data-running={d.running} data-active={ids(d.active)} data-planned={ids(d.planned)}>
-      <span class={look} data-look={look}><Icon name={look === 'ok' ? 'check' : look === 'bad' ? 'ban' : look ? 'warn' : 'info'} /></span>
+      <span class={look} data-look={look}><Icon name={look === 'ok' ? 'check' : look === 'blocked' ? 'ban' : look ? 'warn' : 'info'} /></span>
       {headlineOf(d, gone ? 'goneVM' : 'vm' in subject ? 'vm' : 'account', otherReasons)}
     </h2>
     {#each causes.slice(0, maxLines) as c, i (c.block)}
@@ -96,7 +96,9 @@
 {/if}
 
 <style>
-  section { padding: 14px; display: flex; flex-direction: column; gap: 8px; }
+  .panel { padding: 14px; }
+  .summary h2 { font-size: 1.07rem; font-weight: 500; }
+  section { display: flex; flex-direction: column; gap: 8px; }
   h2 { display: flex; gap: 8px; font-size: 1.15rem; }
   @media (min-width: 641px) { section > :not(h2) { margin-left: 27px; } }
   .row + .row { border-top: 1px solid var(--line); padding-top: 8px; }

@@ -13,7 +13,7 @@ export interface Bar {
 /** Bars of one kind, drawn below a plot on the same line of time. */
 export interface Lane {
   icon: IconName;
-  look: 'bad' | 'warn' | 'accent';
+  look: 'warn' | 'blocked';
   label: string;
   bars: Bar[];
 }

@@ -4,7 +4,6 @@ import Blacklist from '../pages/Blacklist.svelte';
 import NotAllowed from '../pages/NotAllowed.svelte';
 import NotFound from '../pages/NotFound.svelte';
 import Overview from '../pages/Overview.svelte';
-import VMPage from '../pages/VM.svelte';
 import VMs from '../pages/VMs.svelte';
 import { features, type Feature } from './features';
 import { own, t } from './i18n.svelte';
@@ -111,7 +110,7 @@ function find(parts: string[]): Shown {
   if (second !== undefined) {
     switch (first) {
       case 'vms':
-        return shown('vms', VMPage, { id: second });
+        return shown('vms', Later, { load: later.vm, id: second });
       case 'blacklist':
         if (second === 'schedule') return shown('blacklist', Blacklist, { tab: 'schedule' });
         return shown('blacklist', Later, { load: later.block, id: second });

@@ -20,7 +20,7 @@ export function lookOf(d: RestrictionDetails, hidden: boolean): string {
   const unblocked = d.running ? 'online' : 'stopped';
   const state = hasOnlyDefaults(d) && !hidden ? unblocked : d.state;
   if (state === 'online') return d.planned.length ? 'warn' : 'ok';
-  return { stopped: '', restricted: 'warn', cut_off: 'bad', uncertain: 'warn', not_enforced: 'warn' }[state];
+  return { stopped: '', restricted: 'warn', cut_off: 'blocked', uncertain: 'warn', not_enforced: 'warn' }[state];
 }
 
 /** Says whether the VMs run and what stops their packets now. */

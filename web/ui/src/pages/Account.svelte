@@ -10,6 +10,7 @@
   import Lift from '../components/Lift.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
+  import PageHeader from '../components/PageHeader.svelte';
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
   import TimeField from '../components/TimeField.svelte';
@@ -18,6 +19,7 @@
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
   import Contact from '../features/profiles/Contact.svelte';
   import { readAccount } from '../lib/account';
+  import { alarm } from '../lib/alarm.svelte';
   import { path, send } from '../lib/api';
   import { serviceHref } from '../lib/services';
   import { t } from '../lib/i18n.svelte';
@@ -26,9 +28,9 @@
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { TypedTime } from '../lib/typedTime.svelte';
-  import { labelled, vmTitle } from '../lib/text';
+  import { bytes, labelled, visible, vmTitle } from '../lib/text';
   import type { Account } from '../lib/types';
-  import { pageIsAbout } from '../lib/ui.svelte';
+  import { pageIsAbout, ui } from '../lib/ui.svelte';
   import { causeText } from '../lib/verdict';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readAccount(id, signal), { of: () => id, since: () => fleet.rev.blocks + fleet.rev.vms + fleet.rev.objects, everyMs: 10_000 });
@@ -37,6 +39,7 @@
   const a = $derived(live.value?.account ?? null);
   const vms = $derived(live.value?.vms ?? { items: [], next: null });
   const blocks = $derived(live.value?.blocks ?? []);
+  const period = $derived(live.value?.quotas.find((q) => q.account === id)?.period);
   const billing = $derived(fleet.who?.scope === 'billing');
   let edit = $state(false);
   let note = $state('');
@@ -56,13 +59,37 @@
 </script>
 
 <div class="page">
-  <div class="title"><h1><Icon name="user" /><Name text={labelled(id, a?.name ?? a?.label)} max={80} /></h1>
-    <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do></div>
+  <PageHeader list="accounts">
+    {#snippet name()}
+      <Name text={labelled(id, a?.name ?? a?.label)} max={80} />
+      {#if a?.restriction && a.restriction.level !== 'none'}<Restriction of={a.restriction} brief />{/if}
+    {/snippet}
+    {#snippet actions()}
+      <Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(id, 60)}`} onclick={() => ui.blockSubject()}>
+        <Icon name="ban" />{t().block.open}
+      </Do>
+      <Do scope={fleet.blockScope} onclick={open}><Icon name="edit" />{t().common.edit}</Do>
+      <a class="btn" href="/bills?account={encodeURIComponent(id)}"><Icon name="pulse" />{t().accounts.use}</a>
+    {/snippet}
+    {#snippet facts()}
+      {#if live.value}
+        <div><dt>{t().nav.vms}</dt><dd class="num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</dd></div>
+        {#if a?.services?.length}<div><dt>{t().accounts.services}</dt><dd class="num">{a.services.length}</dd></div>{/if}
+        {#if fleet.sees('viewer')}
+          <div><dt>{t().accounts.incidents}</dt><dd class="num">{alarm.open.filter((i) => i.owner === id).length}</dd></div>
+        {/if}
+        {#if period}
+          <div><dt>{t().quota.title}</dt><dd>{t().quota.used(bytes(period.used), bytes(period.allowed), period.incomplete.length > 0)}</dd></div>
+        {/if}
+        {#if a?.do_not_block_until}<div><dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /></dd></div>{/if}
+      {/if}
+    {/snippet}
+    {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />{/if}
+  </PageHeader>
   {#if error}<Problem {error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !error}<Loading />{/if}
   {:else}
-    {#if a?.restriction}<Verdict subject={{ account: id }} {blocks} otherReasons={a.other_reasons} />
-    {:else}
+    {#if !a?.restriction}
       <!-- The API has no answer for an account that only planned blocks name. -->
       {#if blocks.some((b) => b.state === 'pending')}<h2 data-headline>{t().verdict.noVMs} {t().verdict.isPlanned}</h2>{/if}
       {#each blocks as b (b.id)}
@@ -75,19 +102,29 @@
       {/each}
     {/if}
     <ExemptionList of={{ account: id }} />
-    {#if a?.do_not_block_until || a?.note}<section class="panel"><dl class="facts body">{#if a.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={a.do_not_block_until} /> (<Time at={a.do_not_block_until} relative />)</dd>{/if}{#if a.note}<dt>{t().block.note}</dt><dd><Name text={a.note} max={4096} lines /></dd>{/if}</dl></section>{/if}
-    <section class="panel"><header><h2>{t().nav.vms} <span class="badge num">{vms.total ?? vms.items.length}{vms.next && vms.total === undefined ? '+' : ''}</span></h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
-      {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={vmTitle(v)} /></a><IncidentBadge vm={v.id} /> <Restriction of={v.restriction} brief /><span class="badge">{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
-      {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
-    {#if a?.services?.length}
-      <section class="panel"><header><h2>{t().accounts.services} <span class="badge num">{a.services.length}</span></h2></header>
-        <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
-    {/if}
-    {#if fleet.sees('operator')}{#key id}<Contact account={id} />{/key}{/if}
-    <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
-    {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
-    <p><a href="/bills?account={encodeURIComponent(id)}">{t().accounts.use}</a></p>
-    {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
+    <div class="split">
+      <div class="stack">
+        <section class="panel"><header><h2>{t().nav.vms}</h2><a class="small" href="/vms?owner={encodeURIComponent(id)}">{t().common.all}</a></header>
+          {#if vms.items.length}<ul>{#each vms.items as v (v.id)}<li class="row"><a class="grow" href={href('vms', v.id)}><Name text={vmTitle(v)} /></a><IncidentBadge vm={v.id} /> <Restriction of={v.restriction} brief /><span class="badge" class:plain={v.state === 'running'}>{t().vmStates[v.state]}</span><Name text={v.node} max={24} /></li>{/each}</ul>
+          {:else}<p class="muted body">{t().accounts.noVMs}</p>{/if}</section>
+        {#if a?.services?.length}
+          <section class="panel"><header><h2>{t().accounts.services}</h2></header>
+            <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
+        {/if}
+        {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
+      </div>
+      <div class="stack">
+        {#if a?.note}
+          <section class="panel" data-account-note>
+            <header><h2>{t().block.note}</h2></header>
+            <p class="body"><Name text={a.note} max={4096} lines /></p>
+          </section>
+        {/if}
+        {#if fleet.sees('operator')}{#key id}<Contact account={id} />{/key}{/if}
+        <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
+        {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
+      </div>
+    </div>
     {#if edit}
       <Ask title={t().common.edit} word={t().common.save} scope={fleet.blockScope} run={save} onclose={() => (edit = false)}>
         {#if !billing}<div class="field"><label for="a-note">{t().block.note}</label><textarea id="a-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>{/if}

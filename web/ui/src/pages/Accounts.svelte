@@ -1,6 +1,7 @@
 <script lang="ts">
   // All accounts, and whether each is online.
   import Empty from '../components/Empty.svelte';
+  import Filters from '../components/Filters.svelte';
   import Loading from '../components/Loading.svelte';
   import More from '../components/More.svelte';
   import Name from '../components/Name.svelte';
@@ -34,15 +35,17 @@
     <h1>{t().nav.accounts} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
     <SaveCSV name="accounts" read={() => readAllPages<Account>('/v1/accounts', query)} columns={ofAccounts} />
   </div>
-  <div class="row" role="search">
-    <SearchField label={t().accounts.search} />
+  <Filters names={['blocked', 'sort']}>
+    {#snippet field()}
+      <SearchField label={t().accounts.search} />
+    {/snippet}
     <select aria-label={t().vms.holds} value={blocked} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}>
       {#each Object.entries(t().accounts.blocked) as [value, text] (value)}<option {value}>{text}</option>{/each}
     </select>
     <select aria-label={t().audit.order} value="{sort} {order}" onchange={(e) => sortBy(e.currentTarget.value)}>
       {#each Object.entries(t().accounts.orders) as [value, text] (value)}<option {value}>{text}</option>{/each}
     </select>
-  </div>
+  </Filters>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}<Loading />
   {:else if list.items.length}
@@ -71,7 +74,6 @@
 </div>
 
 <style>
-  select { width: auto; }
   /* A table becomes cards on a phone; a note that is empty needs no line there. */
   @media (max-width: 640px) { td:not(:has(*)):not(.num) { display: none; } }
 </style>

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The audit: who changed what. Its records can be searched, and their hash chain can be verified.
   import Empty from '../components/Empty.svelte';
+  import Filters from '../components/Filters.svelte';
   import Icon from '../components/Icon.svelte';
   import Loading from '../components/Loading.svelte';
   import More from '../components/More.svelte';
@@ -73,8 +74,10 @@
       <strong>{check.ok ? t().audit.ok(num(check.records, language.lang)) : t().audit.broken}</strong> {#if check.problem}<bdi>{visible(check.problem, 400)}</bdi>{/if}
       <div class="small">{t().audit.range(check.first, check.last, visible(check.node, 40))} <span class="mono">{check.head.slice(0, 24)}…</span>{#if check.gaps?.length}{' '}<span class="warn">{t().audit.gaps(check.gaps.length)}</span>{/if}</div></div></div>
   {/if}
-  <div class="row" role="search">
-    <label class="f"><span class="sr">{t().audit.search}</span><input type="search" placeholder={t().audit.search} value={q.get('search') ?? ''} maxlength="255" onchange={(e) => router.filter({ search: e.currentTarget.value.trim() })} /></label>
+  <Filters names={[...fields, 'order', 'bans']}>
+    {#snippet field()}
+      <label><span class="sr">{t().audit.search}</span><input type="search" placeholder={t().audit.search} value={q.get('search') ?? ''} maxlength="255" onchange={(e) => router.filter({ search: e.currentTarget.value.trim() })} /></label>
+    {/snippet}
     {#each fields as f (f)}<label class="f"><span class="sr">{t().audit.columns[f]}</span><input type="search" placeholder={t().audit.columns[f]} title={t().audit.hints[f]} list={f === 'action' ? 'audit-actions' : undefined} value={q.get(f) ?? ''} maxlength="255" onchange={(e) => router.filter({ [f]: e.currentTarget.value.trim() })} /></label>{/each}
     <datalist id="audit-actions">{#each Object.entries(actions) as [code, text] (code)}<option value={code}>{translated(text)}</option>{/each}</datalist>
     <label><span class="sr">{t().audit.order}</span><select value={query.order} onchange={(e) => router.filter({ order: e.currentTarget.value })}><option value="newest">{t().audit.newest}</option><option value="oldest">{t().audit.oldest}</option></select></label>
@@ -82,7 +85,7 @@
       <input type="checkbox" checked={withBans} disabled={searchesBans} onchange={() => router.filter({ bans: withBans ? '' : 'true' })} />
       {t().bans.include}
     </label>
-  </div>
+  </Filters>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}<Loading />
   {:else if list.items.length}
@@ -132,8 +135,6 @@
 
 <style>
   .f { flex: 1 1 140px; }
-  .f:first-child { flex-basis: 230px; }
-  select { width: auto; }
   pre { white-space: pre-wrap; overflow-wrap: anywhere; }
   del { color: var(--bad); }
   ins { color: var(--ok); text-decoration: none; }

@@ -4,6 +4,7 @@
   import BlockAgain from '../components/BlockAgain.svelte';
   import BlockState from '../components/BlockState.svelte';
   import Empty from '../components/Empty.svelte';
+  import Filters from '../components/Filters.svelte';
   import Icon from '../components/Icon.svelte';
   import Lift from '../components/Lift.svelte';
   import Loading from '../components/Loading.svelte';
@@ -80,7 +81,10 @@
   {#if tab === 'schedule'}
     <Later load={later.schedule} />
   {:else}
-    <div class="row filters" role="search">
+    <Filters names={['state', 'reason', 'kind', 'target_gone', 'actor']}>
+      {#snippet field()}
+        <label><span class="sr">{t().blocks.target}</span><input type="search" placeholder={onlyBans ? t().bans.search : t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
+      {/snippet}
       <label>
         <span class="sr">{t().blocks.views}</span>
         <select id="block-state" value={state} onchange={(e) => router.filter({ state: e.currentTarget.value })}>
@@ -89,14 +93,13 @@
           {/each}
         </select>
       </label>
-      <label class="grow"><span class="sr">{t().blocks.target}</span><input type="search" placeholder={onlyBans ? t().bans.search : t().blocks.targetFilter} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
       {#if !onlyBans}
         <label><span class="sr">{t().blocks.reason}</span><select value={q.get('reason') ?? ''} onchange={(e) => router.filter({ reason: e.currentTarget.value })}><option value="">{t().blocks.anyReason}</option>{#each reasons as r (r)}<option value={r}>{t().reasons[r]}</option>{/each}</select></label>
         <label><span class="sr">{t().blocks.kind}</span><select value={q.get('kind') ?? ''} onchange={(e) => router.filter({ kind: e.currentTarget.value })}><option value="">{t().blocks.anyKind}</option>{#each kinds as k (k)}<option value={k}>{t().kinds[k]}</option>{/each}</select></label>
         <label class="check"><input type="checkbox" checked={q.get('target_gone') === 'true'} onchange={(e) => router.filter({ target_gone: e.currentTarget.checked ? 'true' : '' })} />{t().blocks.gone}</label>
       {/if}
       <label class="actor"><span class="sr">{t().blocks.actor}</span><input type="search" placeholder={t().blocks.actor} value={q.get('actor') ?? ''} maxlength="128" onchange={(e) => router.filter({ actor: e.currentTarget.value.trim() })} /></label>
-    </div>
+    </Filters>
     {#if looksLikePrefix(search) && fleet.sees('viewer')}{#key search}<Later load={later.address} {search} />{/key}{/if}
     {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
     {#if !list.loaded}<Loading />
@@ -162,14 +165,11 @@
 </div>
 
 <style>
-  .filters select { width: auto; }
-  .filters .grow { flex-basis: 200px; }
   .actor { width: 120px; }
   .bulk { padding: 8px 14px; background: var(--accent-soft); border-radius: var(--radius) var(--radius) 0 0; }
   /* Rows are apart from each other: those out of sight cost nothing, and no row's content moves the others. */
   .rows tbody tr { content-visibility: auto; contain-intrinsic-block-size: auto 56px; }
   @media (min-width: 641px) {
-    .filters select { max-width: 176px; }
     .rows { display: block; min-width: calc(850px + var(--target)); --target: 184px; --time: 132px; }
     .rows:has(:global(.target .long)) { --target: 352px; }
     .rows:lang(ru) { --time: 152px; }
@@ -180,11 +180,8 @@
     }
     .rows td { overflow: hidden; }
   }
-  @media (max-width: 640px) { .rows tbody tr { contain-intrinsic-block-size: auto 212px; } .filters label { flex: 1 1 40%; } .filters select { width: 100%; } .tick { position: absolute; right: 12px; top: 10px; width: auto !important; z-index: 1; } .actor { width: auto; } }
+  @media (max-width: 640px) { .rows tbody tr { contain-intrinsic-block-size: auto 212px; } .tick { position: absolute; right: 12px; top: 10px; width: auto !important; z-index: 1; } .actor { width: auto; } }
   @media (max-width: 640px) {
-    .filters .grow { flex-basis: 40%; }
-    .filters label { min-width: 0; }
     .tick + td:not(:has(:global(.long))) > span { padding-right: 24px; }
-    .title :global(.btn) { padding-inline: 8px; font-size: .86rem; }
   }
 </style>

@@ -2,16 +2,19 @@
   // One incident: what it is, how it went, where it came from, and what was done by whom.
   import AccountName from '../components/AccountName.svelte';
   import Do from '../components/Do.svelte';
+  import Expected from '../components/Expected.svelte';
   import Icon from '../components/Icon.svelte';
   import Later from '../components/Later.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
+  import PageHeader from '../components/PageHeader.svelte';
   import Problem from '../components/Problem.svelte';
   import Proposals from '../components/policy/Proposals.svelte';
   import Shares from '../components/Shares.svelte';
   import Time from '../components/Time.svelte';
   import TimeBar from '../components/TimeBar.svelte';
   import Verdict from '../components/Verdict.svelte';
+  import { severityOf } from '../lib/alarm.svelte';
   import { path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { answerTo, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
@@ -31,6 +34,8 @@
   const unit = $derived(i ? (t().incidents.units[i.kind] ?? '') : '');
   /** Whether it has a curve and packets. */
   const measured = $derived(!!i && !i.case && !quotas.includes(i.kind));
+  /** Whether staff have said why it is harmless. Until then, the button for that is among the actions. */
+  const explained = $derived(!!(i?.expected || i?.below_threshold));
   const began = $derived(i ? Date.parse(i.began) / 1000 : 0);
   const lasted = $derived(i ? (i.ended ? Date.parse(i.ended) / 1000 - began : !measured ? Date.now() / 1000 - began : (i.course?.values.length ?? 0) * (i.course?.every ?? 1)) : 0);
   const data = $derived.by(() => {
@@ -39,53 +44,55 @@
     return [values.map((_, n) => began + n * every), values.map((v) => (v < 0 ? null : v)), values.map(() => i.ceiling)];
   });
   const stretch = new Stretch(() => Math.max(10, (data[0]?.at(-1) ?? 0) - began), Infinity, () => data[0]?.at(-1) ?? 0);
-  const lanes = $derived([{ icon: 'ban' as const, look: 'bad' as const, label: t().nav.blacklist, bars: (story?.blocks ?? []).map(barOfBlock) }]);
+  const lanes = $derived([{ icon: 'ban' as const, look: 'blocked' as const, label: t().nav.blacklist, bars: (story?.blocks ?? []).map(barOfBlock) }]);
   const plot = import('../components/Plot.svelte');
   const count = (n: number) => num(Math.round(n), language.lang);
 </script>
+
+{#snippet expected()}{#if measured && i?.vm}<Expected incident={i} onchange={() => live.soon()} />{/if}{/snippet}
 
 <div class="page">
   {#if live.error && !i}<Problem error={live.error} again={() => live.soon()} />{/if}
   {#if !story || !i}{#if !live.error}<Loading />{/if}
   {:else}
-    <div class="title">
-      <h1><Icon name="siren" />{kindName(i.kind)}: <a href={whom(i).href}><Name text={whom(i).name} /></a>
-        <span class="badge {i.ended ? 'ok' : 'bad'}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span></h1>
-      {#if i.seen?.bytes && fleet.sees('operator')}<a class="btn" href={path('incidents', i.id, 'packets')} download="{i.id}.pcap"><Icon name="down" />{t().incidents.packets(bytes(i.seen.bytes))}</a>{/if}
-      {#if !i.network && !i.blocked}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
-    </div>
+    <PageHeader list="incidents">
+      {#snippet name()}
+        <span>{kindName(i.kind)}: <a href={whom(i).href}><Name text={whom(i).name} /></a></span>
+        <span class="badge {i.ended ? '' : severityOf([i])}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span>
+      {/snippet}
+      {#snippet actions()}
+        {#if !i.network && !i.blocked}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
+        {#if !explained}{@render expected()}{/if}
+        {#if i.seen?.bytes && fleet.sees('operator')}<a class="btn" href={path('incidents', i.id, 'packets')} download="{i.id}.pcap"><Icon name="down" />{t().incidents.packets(bytes(i.seen.bytes))}</a>{/if}
+      {/snippet}
+      {#snippet facts()}
+        {#if !i.case}
+          <div><dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd></div>
+          <div><dt>{t().incidents.ceiling}</dt><dd class="num">{count(i.ceiling)} {unit}</dd></div>
+          <div><dt>{t().incidents.began}</dt><dd><Time at={i.began} relative /></dd></div>
+          {#if i.ended}<div><dt>{t().incidents.ended}</dt><dd><Time at={i.ended} relative /></dd></div>{/if}
+        {/if}
+        <div><dt>{t().incidents.lasted}</dt><dd class="num">{span(Math.max(1, Math.round(lasted)) * 1000, t().time.units)}</dd></div>
+        {#if i.owner}<div><dt>{t().vms.owner}</dt><dd><a href={href('accounts', i.owner)}><AccountName id={i.owner} /></a>{#if i.owner_now}{' '}<span class="warn">{t().past.ownerNow} <a href={href('accounts', i.owner_now)}><AccountName id={i.owner_now} /></a></span>{/if}</dd></div>{/if}
+        {#if i.node}<div><dt>{t().vms.node}</dt><dd><a href={href('nodes', i.node)}><Name text={i.node} /></a></dd></div>{/if}
+        <div><dt>{t().vms.id}</dt><dd class="mono">{i.id}</dd></div>
+      {/snippet}
+      {#if t().incidents.what[i.kind]}<p class="summary muted">{t().incidents.what[i.kind]}</p>{/if}
+      <Proposals incident={i.id} />
+    </PageHeader>
     {#if live.error}<Problem error={live.error} />{/if}
-    {#if t().incidents.what[i.kind]}<p class="notice {i.ended ? '' : 'warn'}"><Icon name="info" /><span>{t().incidents.what[i.kind]}</span></p>{/if}
     {#if i.vm && i.restriction && !i.ended}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} banners={false} />{/if}
-    <Proposals incident={i.id} />
-    {#if measured && i.vm}<Later load={later.expected} incident={i} onchange={() => live.soon()} />{/if}
+    {#if explained}{@render expected()}{/if}
     {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}
-    {#if measured}<section class="panel">
-      <header><h2>{t().incidents.course}</h2><TimeBar {stretch} lengths={[]} /></header>
-      <div class="body">
-        {#if i.course}
-          {#await plot then { default: Plot }}<Plot {data} {stretch} {lanes} labels={[kindName(i.kind), t().incidents.ceiling]} colors={['accent', 'bad']} dashed={1} unit={' ' + unit} title={t().incidents.course} />{/await}
-        {:else}<p class="muted">{t().incidents.noCourse}</p>{/if}
-      </div>
-    </section>{/if}
-    <div class="cols">
-      <section class="panel">
-        <header><h2>{t().incidents.about}</h2></header>
-        <dl class="facts body">
-          {#if i.node}<dt>{t().vms.node}</dt><dd><a href={href('nodes', i.node)}><Name text={i.node} /></a></dd>{/if}
-          {#if i.owner}<dt>{t().vms.owner}</dt><dd><a href={href('accounts', i.owner)}><AccountName id={i.owner} /></a>{#if i.owner_now}{' '}<span class="warn">{t().past.ownerNow} <a href={href('accounts', i.owner_now)}><AccountName id={i.owner_now} /></a></span>{/if}</dd>{/if}
-          {#if !i.case}
-            <dt>{t().incidents.began}</dt><dd><Time at={i.began} /> (<Time at={i.began} relative />)</dd>
-            {#if i.ended}<dt>{t().incidents.ended}</dt><dd><Time at={i.ended} /></dd>{/if}
-          {/if}
-          <dt>{t().incidents.lasted}</dt><dd class="num">{span(Math.max(1, Math.round(lasted)) * 1000, t().time.units)}</dd>
-          {#if !i.case}
-            <dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd>
-            <dt>{t().incidents.ceiling}</dt><dd class="num">{count(i.ceiling)} {unit}</dd>
-          {/if}
-          <dt>{t().vms.id}</dt><dd class="mono">{i.id}</dd>
-        </dl>
-      </section>
+    <div class="split">
+      {#if measured}<section class="panel">
+        <header><h2>{t().incidents.course}</h2><TimeBar {stretch} lengths={[]} /></header>
+        <div class="body">
+          {#if i.course}
+            {#await plot then { default: Plot }}<Plot {data} {stretch} {lanes} labels={[kindName(i.kind), t().incidents.ceiling]} colors={['accent', 'bad']} dashed={1} unit={' ' + unit} title={t().incidents.course} />{/await}
+          {:else}<p class="muted">{t().incidents.noCourse}</p>{/if}
+        </div>
+      </section>{/if}
       <section class="panel">
         <header><h2>{t().incidents.happened}</h2></header>
         <ol>

@@ -2,10 +2,12 @@
   // All incidents that the fleet keeps, at most 1,000. The page has them all, so that filters answer at once.
   import { accountName } from '../lib/accountNames.svelte';
   import Empty from '../components/Empty.svelte';
+  import Filters from '../components/Filters.svelte';
   import IncidentRows from '../components/IncidentRows.svelte';
   import Loading from '../components/Loading.svelte';
   import Problem from '../components/Problem.svelte';
   import SaveCSV from '../components/SaveCSV.svelte';
+  import SearchField from '../components/SearchField.svelte';
   import Thresholds from '../components/Thresholds.svelte';
   import { get } from '../lib/api';
   import { ofIncidents } from '../lib/columns';
@@ -34,25 +36,20 @@
   const items = $derived((live.value?.items ?? []).filter(fits));
   const shown = new Gradual(() => items, (i) => i.id);
   const filtered = $derived(!!(state || kind || node || search));
-  let typing = 0;
-  function typed(text: string) {
-    clearTimeout(typing);
-    typing = window.setTimeout(() => router.filter({ search: text }), 200);
-  }
 </script>
 
 <div class="page">
   <div class="title">
     <h1>{t().nav.incidents}</h1>
-    <div class="seg small" role="group" aria-label={t().incidents.state}>
-      {#each ['', 'open', 'ended'] as const as s (s)}<label><input type="radio" name="state" checked={state === s} onchange={() => router.filter({ state: s })} /><span>{t().incidents.states[s]}</span></label>{/each}
-    </div>
     <Thresholds id="fleet" />
     {#await later.ignored() then { default: Ignored }}<Ignored />{/await}
     <SaveCSV name="incidents" read={() => items} columns={ofIncidents} />
   </div>
-  <div class="row filters" role="search">
-    <label class="grow"><span class="sr">{t().incidents.search}</span><input type="search" placeholder={t().incidents.search} value={q.get('search') ?? ''} maxlength="255" spellcheck="false" oninput={(e) => typed(e.currentTarget.value)} /></label>
+  <Filters names={['state', 'kind', 'node']}>
+    {#snippet field()}<SearchField label={t().incidents.search} />{/snippet}
+    <div class="seg small" role="group" aria-label={t().incidents.state}>
+      {#each ['', 'open', 'ended'] as const as s (s)}<label><input type="radio" name="state" checked={state === s} onchange={() => router.filter({ state: s })} /><span>{t().incidents.states[s]}</span></label>{/each}
+    </div>
     <label><span class="sr">{t().incidents.kind}</span>
       <select value={kind} onchange={(e) => router.filter({ kind: e.currentTarget.value })}>
         <option value="">{t().incidents.anyKind}</option>
@@ -61,7 +58,7 @@
         {/each}
       </select></label>
     {#if fleet.members.length > 1}<label><span class="sr">{t().vms.node}</span><select value={node} onchange={(e) => router.filter({ node: e.currentTarget.value })}><option value="">{t().vms.allNodes}</option>{#each fleet.members as m (m.id)}<option value={m.id}>{visible(m.id, 40)}</option>{/each}</select></label>{/if}
-  </div>
+  </Filters>
   {#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
   {#if !live.value}{#if !live.error}<Loading />{/if}
   {:else}
@@ -76,8 +73,5 @@
 </div>
 
 <style>
-  .filters select { width: auto; max-width: 260px; }
-  .filters .grow { flex-basis: 200px; }
   .count { padding: 8px 14px; }
-  @media (max-width: 640px) { .filters label { flex: 1 1 40%; } .filters select { width: 100%; } }
 </style>

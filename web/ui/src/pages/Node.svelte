@@ -11,6 +11,7 @@
   import Said from '../components/Said.svelte';
   import Loading from '../components/Loading.svelte';
   import Name from '../components/Name.svelte';
+  import PageHeader from '../components/PageHeader.svelte';
   import Problem from '../components/Problem.svelte';
   import Time from '../components/Time.svelte';
   import UpToDate from '../components/UpToDate.svelte';
@@ -45,13 +46,24 @@
   {#if error && !n}<Problem {error} again={() => live.soon()} />{/if}
   {#if !n}{#if !error}<Loading />{/if}
   {:else}
-    <div class="title">
-      <h1><Icon name="nodes" /><Name text={n.name || n.id} /> <span class="badge {n.healthy ? 'ok' : 'bad'}">{n.healthy ? t().nodes.healthy : t().nodes.unhealthy}</span><span class="badge {n.leader ? 'accent' : ''}">{t().roles[n.role]}</span>{#if n.state && n.state !== 'active'}<span class="badge warn">{t().nodeStates[n.state]}</span>{/if}</h1>
-      {#if n.state !== 'retired'}
-        {#if n.state === 'drained'}<Do scope="admin" onclick={() => (act = 'undrain')}>{t().nodes.undrain}</Do>{:else}<Do scope="admin" onclick={() => (act = 'drain')}>{t().nodes.drain}</Do>{/if}
-        <Do scope="admin" look="danger" onclick={() => { force = false; act = 'retire'; }}>{t().nodes.retire}</Do>
-      {/if}
-    </div>
+    <PageHeader list="nodes">
+      {#snippet name()}
+        <Name text={n.name || n.id} /> <span class="badge {n.healthy ? 'ok' : 'bad'}">{n.healthy ? t().nodes.healthy : t().nodes.unhealthy}</span><span class="badge {n.leader ? 'accent' : ''}">{t().roles[n.role]}</span>{#if n.state && n.state !== 'active'}<span class="badge warn">{t().nodeStates[n.state]}</span>{/if}
+      {/snippet}
+      {#snippet actions()}
+        {#if n.state !== 'retired'}
+          {#if n.state === 'drained'}<Do scope="admin" onclick={() => (act = 'undrain')}>{t().nodes.undrain}</Do>{:else}<Do scope="admin" onclick={() => (act = 'drain')}>{t().nodes.drain}</Do>{/if}
+          <Do scope="admin" onclick={() => { force = false; act = 'retire'; }}>{t().nodes.retire}</Do>
+        {/if}
+      {/snippet}
+      {#snippet facts()}
+        <div><dt>{t().nodes.addresses}</dt><dd class="mono"><Unbroken text={n.addresses.join(', ') || '–'} /></dd></div>
+        {#if n.zone}<div><dt>{t().nodes.zone}</dt><dd><Name text={n.zone} /></dd></div>{/if}
+        <div><dt>{t().nodes.kernel}</dt><dd><UpToDate node={n} /></dd></div>
+        <div><dt>{t().nodes.heard}</dt><dd><Time at={n.last_heard} relative /></dd></div>
+        <div><dt>{t().nodes.version}</dt><dd><Name text={n.version} /></dd></div>
+      {/snippet}
+    </PageHeader>
     {#each problems as p (p.code)}<div class="notice {p.severity === 'critical' ? 'bad' : 'warn'}"><Icon name="warn" /><div class="grow"><Wrong {p} /> <code class="small muted">{p.code}</code></div></div>{/each}
     {#if n.state === 'retired'}
       <p class="notice" class:warn={!n.wiped_at}><Icon name="info" />{n.wiped_at ? consequences().wiped : consequences().notWiped}</p>
@@ -64,15 +76,10 @@
         <header><h2>{t().nodes.about}</h2></header>
         <dl class="facts body">
           <dt>{t().vms.id}</dt><dd class="mono"><Name text={n.id} max={100} /></dd>
-          <dt>{t().nodes.addresses}</dt><dd class="mono"><Unbroken text={n.addresses.join(', ') || '–'} /></dd>
           {#if n.api}<dt>{t().nodes.page}</dt><dd>{#if n.id === fleet.status?.node}{t().nodes.here}{:else}<a href="https://{n.api}/" target="_blank" rel="noopener noreferrer"><Name text={n.api} /></a>{/if}</dd>{/if}
           {#if n.remote}<dt>{t().nodes.remote}</dt><dd>{t().nodes.remoteMeans}</dd>{/if}
-          {#if n.zone}<dt>{t().nodes.zone}</dt><dd><Name text={n.zone} /></dd>{/if}
-          <dt>{t().nodes.kernel}</dt><dd><UpToDate node={n} /></dd>
-          <dt>{t().nodes.heard}</dt><dd><Time at={n.last_heard} relative /></dd>
           <dt>{t().nodes.clock}</dt><dd class="num">{n.clock_offset_ms === undefined ? '–' : `${n.clock_offset_ms.toFixed(1)} ms`}</dd>
           {#if n.certificate}<dt>{t().nodes.certificate}</dt><dd><Time at={n.certificate.not_after} /> · № {n.certificate.serial}</dd>{/if}
-          <dt>{t().nodes.version}</dt><dd><Name text={n.version} /></dd>
           {#if n.joined_at}<dt>{t().nodes.joined}</dt><dd><Time at={n.joined_at} /></dd>{/if}
         </dl>
       </section>

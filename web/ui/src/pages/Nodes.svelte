@@ -59,12 +59,12 @@
   <UpgradeNote />
   {#if !fleet.loaded}<Loading />{:else}
     <section class="panel scroll">
-      <table class="cards">
+      <table class="cards nodes">
         <thead><tr><th>{t().nodes.node}</th><th>{t().nodes.role}</th><th>{t().nodes.state}</th><th>{t().nodes.zone}</th><th class="right">{t().nodes.vms}</th><th>{t().nodes.kernel}</th><th>{t().nodes.clock}</th><th>{t().nodes.certificate}</th><th>{t().nodes.version}</th></tr></thead>
         <tbody>
           {#each shown.slice(0, limit) as n (n.id)}
             <tr>
-              <td data-label={t().nodes.node}><span><span class={n.healthy ? 'ok' : 'bad'}><Icon name={n.healthy ? 'check' : 'warn'} label={n.healthy ? t().nodes.healthy : t().nodes.unhealthy} /></span> <a href={href('nodes', n.id)}><strong><Name text={n.name || n.id} /></strong></a> {#if n.id === fleet.status?.node}<span class="badge">{t().nodes.here}</span>{/if}{#if n.problem}<br /><span class="small bad"><Name text={n.problem} max={140} /></span>{/if}</span></td>
+              <td><span><span class={n.healthy ? 'ok' : 'bad'}><Icon name={n.healthy ? 'check' : 'warn'} label={n.healthy ? t().nodes.healthy : t().nodes.unhealthy} /></span> <a href={href('nodes', n.id)}><strong><Name text={n.name || n.id} /></strong></a> {#if n.id === fleet.status?.node}<span class="badge">{t().nodes.here}</span>{/if}{#if n.problem}<br /><span class="small bad"><Name text={n.problem} max={140} /></span>{/if}</span></td>
               <td data-label={t().nodes.role}><span class="badge {n.leader ? 'accent' : ''}">{#if n.leader}<Icon name="star" />{/if}{t().roles[n.role]}</span></td>
               <td data-label={t().nodes.state}>{#if n.state && n.state !== 'active'}<span class="badge warn">{t().nodeStates[n.state]}</span>{:else}{t().nodeStates.active}{/if}</td>
               <td data-label={t().nodes.zone}><Name text={n.zone || '–'} max={20} /></td>
@@ -112,4 +112,12 @@
 <style>
   .foot { padding: 14px; }
   .find { max-width: 240px; }
+  /* On a phone, a node's name is the heading of its card, with the facts in columns below. */
+  @media (max-width: 640px) {
+    table.nodes tbody tr { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); gap: 2px 8px; }
+    table.nodes td { flex-direction: column; align-items: flex-start; gap: 0; }
+    table.nodes td[data-label]::before { flex-basis: auto; }
+    table.nodes td:first-child { grid-column: 1 / -1; font-size: 1.07rem; }
+    table.nodes td:last-child { grid-column: span 2; }
+  }
 </style>

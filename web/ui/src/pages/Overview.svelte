@@ -1,7 +1,8 @@
 <script lang="ts">
-  // The first page: what needs the user, and then how the fleet is.
+  // The first page: a few figures, what needs the user, and then how the fleet is.
   import DueList from '../components/DueList.svelte';
   import Empty from '../components/Empty.svelte';
+  import FleetFigures from '../components/FleetFigures.svelte';
   import FleetMap from '../components/FleetMap.svelte';
   import FleetTraffic from '../components/FleetTraffic.svelte';
   import InFlight from '../components/InFlight.svelte';
@@ -26,8 +27,9 @@
   {#if !fleet.loaded}
     <Loading />
   {:else}
+    <FleetFigures {vms} />
     <NeedsYou />
-    <div class="cols">
+    <div class="split">
       <FleetTraffic />
       <DueList />
     </div>

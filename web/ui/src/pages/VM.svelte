@@ -12,6 +12,7 @@
   import Name from '../components/Name.svelte';
   import NodeName from '../components/NodeName.svelte';
   import NotCutOff from '../components/NotCutOff.svelte';
+  import PageHeader from '../components/PageHeader.svelte';
   import Problem from '../components/Problem.svelte';
   import Tenancies from '../components/Tenancies.svelte';
   import Restriction from '../components/Restriction.svelte';
@@ -44,6 +45,8 @@
   const error = $derived(live.error ?? explained.error);
   const forAll = $derived(vm?.details?.allvms?.blocks ?? []);
   const notClosed = $derived(forAll.find((b) => b.not_in_force)?.not_in_force);
+  /** How many addresses the header shows. If there are more, the details list them. */
+  const keyAddresses = 2;
   let edit = $state(false);
   const look = $derived(vm ? { running: 'plain', migrating: 'move', stopped: '', declared: '', lost: 'warn', gone: 'warn' }[vm.state] : '');
   let forget = $state(false);
@@ -64,14 +67,27 @@
   {#if error && !vm}<Problem {error} again={() => live.soon()} />{/if}
   {#if !vm}{#if !error}<Loading />{/if}
   {:else}
-    <div class="title">
-      <h1><Icon name="vms" /><Name text={vmTitle(vm)} /> <span class="badge {look}">{t().vmStates[vm.state]}</span>{#if vm.restriction.level !== 'none' || vm.restriction.not_lifted}<Restriction of={vm.restriction} />{/if}</h1>
-      {#if fleet.sees('viewer')}<a class="btn" href="/explain?src={encodeURIComponent(short(vm.addresses[0] ?? ''))}"><Icon name="route" />{t().explain.open}</a>{/if}
-      <Do scope={fleet.blockScope} onclick={() => (edit = true)}><Icon name="edit" />{t().common.edit}</Do>
-      {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
-      {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
-    </div>
-    <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} gone={vm.state === 'gone'} />
+    <PageHeader list="vms">
+      {#snippet name()}
+        <Name text={vmTitle(vm)} /> <span class="badge {look}">{t().vmStates[vm.state]}</span>
+        {#if vm.restriction.level !== 'none' || vm.restriction.not_lifted}<Restriction of={vm.restriction} />{/if}
+      {/snippet}
+      {#snippet actions()}
+        <Do look="main" scope={fleet.blockScope} label={t().vms.blockOne(visible(vmTitle(vm), 60))} onclick={() => ui.blockSubject()}>
+          <Icon name="ban" />{t().block.open}
+        </Do>
+        <Do scope={fleet.blockScope} onclick={() => (edit = true)}><Icon name="edit" />{t().common.edit}</Do>
+        {#if vm.state === 'running' && vm.node}<Do scope="operator" onclick={() => (move = true)}><Icon name="move" />{t().links.move}</Do>{/if}
+        {#if fleet.sees('viewer')}<a class="btn" href="/explain?src={encodeURIComponent(short(vm.addresses[0] ?? ''))}"><Icon name="route" />{t().explain.open}</a>{/if}
+        {#if !runs}<Do onclick={() => (forget = true)}><Icon name="trash" />{t().vms.forget}</Do>{/if}
+      {/snippet}
+      {#snippet facts()}
+        <div><dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><AccountName id={vm.owner} label={vm.owner_label} /></a>{:else}–{/if}</dd></div>
+        <div><dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd></div>
+        <div><dt>{t().vms.columns.addresses}</dt><dd class="mono"><Unbroken text={vm.addresses.slice(0, keyAddresses).map(short).join(', ') || '–'} />{#if vm.addresses.length > keyAddresses}{' '}+{vm.addresses.length - keyAddresses}{/if}</dd></div>
+      {/snippet}
+      <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} gone={vm.state === 'gone'} />
+    </PageHeader>
     {#if error}<Problem {error} />{/if}
     {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}
@@ -84,20 +100,34 @@
     {#if vm.state === 'lost'}<p class="notice warn"><Icon name="warn" /><span>{t().vms.lostMore}</span></p>{/if}
     {#if vm.sighting}<p class="notice"><Icon name="pulse" /><span>{t().vms.sighting(visible(vm.sighting.node), visible(vm.sighting.phase))} <Time at={vm.sighting.at} relative /></span></p>{/if}
     {#if fleet.sees('viewer')}<Later load={later.exemptions} of={{ vm: vm.id }} />{/if}
-    <div class="cols">
+    <div class="split">
+      <div class="stack">
+        {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
+        {#if vm.migration}<Migration of={vm.migration} />{/if}
+        {#if vm.details?.antispoof}<Later load={later.spoofing} vm={vm.id} detail={vm.details.antispoof} onchange={() => live.soon()} />{/if}
+        {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />
+        {:else}<section class="panel">
+          <header><h2>{t().vms.history}</h2></header>
+          {#if vm.history?.length}
+            <ol class="history">
+              {#each vm.history as h, i (h.index + '-' + i)}
+                <li><Icon name={h.type.includes('migrat') || h.type.includes('move') ? 'move' : 'vms'} /><span class="grow">{t().events[h.type] ?? h.type} {#if h.node}<NodeName id={h.node} max={30} />{/if}{#if h.destination}{' '}→ <NodeName id={h.destination} max={30} />{/if}</span><Time at={h.at} relative /></li>
+              {/each}
+            </ol>
+          {:else}<p class="muted body">{t().vms.noHistory}</p>{/if}
+        </section>{/if}
+      </div>
       <div class="stack">
         <section class="panel">
           <header><h2>{t().vms.about}</h2></header>
           <div class="body">
             <dl class="facts">
               <dt>{t().vms.id}</dt><dd class="mono"><Name text={vm.id} max={120} /></dd>
-              <dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd>
-              <dt>{t().vms.owner}</dt><dd>{#if vm.owner}<a href={href('accounts', vm.owner)}><AccountName id={vm.owner} label={vm.owner_label} /></a>{:else}–{/if}</dd>
               {#if vm.details?.billing}<Later load={later.services} {vm} />{/if}
               {#if vm.details?.owners?.vm.length}<dt>{t().past.vm}</dt><dd data-past="vm"><Tenancies of={vm.details.owners.vm} /></dd>{/if}
               {#if vm.details?.owners?.addresses.length}<dt>{t().past.addresses}</dt><dd data-past="addresses"><Tenancies of={vm.details.owners.addresses} /></dd>{/if}
               <dt>{t().vms.kind}</dt><dd>{vm.kind || '–'}</dd>
-              <dt>{t().vms.columns.addresses}</dt><dd class="mono"><Unbroken text={vm.addresses.slice(0, 40).map(short).join(', ') || '–'} />{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>
+              {#if vm.addresses.length > keyAddresses}<dt>{t().vms.columns.addresses}</dt><dd class="mono"><Unbroken text={vm.addresses.slice(0, 40).map(short).join(', ') || '–'} />{#if vm.addresses.length > 40} +{vm.addresses.length - 40}{/if}</dd>{/if}
               <AssignedAddresses {vm} />
               {#if vm.source_guard !== 'inherit' || vm.guarded_source}
                 <dt>{t().source.title}</dt>
@@ -156,21 +186,7 @@
         </section>
         <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
       </div>
-      {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />
-      {:else}<section class="panel">
-        <header><h2>{t().vms.history}</h2></header>
-        {#if vm.history?.length}
-          <ol class="history">
-            {#each vm.history as h, i (h.index + '-' + i)}
-              <li><Icon name={h.type.includes('migrat') || h.type.includes('move') ? 'move' : 'vms'} /><span class="grow">{t().events[h.type] ?? h.type} {#if h.node}<NodeName id={h.node} max={30} />{/if}{#if h.destination}{' '}→ <NodeName id={h.destination} max={30} />{/if}</span><Time at={h.at} relative /></li>
-            {/each}
-          </ol>
-        {:else}<p class="muted body">{t().vms.noHistory}</p>{/if}
-      </section>{/if}
     </div>
-    {#if vm.details?.antispoof}<Later load={later.spoofing} vm={vm.id} detail={vm.details.antispoof} onchange={() => live.soon()} />{/if}
-    {#if vm.migration}<Migration of={vm.migration} />{/if}
-    {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
     <details bind:open={technical}>
       <summary>{t().vms.technical}</summary>
       <div class="stack">

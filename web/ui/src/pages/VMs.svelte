@@ -4,6 +4,7 @@
   import { untrack } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
   import Empty from '../components/Empty.svelte';
+  import Filters from '../components/Filters.svelte';
   import Icon from '../components/Icon.svelte';
   import IncidentBadge from '../components/IncidentBadge.svelte';
   import Loading from '../components/Loading.svelte';
@@ -119,13 +120,15 @@
 <div class="page">
   <div class="title"><h1>{t().nav.vms} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
     <SaveCSV name="vms" read={() => readAllPages<VM>('/v1/vms', query)} columns={ofVMs} /></div>
-  <div class="row filters" role="search">
-    <label class="grow wide"><span class="sr">{t().vms.search}</span><input type="search" bind:value={search} oninput={typed} placeholder={t().vms.search} maxlength="255" spellcheck="false" /></label>
+  <Filters names={['node', 'state', 'blocked', 'owner']}>
+    {#snippet field()}
+      <label><span class="sr">{t().vms.search}</span><input type="search" bind:value={search} oninput={typed} placeholder={t().vms.search} maxlength="255" spellcheck="false" /></label>
+    {/snippet}
     <label><span class="sr">{t().vms.node}</span><select value={q.get('node') ?? ''} onchange={(e) => router.filter({ node: e.currentTarget.value })}><option value="">{t().vms.allNodes}</option>{#each fleet.nodes as n (n.id)}<option value={n.id}>{n.name || n.id}</option>{/each}</select></label>
     <label><span class="sr">{t().vms.state}</span><select value={q.get('state') ?? ''} onchange={(e) => router.filter({ state: e.currentTarget.value })}><option value="">{t().vms.allStates}</option>{#each states as s (s)}<option value={s}>{t().vmStates[s]}</option>{/each}</select></label>
     <label><span class="sr">{t().vms.holds}</span><select value={q.get('blocked') ?? ''} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}><option value="">{t().vms.anyHold}</option><option value="true">{t().vms.held}</option><option value="false">{t().vms.free}</option></select></label>
     {#if q.get('owner')}<button type="button" class="btn" onclick={() => router.filter({ owner: '' })}>{t().vms.owner}: <AccountName id={q.get('owner') ?? ''} /> <Icon name="x" /></button>{/if}
-  </div>
+  </Filters>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}
     <Loading />
@@ -181,10 +184,8 @@
 </div>
 
 <style>
-  .filters select { width: auto; max-width: 190px; }
-  .wide { flex-basis: 240px; }
   .grid { overflow: hidden; }
-  .scroller { height: calc(100vh - 296px); min-height: 300px; overflow-y: auto; scrollbar-gutter: stable; contain: strict; }
+  .scroller { height: calc(100vh - 302px); min-height: 300px; overflow-y: auto; scrollbar-gutter: stable; contain: strict; }
   .scroller.few { height: auto; min-height: 0; contain: none; }
   .headgroup { overflow-y: hidden; scrollbar-gutter: stable; border-bottom: 1px solid var(--line); }
   .r {
@@ -224,10 +225,7 @@
   }
   @media (max-width: 640px) {
     .headgroup { display: none; }
-    .filters label:not(.wide) { flex: 1 1 30%; }
-    .filters select { width: 100%; }
-    .filters .wide { flex: 1 1 100%; }
-    .scroller { height: calc(100dvh - 346px); }
+    .scroller { height: calc(100dvh - 298px); }
     .r { grid-template: 'name name name' 24px 'addr addr act' 36px 'state node act' 24px / minmax(0, 1fr) auto auto; align-content: center; padding: 0 4px; }
     .ticks .r { grid-template: 'tick name name name' 24px 'tick addr addr act' 36px 'tick state node act' 24px / 30px minmax(0, 1fr) auto auto; }
     .c-tick { grid-area: tick; } .c-name { grid-area: name; } .c-addr { grid-area: addr; } .c-state { grid-area: state; } .c-node { grid-area: node; text-align: right; } .c-act { grid-area: act; }

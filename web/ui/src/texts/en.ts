@@ -8,7 +8,7 @@ const traffic = { both: 'traffic', in: 'incoming traffic', out: 'outgoing traffi
 export const en = {
   common: {
     unsearched: 'Nothing so far, but not all records have been searched yet.', searchOn: 'Search further',
-    csv: 'Save as CSV', notLoaded: 'This part of the page could not be loaded.',
+    csv: 'Save as CSV', filters: 'Filters', notLoaded: 'This part of the page could not be loaded.',
     actions: 'Actions', again: 'Try again', all: 'All', back: 'Back', cancel: 'Cancel', close: 'Close', copied: 'Copied', copy: 'Copy', delete: 'Delete', deleteTitle: (name: string) => `Delete ${name}?`,
     edit: 'Edit', loading: 'Loading …', slow: 'This takes longer than it should. The node may be busy or out of reach.', messages: 'Status messages', more: 'Show more', never: 'never', save: 'Save', schedule: 'the schedule',
     shown: (n: string, total: string) => (total ? `${n} of ${total}` : `${n} shown`),
@@ -76,7 +76,10 @@ export const en = {
     until: 'The upgrade of the fleet is not final: each node can go back until', finish: 'Finish the upgrade',
     finishAsk: 'After this, no node can go back to the earlier version.', after: 'Finish upgrades automatically after', afterHint: 'For example 7d, or never',
   },
-  overview: { problems: 'Problems' },
+  overview: {
+    problems: 'Problems', activeNow: 'active', healthy: 'healthy',
+    scheduled: (n: string) => `active, ${n} scheduled`, running: (n: string) => `${n} running`,
+  },
   map: {
     title: 'Fleet', legend: 'Legend', vms: (n: string) => `${n} ${plural(Number(n), 'VM', 'VMs')}`, inForce: 'up to date', late: (n: number) => `${n} ${plural(n, 'change', 'changes')} behind`, unknown: 'no contact yet', lastHeard: (at: string) => `state of ${at}`,
     silent: (s: string) => `No contact for ${s}. It keeps blocking.`, noVMs: 'No VMs here', nowhere: 'Not seen on any node yet',
@@ -178,7 +181,7 @@ export const en = {
     emptyMore: 'Nodes report the VMs that run on them by themselves, from their hypervisor. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
     devicesUnenforceable: (names: string) => `Blocks do not stop traffic through these devices: ${names}.`,
     devicesUncounted: (names: string) => `Traffic through these devices is not counted: ${names}.`,
-    blockOne: (name: string) => `Block ${name}`, blockChosen: (n: number) => `Block ${n}`, id: 'ID', kind: 'Type', tap: 'Interface', network: 'Network', unenforceable: (nics: string) => `The packets of ${nics} do not pass the node’s kernel, so blocks of this VM have no effect there.`, about: 'VM', doNotBlock: 'Payment grace period until', doNotBlockHint: 'Blocks for the reason unpaid that start before this time are refused.',
+    blockOne: (name: string) => `Block ${name}`, blockChosen: (n: number) => `Block ${n}`, id: 'ID', kind: 'Type', tap: 'Interface', network: 'Network', unenforceable: (nics: string) => `The packets of ${nics} do not pass the node’s kernel, so blocks of this VM have no effect there.`, about: 'Details', doNotBlock: 'Payment grace period until', doNotBlockHint: 'Blocks for the reason unpaid that start before this time are refused.',
     technical: 'Interfaces, incidents and dropped packets', history: 'Migrations', noHistory: 'This node has no record of its moves.',
     lostMore: 'It was last seen on a node that was retired, and may not exist any more. Blocks on it stay in force everywhere.', sighting: (node: string, phase: string) => `Just seen on ${node} (${phase}); this page will follow.`,
     goneMore: 'Its hypervisor no longer has it, and its addresses are free for other VMs. Blocks on it stay, and apply again if it comes back. Gone',
@@ -265,7 +268,7 @@ export const en = {
     state: 'Status', states: { '': 'All', open: 'Active', ended: 'Ended' }, search: 'VM, account or id', anyKind: 'Any type', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold', reported: 'Reported abuse' } as Record<string, string>,
     none: 'No matching incidents', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
     check: 'Check', checks: { confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'inconclusive' }, confirmedBy: (who: string) => `confirmed by ${who}`,
-    about: 'Incident', course: 'Traffic', noCourse: 'The incident was too short for a graph.', happened: 'Activity',
+    course: 'Traffic', noCourse: 'The incident was too short for a graph.', happened: 'Activity',
     story: {
       began: (kind: string) => `${kind} detected`, looked: (n: number, node: string) => `${node} sampled ${n} ${plural(n, 'packet', 'packets')}`, notLooked: (why: string) => `No packets were seen: ${why}`, moved: (node: string) => `The VM moved to ${node}`,
       asked: (node: string) => `Palisade is asked to move the VM to ${node}`, notMoved: (node: string, why: string) => `The VM was not moved to ${node}${why && `: ${why}`}`, second: (address: string) => `Clients also reach the VM at ${address}`,
@@ -420,7 +423,7 @@ export const en = {
     blocked: { '': 'All accounts', true: 'blocked', false: 'not blocked' },
     orders: { 'id asc': 'A to Z', 'id desc': 'Z to A', 'vms desc': 'Most VMs first', 'vms asc': 'Fewest VMs first' },
     search: 'Search accounts', empty: 'No accounts yet', emptyMore: 'An account appears as soon as a VM or an app has it as its owner. Billing sets that, or Edit on the page of a VM.',
-    use: 'Monthly usage',
+    use: 'Monthly usage', incidents: 'Active incidents',
     noVMs: 'No VM has this owner.', services: 'Apps',
   },
   customer: {
