@@ -33,7 +33,12 @@ type fleet struct {
 
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
-	f := &fleet{Fleet: apitest.New(t), t: t}
+	return fleetOf(t, apitest.New(t))
+}
+
+func fleetOf(t *testing.T, state *apitest.Fleet) *fleet {
+	t.Helper()
+	f := &fleet{Fleet: state, t: t}
 	for i := range 3 {
 		id := fmt.Sprintf("vm-%d", i+1)
 		f.RunVM(id, "guest"+id[3:], "n1", "192.0.2."+id[3:])

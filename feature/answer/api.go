@@ -21,13 +21,12 @@ func routes(steps func() []feature.Step) []httpapi.Route {
 	checkPolicy := func(f httpapi.Fleet, id string, body *PolicyRequest) (string, error) {
 		return body.checkFor(f, id, steps())
 	}
-	return []httpapi.Route{
+	return append([]httpapi.Route{
 		httpapi.Get("/v1/policies", "list-policies", "List what follows an incident", httpapi.ScopeViewer,
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Policies], error) {
 				out := listPolicies(f.View(), steps())
-				var err error
-				out.Recommended, err = recommendedPolicies()
-				return &feature.Output[Policies]{Body: out}, err
+				out.Recommended = recommendedPolicies()
+				return &feature.Output[Policies]{Body: out}, nil
 			}),
 		httpapi.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", httpapi.ScopeAdmin, kindPolicy.Name(), checkPolicy,
 			wire.CodeNotFound, wire.CodeAmbiguous),
@@ -51,7 +50,7 @@ func routes(steps func() []feature.Step) []httpapi.Route {
 			httpapi.ScopeViewer, listAnswers),
 		settleRoute("accept", "Accept what a policy proposes: its blocks are put on the VM"),
 		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves"),
-	}
+	}, startRoutes()...)
 }
 
 // Policies is the body of GET /v1/policies.
@@ -159,6 +158,7 @@ type ListedAnswer struct {
 	Owner  string        `json:"owner,omitempty" doc:"Owner of the VM when the incident began"`
 	GoesOn bool          `json:"goes_on" doc:"The incident has not ended"`
 	Steps  []StepRequest `json:"steps" nullable:"false" doc:"Steps of the policy as it is now"`
+	Lasts  string        `json:"lasts,omitempty" doc:"How long the policy's steps stay after the incident, unless that has come back within a day"`
 }
 
 func (l *ListedAnswer) whom() string {
@@ -190,8 +190,8 @@ func listed(view *fsm.View, id string, a Answer, past *tenancy.Reader) ListedAns
 		found.Complete(view, past)
 		l.Name, l.Owner = found.Name, found.Owner
 	}
-	if p := find(policies(view), a.Policy); p != nil {
-		l.Steps = append(l.Steps, p.Steps...)
+	if p := a.policyIn(policies(view)); p != nil {
+		l.Steps, l.Lasts = append(l.Steps, p.Steps...), p.Lasts
 	}
 	return l
 }
@@ -218,7 +218,7 @@ func settleRoute(verb, summary string) httpapi.Route {
 			return nil, httpapi.Refuse(wire.CodeUpgrade, "the response was written by a newer version")
 		case a.By == by && (verb == "accept" && a.State == stateActing || verb == "decline" && a.State == stateStopped): // a retry
 			return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
-		case verb == "accept" && find(policies(f.View()), a.Policy) == nil:
+		case verb == "accept" && a.policyIn(policies(f.View())) == nil:
 			return nil, httpapi.Refuse(wire.CodeConflict, "the policy %s was removed; block the VM yourself", a.Policy)
 		case verb == "accept" && a.State != stateProposed, !a.open() && !a.lasts():
 			return nil, httpapi.Refuse(wire.CodeConflict, "it can't be changed any more: it is %s", a.State)

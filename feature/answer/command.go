@@ -181,6 +181,7 @@ func (c *policyRmCmd) Run(ctx context.Context, t feature.Terminal) error {
 type answerCmd struct {
 	Ls      lsCmd      `cmd:"" aliases:"list" list:"since,until" help:"List what policies did or propose to do, the newest first."`
 	Accept  acceptCmd  `cmd:"" several:"" help:"Put the proposed blocks on the VM."`
+	Start   startCmd   `cmd:"" several:"" help:"Respond to an incident now, with the steps of your policy, or else of the recommended one."`
 	Decline declineCmd `cmd:"" several:"" help:"Decline a proposal, or stop a policy; its blocks end automatically."`
 }
 
@@ -232,6 +233,14 @@ type acceptCmd struct {
 
 func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return settle(ctx, t, c.Incident, "accept")
+}
+
+type startCmd struct {
+	Incident string `arg:"" help:"Id of the incident, as in: palisade incident ls"`
+}
+
+func (c *startCmd) Run(ctx context.Context, t feature.Terminal) error {
+	return settle(ctx, t, c.Incident, "start")
 }
 
 type declineCmd struct {

@@ -3,10 +3,10 @@ package answer
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/palisade/palisade/internal/fleetconfig"
 	"github.com/palisade/palisade/internal/objects"
@@ -17,20 +17,20 @@ var _ = objects.Configure(objects.Section{
 	Ignored: []string{"generation", "warning"},
 })
 
-// recommendedPolicies returns the policies of the recommended configuration, by name.
-func recommendedPolicies() (all []NamedPolicy, err error) {
-	file, err := fleetconfig.Read("the recommended configuration", strings.NewReader(fleetconfig.Recommended))
-	if err != nil {
-		return nil, err
-	}
+// recommendedPolicies returns the policies of the recommended configuration, by name. Callers must not change them. That configuration is
+// part of the program, and tests prove that it can be read.
+//
+//nolint:gochecknoglobals // nothing changes it
+var recommendedPolicies = sync.OnceValue(func() (all []NamedPolicy) {
 	var byName map[string]Policy
-	if err := json.Unmarshal(file.Sections["policies"], &byName); err != nil {
-		return nil, fmt.Errorf("the recommended policies: %w", err)
+	file, err := fleetconfig.Read("the recommended configuration", strings.NewReader(fleetconfig.Recommended))
+	if err != nil || json.Unmarshal(file.Sections["policies"], &byName) != nil {
+		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		p := byName[name]
 		p.Lasts, p.MaxVMs = cmp.Or(p.Lasts, "10m"), cmp.Or(p.MaxVMs, defaultMaxVMs)
 		all = append(all, NamedPolicy{Name: name, Policy: p})
 	}
-	return all, nil
-}
+	return all
+})

@@ -41,6 +41,16 @@ type Answer struct {
 	OnTrial   bool        `json:"on_trial,omitempty" doc:"The customer has said that they have fixed it, so no step is in force until the abuse returns"`
 	Trials    []time.Time `json:"trials,omitempty" nullable:"false" doc:"When its trials began"`
 	TrialFrom time.Time   `json:"trial_from,omitzero" doc:"From when the customer can have a trial; missing if they can't"`
+
+	Recommended bool `json:"recommended,omitempty" doc:"The policy is that of the recommended configuration, and not one of the fleet's"`
+}
+
+// policyIn returns the answer's policy, or nil if that was removed. own are the fleet's policies.
+func (a *Answer) policyIn(own []NamedPolicy) *NamedPolicy {
+	if a.Recommended {
+		return find(recommendedPolicies(), a.Policy)
+	}
+	return find(own, a.Policy)
 }
 
 // lasts reports whether the answer has effects that, unlike blocks, do not end by themselves.

@@ -35,7 +35,7 @@ func (s *situation) sharedTrialFrom() time.Time {
 		if other.TrialFrom.IsZero() || other.target() != a.target() || customers.Cause(other.Kind) != customers.Cause(a.Kind) {
 			continue
 		}
-		policy := find(s.policies, other.Policy)
+		policy := other.policyIn(s.policies)
 		if policy != nil && policy.Trial && s.ownerOf(id) == s.incident.Owner && coversAll(s.liftable(&other), blocks) {
 			times = append(times, other.TrialFrom)
 		}

@@ -84,7 +84,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 		}
 		var machine string
 		if a, answered := known[id]; answered {
-			s.answer, s.policy = &a, find(all, a.Policy)
+			s.answer, s.policy = &a, a.policyIn(all)
 			if machine, s.sold = machineOf(view, &found); s.sold {
 				s.policy = nil
 			}

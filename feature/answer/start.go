@@ -1,0 +1,105 @@
+package answer
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/objects/shared"
+)
+
+// recommendedFormat is the data format from which an answer can follow a recommended policy. An older leader would not find that policy,
+// and end the answer without a step.
+const recommendedFormat = 17
+
+// startRoutes returns the routes with which a person responds to an incident, whether or not a policy has made a proposal.
+func startRoutes() []httpapi.Route {
+	return []httpapi.Route{
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: httpapi.ScopeViewer,
+			Summary: "Show the response that would be started for an incident, or the one that acts already",
+			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade},
+		}, func(_ context.Context, f httpapi.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
+			view := f.View()
+			a, err := suggest(view, in.ID)
+			if err != nil {
+				return nil, err
+			}
+			return &feature.Output[ListedAnswer]{Body: listed(view, in.ID, a, new(tenancy.Reader))}, nil
+		}),
+		httpapi.Handle(httpapi.Operation{
+			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: httpapi.ScopeOperator,
+			Summary: "Respond to an incident now, with the steps of the fleet's policy, or else of the recommended one",
+			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
+		}, startAnswer),
+	}
+}
+
+type suggestionInput struct {
+	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
+}
+
+func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
+	view := f.View()
+	a, err := suggest(view, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	if a.State != stateActing {
+		a.State, a.By = stateActing, f.Caller(ctx) // the leader sets Until
+		old, _ := kindAnswer.Object(view, in.ID)
+		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, old), httpapi.Fields{}); err != nil {
+			return nil, err
+		}
+	}
+	return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
+}
+
+// suggest returns the answer to an incident that acts already, or else a proposal that is not stored. That is the one which waits, or one
+// of the fleet's policy, or one of the recommended policy. Modes and durations only restrain automatic answers, so they do not count here.
+func suggest(view *fsm.View, id string) (Answer, error) {
+	found, known := shared.Incidents.Get(view, id)
+	if !known {
+		return Answer{}, httpapi.Refuse(wire.CodeNotFound, "there is no incident %v", httpapi.Echo(id))
+	}
+	if found.Ended != nil {
+		return Answer{}, httpapi.Refuse(wire.CodeConflict, "the incident is over")
+	}
+	stored, _ := kindAnswer.Get(view, id)
+	if stored.State == stateActing {
+		return stored, nil
+	}
+	all := policies(view)
+	a, p := stored, stored.policyIn(all)
+	if a.State != stateProposed || !p.hasSteps() {
+		a = Answer{VM: found.VM, Kind: found.Kind, State: stateProposed}
+		if a.VM == "" {
+			a.Account = found.Owner
+		}
+		if p = choose(all, view, &found); !p.hasSteps() {
+			p, a.Recommended = choose(recommendedPolicies(), view, &found), true
+		}
+	}
+	if p == nil {
+		return Answer{}, httpapi.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
+	}
+	if a.Recommended && view.Format() < recommendedFormat {
+		return Answer{}, httpapi.Refuse(wire.CodeUpgrade,
+			"until the upgrade is final, only the fleet's own policies can respond; enable the recommended policy %s", p.Name)
+	}
+	a.Policy, a.Since = p.Name, time.Now().UTC()
+	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil {
+		if refused := refusal(view, op); refused != nil && refused.Code == fsm.CodeGuardConflict {
+			return Answer{}, httpapi.Refuse(wire.CodeConflict, "%s", refused.Detail)
+		}
+	}
+	return a, nil
+}
+
+// hasSteps reports whether there is a policy, and it does more than list the incident.
+func (p *NamedPolicy) hasSteps() bool { return p != nil && len(p.Steps) > 0 }
