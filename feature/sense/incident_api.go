@@ -240,6 +240,7 @@ type Listed struct {
 	incident.Incident
 	OwnerNow string `json:"owner_now,omitempty" doc:"Present owner of the VM, if it has changed since the incident began"`
 	Blocked  bool   `json:"blocked" doc:"A block stops the traffic of this incident now"`
+	Gated    bool   `json:"gated,omitempty" doc:"A gate protects the attacked VM now"`
 	// Restriction is missing if no block applies.
 	Restriction *wire.Restriction `json:"restriction,omitempty" doc:"What blocks do to the VM or account now"`
 }

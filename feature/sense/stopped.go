@@ -25,7 +25,19 @@ func (l *Listed) setBlocked(ctx context.Context, f httpapi.Fleet, seen func() *i
 		return
 	}
 	l.Restriction = f.Restriction(ctx, target)
-	l.Blocked = l.Restriction != nil && l.Restriction.NotInForce == "" && stops(&r, l.Kind, seen)
+	if l.Restriction == nil || l.Restriction.NotInForce != "" {
+		return
+	}
+	l.Blocked = stops(&r, l.Kind, seen)
+	l.Gated = gated(&r, l.Kind)
+}
+
+// gated reports whether an incident is an attack, and a gate protects its victim.
+func gated(r *fsm.Restriction, kind string) bool {
+	if incident.KindOf(kind).FromVM || incident.IsQuota(kind) {
+		return false
+	}
+	return r.Everywhere(fsm.In, func(b *fsm.Block) bool { return b.Kind == fsm.Gate })
 }
 
 // stops reports whether blocks stop the traffic of an incident: they must cover its ports, its direction and all addresses. A rate limit
@@ -143,6 +155,8 @@ func (l *Listed) blockedText() string {
 	switch {
 	case l.Blocked || l.Restriction == nil:
 		return yesNo(l.Blocked)
+	case l.Gated:
+		return "gate"
 	case l.Restriction.Verdict == wire.VerdictUncertain:
 		return "not certain"
 	}

@@ -45,3 +45,18 @@ func TestOnlyABlockOfItsOwnTrafficStopsAnIncident(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheVictimOfAnAttackIsGated(t *testing.T) {
+	vm := fsm.Target{VM: "vm-1"}
+	for _, block := range []fsm.Kind{fsm.Limit, fsm.Gate} {
+		fleet := apitest.New(t)
+		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
+		fleet.Apply(fsm.AddBlock{Target: vm, Kind: block, Rate: fsm.Rate{Packets: 100}, Reason: "attack"})
+		r, _, _ := fleet.View().RestrictionOf(vm, nil)
+		for kind, attack := range map[string]bool{"udp_flood": true, "udp_flood_out": false, "traffic_day": false} {
+			if got := gated(&r, kind); got != (attack && block == fsm.Gate) {
+				t.Errorf("%s with a %s: gated is %v", kind, block, got)
+			}
+		}
+	}
+}
