@@ -72,6 +72,11 @@ func Transfers(t *testing.T, what string, all ...net.Conn) {
 // FloodSYN sends about 5,000 connection requests a second with forged sources. stop ends the flood once at least a hundred were sent.
 func (e *Endpoint) FloodSYN(t *testing.T, to netip.Addr, port uint16) (stop func()) {
 	t.Helper()
+	return e.flood(t, to, func() []byte { return forgedSYN(to, port) })
+}
+
+func (e *Endpoint) flood(t *testing.T, to netip.Addr, next func() []byte) (stop func()) {
+	t.Helper()
 	var fd int
 	family := unix.AF_INET
 	if to.Is6() {
@@ -96,7 +101,7 @@ func (e *Endpoint) FloodSYN(t *testing.T, to netip.Addr, port uint16) (stop func
 			due := min(time.Since(last)/each, burst) // a busy machine skips ticks, and the flood must still reach its ceiling
 			last = time.Now()
 			for range due {
-				packet := forgedSYN(to, port)
+				packet := next()
 				var err error
 				if to.Is6() {
 					err = unix.Sendto(fd, packet, 0, &unix.SockaddrInet6{Addr: to.As16()})
@@ -156,9 +161,17 @@ func forgedSYN(to netip.Addr, port uint16) []byte {
 // CountSYN counts the connection requests that reach a port of a guest.
 func (e *Endpoint) CountSYN(t *testing.T, port uint16) (count func() int) {
 	t.Helper()
-	e.NS.RunInput(fmt.Sprintf("table inet seen {\n chain input {\n type filter hook input priority 0\n tcp dport %d tcp flags & (syn | ack) == syn counter\n }\n}\n", port), "nft", "-f", "-")
+	return e.count(t, "input priority 0", fmt.Sprintf("tcp dport %d tcp flags & (syn | ack) == syn", port))
+}
+
+// count counts the packets at a hook that meet one of the conditions, until the test ends.
+func (e *Endpoint) count(t *testing.T, hook string, conditions ...string) func() int {
+	t.Helper()
+	rules := strings.Join(append(conditions, ""), " counter name seen\n")
+	e.NS.RunInput("table inet seen {\ncounter seen {\n}\nchain seen {\ntype filter hook "+hook+"\n"+rules+"}\n}\n", "nft", "-f", "-")
+	t.Cleanup(func() { _, _ = e.NS.Try("", "nft", "delete", "table", "inet", "seen") })
 	return func() (n int) {
-		_, after, _ := strings.Cut(e.NS.Run("nft", "list", "table", "inet", "seen"), "counter packets ")
+		_, after, _ := strings.Cut(e.NS.Run("nft", "list", "counter", "inet", "seen", "seen"), "packets ")
 		if _, err := fmt.Sscan(after, &n); err != nil {
 			t.Fatal(err)
 		}
