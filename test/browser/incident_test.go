@@ -34,7 +34,7 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 
 	b := open(t, l, "node-1")
 	b.login("operator")
-	b.until("the overview shows it by itself", `document.querySelector('[data-need=incident]')?.innerText.includes('guest6')`)
+	b.until("the overview shows it by itself", button("Mitigate guest6: Mass mailing"))
 	b.until("the map marks the VM", `document.querySelector('[data-vm="`+vm+`"][data-severity=bad]')`)
 	b.visit("/vms?search=guest")
 	b.until("the list of VMs marks it", `document.querySelector('[data-incident-badge="`+vm+`"].bad')`)

@@ -21,8 +21,8 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	b.click("Add a policy")
 	b.write("#p-name", "spam")
 	b.js(`(document.querySelector('dialog input[value=udp_flood]').click(), true)`, new(bool))
-	b.until("it proposes to close what the flood comes by, and not to cut off the victim",
-		`document.querySelector('dialog [aria-label="Ports 1"]')?.value === 'udp' && document.querySelector('dialog [aria-label="Direction 1"]').value === 'in'`)
+	b.until("it proposes the recommended steps",
+		`[1, 2].map(n => document.querySelector('dialog [aria-label="Block ' + n + '"]')?.value).join() === 'gate,sources'`)
 	b.js(`(document.querySelector('dialog input[value=udp_flood]').click(), true)`, new(bool))
 	b.js(`(document.querySelector('dialog input[value=mail]').click(), document.querySelector('dialog input[value=propose]').click(), true)`,
 		new(bool))
@@ -39,14 +39,14 @@ func TestAProposalIsPutInForce(t *testing.T) {
 
 	mails(t, l, "guest4", "guest2")
 	b.visit("/")
-	b.until("the overview shows the proposal by itself", `document.querySelector('[data-proposals]')?.innerText.includes('guest4')`)
+	b.until("the overview shows the proposal by itself", says("[data-need=proposal]", "guest4"))
 	b.shoot("proposal")
 	b.job("to put a proposal in force", 2, func() {
 		b.click("Approve: guest4")
 		b.until("it asks first, and names the guest and the steps", says("dialog[open]", "guest4")+" && "+
 			says("dialog[open]", "Close ports tcp/25"))
 		b.shoot("proposal-ask")
-		b.click("Approve")
+		b.click("Start now")
 		b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	})
 	b.visit("/policies")

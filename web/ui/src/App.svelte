@@ -30,7 +30,7 @@
   // Dialogs and messages belong to one user. This runs before the next user's page is drawn.
   $effect.pre(() => {
     void fleet.pageOwner;
-    ui.block = ui.lift = null;
+    ui.block = ui.lift = ui.response = null;
     ui.toasts = [];
   });
 
@@ -75,6 +75,7 @@
       </div>
       {#if ui.block}<BlockDialog {...ui.block} onclose={() => (ui.block = null)} />{/if}
       {#if ui.lift}{#key ui.lift.id}<Later load={later.unblock} {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
+      {#if ui.response}<Later load={later.response} answer={ui.response} onclose={() => (ui.response = null)} />{/if}
       {#if fleet.login === 'in'}
         {#if fleet.sees('viewer')}<Alarm />{/if}
         <Keys />

@@ -92,6 +92,22 @@ test('only what needs a person is listed, and a seen line returns when it gets w
   assert.ok(!markOf(lines(200)[1], lines(100)));
 });
 
+test('a running attack comes first, also if it waits for approval, until a gate protects its victim', async () => {
+  const { linesOf } = await vite.ssrLoadModule('/src/lib/needs.ts');
+  const lines = linesOf({
+    problems: [{ node: 'n', code: 'cpu', severity: 'warning' }, { node: 'n', code: 'disk', severity: 'critical' }], claims: [], due: [],
+    incidents: [
+      { id: 'gated', kind: 'udp_flood', gated: true }, { id: 'spam', kind: 'mail' }, { id: 'flood', kind: 'syn_flood' },
+      { id: 'waits', kind: 'udp_flood' }, { id: 'waits-gated', kind: 'udp_flood', gated: true },
+    ],
+    proposals: [
+      { incident: 'case', kind: 'report_mail' }, { incident: 'quota', kind: 'traffic_day' },
+      { incident: 'waits-gated', kind: 'udp_flood' }, { incident: 'waits', kind: 'udp_flood' },
+    ],
+  });
+  assert.deepEqual(lines.map((l) => l.key.split(':').at(-1)), ['waits', 'flood', 'spam', 'disk', 'case', 'quota', 'waits-gated', 'gated', 'cpu']);
+});
+
 test('nothing new is hidden by an old mark, or by the word of a customer', async () => {
   const { linesOf, markOf } = await vite.ssrLoadModule('/src/lib/needs.ts');
   const nothing = { problems: [], incidents: [], claims: [], due: [] };

@@ -1,16 +1,14 @@
 <script lang="ts">
-  // A table of incidents. Each leads to its page, and has a button that blocks the VM if no block stops the incident's traffic yet.
+  // A table of incidents. Each leads to its page, and has a button that responds to it.
   import { severityOf } from '../lib/alarm.svelte';
   import Restriction from './Restriction.svelte';
-  import { answerTo, checkText, kindName, whom, type Incident } from '../lib/incidents';
+  import { checkText, kindName, whom, type Incident } from '../lib/incidents';
   import { language, t } from '../lib/i18n.svelte';
   import { href } from '../lib/router.svelte';
-  import { fleet } from '../lib/state.svelte';
-  import { num, visible } from '../lib/text';
-  import { ui } from '../lib/ui.svelte';
-  import Do from './Do.svelte';
+  import { num } from '../lib/text';
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
+  import Mitigate from './policy/Mitigate.svelte';
   import Time from './Time.svelte';
   let { items, vm = true }: { items: Incident[]; vm?: boolean } = $props();
 </script>
@@ -28,7 +26,7 @@
       <td data-label={i.case ? t().incidents.check : t().incidents.peak} class="right" class:num={!i.case}>{#if i.case}<bdi>{checkText(i)}</bdi>{:else}{num(Math.round(i.peak), language.lang)} {t().incidents.units[i.kind] ?? ''}{/if}</td>
       <td data-label={t().incidents.began}><Time at={i.began} relative /></td>
       <td data-label={t().incidents.state}>{#if i.ended}<span>{t().incidents.over} <Time at={i.ended} relative /></span>{:else}{t().incidents.goesOn}{/if}</td>
-      <td class="actions">{#if !i.ended && !i.blocked && !i.network}<Do look="small main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}</td>
+      <td class="actions"><Mitigate incident={i} look="small main" /></td>
     </tr>
   {/each}</tbody>
 </table></div>

@@ -3,7 +3,7 @@
   import { accountTitle } from '../lib/accountNames.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
-  import { answerTo, checkText, kindName, whom } from '../lib/incidents';
+  import { checkText, kindName, whom } from '../lib/incidents';
   import { withoutCommands, type Line } from '../lib/needs';
   import { clauseOf, isAutomatic } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
@@ -19,10 +19,11 @@
   import Name from './Name.svelte';
   import Need from './Need.svelte';
   import NoteField from './NoteField.svelte';
+  import Mitigate from './policy/Mitigate.svelte';
   import Time from './Time.svelte';
   import Wrong from './Wrong.svelte';
   import Unbroken from './Unbroken.svelte';
-  let { line, mark, onchange }: { line: Line; mark?: SeenMark | undefined; onchange: () => void } = $props();
+  let { line, mark, onchange }: { line: Exclude<Line, { kind: 'proposal' }>; mark?: SeenMark | undefined; onchange: () => void } = $props();
   const texts = $derived(t().needs);
   const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock', problem: 'warn' } as const;
   const claimed = $derived(line.kind === 'fixed' ? visible(line.claim.name || line.claim.vm || '', 40) : '');
@@ -51,6 +52,7 @@
     {@const i = line.incident}
     <a href={href('incidents', i.id)}><strong>{kindName(i.kind)}: <Name text={whom(i).name} max={40} /></strong></a>
     <span class="small muted"><Time at={i.began} relative /></span>
+    {#if i.gated}<p class="small muted" data-gated>{texts.gated}</p>{/if}
     {#if i.case}<p class="small muted"><bdi>{sentence(checkText(i))}</bdi></p>{/if}
   {:else if line.kind === 'unconfirmed'}
     <strong><bdi><Unbroken text={texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))} /></bdi></strong>
@@ -63,10 +65,8 @@
       <Do label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => askToLift(c.blocks)}>{t().blocks.lift}</Do>
     {:else if line.kind === 'incident'}
       {@const i = line.incident}
-      {#if i.network || i.case}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
-      {:else}
-        <Do label={`${t().block.open} ${visible(whom(i).name, 40)}: ${kindName(i.kind)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}>{texts.stop}</Do>
-      {/if}
+      {#if i.network || i.case || i.gated}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
+      {:else}<Mitigate incident={i} />{/if}
     {:else}<a class="btn" href={line.kind === 'problem' ? href('nodes', line.problem.node) : href('blacklist', line.due.block.id)}>{texts.look}</a>{/if}
     <!-- An urgent report waits for an admin, so nobody can hide it. -->
     {#if line.kind !== 'reports' || !line.urgent}<Do look="quiet" onclick={toggle}>{mark ? texts.unmark : texts.mark}</Do>{/if}

@@ -9,36 +9,34 @@
   import { linesOf, markOf, type Line } from '../lib/needs';
   import { fleet } from '../lib/state.svelte';
   import { toTheMinute } from '../lib/time';
-  import type { FixedList, ListedAnswer, SeenList, Successors } from '../lib/types';
+  import type { FixedList, SeenList, Successors } from '../lib/types';
   import Icon from './Icon.svelte';
   import Later from './Later.svelte';
   import NeedLine from './NeedLine.svelte';
-  import Proposals from './policy/Proposals.svelte';
+  import Proposal from './policy/Proposal.svelte';
   import Problem from './Problem.svelte';
   import UpgradeNote from './UpgradeNote.svelte';
   let maxLines = $state(8);
   const questions = new Live(async (signal) => {
-    const [successors, answers, claims, marks] = await Promise.all([
+    const [successors, claims, marks] = await Promise.all([
       get<Successors>('/v1/successors', undefined, { signal }),
-      get<{ items: ListedAnswer[] }>('/v1/answers', { state: 'proposed' }, { signal }),
       get<FixedList>('/v1/fixed', undefined, { signal }),
       get<SeenList>('/v1/seen', undefined, { signal }),
     ]);
     return {
       claims: claims.items, marks: marks.items,
-      successors: successors.items.filter((s) => s.state === 'asked'), proposed: new Set(answers.items.map((a) => a.incident)),
+      successors: successors.items.filter((s) => s.state === 'asked'),
     };
   }, { since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 2_000, everyMs: 60_000 });
   const successors = $derived(questions.value?.successors ?? []);
-  const incidents = $derived(alarm.open.filter((i) => !questions.value?.proposed.has(i.id)));
   // A reinstalled VM has a line of its own.
   const problems = $derived((fleet.status?.problems ?? []).filter((p) => p.code !== 'vm_successor' || !successors.length));
-  const lines = $derived(linesOf({ problems, incidents, claims: questions.value?.claims ?? [], due: fleet.due }));
+  const lines = $derived(linesOf({ problems, incidents: alarm.open, proposals: alarm.proposals, claims: questions.value?.claims ?? [], due: fleet.due }));
   const marks = $derived(questions.value?.marks ?? []);
   const unseen = $derived(lines.filter((l) => !markOf(l, marks)));
   const seen = $derived(lines.filter((l) => markOf(l, marks)));
   const calm = $derived(!lines.length && !alarm.open.length);
-  const waiting = $derived(successors.length + unseen.length + (questions.value?.proposed.size ?? 0));
+  const waiting = $derived(successors.length + unseen.length);
   const current = $derived(fleet.link !== 'lost' && !!fleet.status?.quorum && !!questions.value && alarm.loaded);
   const lastEnd = $derived([...alarm.recent.values()].flatMap((i) => (i.ended && !quotas.includes(i.kind) ? [i.ended] : [])).sort().at(-1));
 </script>
@@ -46,7 +44,8 @@
 {#snippet list(some: Line[])}
   <!-- A node can have two problems with the same code. -->
   {#each some.slice(0, maxLines) as line, i (line.kind === 'problem' ? i : line.key)}
-    <NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />
+    {#if line.kind === 'proposal'}<Proposal answer={line.answer} />
+    {:else}<NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />{/if}
   {/each}
   {#if some.length > maxLines}<button type="button" class="btn quiet" onclick={() => (maxLines += 50)}>{t().needs.more(some.length - maxLines)}</button>{/if}
 {/snippet}
@@ -61,7 +60,6 @@
     </p>
   {/if}
   {#if questions.value || questions.error}{@render list(unseen)}{/if}
-  <Proposals />
   {#each successors.slice(0, maxLines) as s (s.gone)}
     <Later load={later.successor} of={s} ondone={() => questions.soon()} />
   {/each}

@@ -19,6 +19,7 @@
   import Lift from './Lift.svelte';
   import Loading from './Loading.svelte';
   import Name from './Name.svelte';
+  import Mitigate from './policy/Mitigate.svelte';
   import Problem from './Problem.svelte';
   import TargetName from './TargetName.svelte';
   import Time from './Time.svelte';
@@ -54,11 +55,12 @@
 {#each banners ? incidents.slice(0, 3) : [] as i (i.id)}
   <div class="notice {severityOf([i])}" data-active-incident={i.kind}>
     <Icon name="siren" />
-    <p class="incident">
+    <p class="incident grow">
       {#if 'account' in subject && i.vm}<Name text={i.name || i.vm} max={40} />:{/if}
       <a href={href('incidents', i.id)}><strong>{t().verdict.incident(kindName(i.kind))}</strong></a>
       {t().incidents.began} <Time at={i.began} relative />
     </p>
+    {#if !i.case && !alarm.proposed.has(i.id)}<Mitigate incident={i} />{/if}
   </div>
 {/each}
 {#if banners && incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
@@ -102,6 +104,7 @@
   h2 { display: flex; gap: 8px; font-size: 1.15rem; }
   @media (min-width: 641px) { section > :not(h2) { margin-left: 27px; } }
   .row + .row { border-top: 1px solid var(--line); padding-top: 8px; }
+  .notice { flex-wrap: wrap; }
   .incident strong { font-size: 1.15rem; margin-right: 6px; }
   .grow { flex-basis: 220px; }
   p :global(a) { color: inherit; text-decoration: underline; text-decoration-color: var(--line-strong); text-underline-offset: 3px; }

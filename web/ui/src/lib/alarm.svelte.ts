@@ -1,8 +1,9 @@
 import { keep, kept } from './i18n.svelte';
-import type { Incident } from './incidents';
+import { isHandled, type Incident } from './incidents';
+import type { ListedAnswer } from './types';
 
-/** An incident is urgent if Palisade has measured it and no block stops it. A case rests on reports, which may be wrong. */
-const isUrgent = (i: Incident) => !i.blocked && !i.case;
+/** An incident is urgent if Palisade has measured it and nothing handles it yet. A case rests on reports, which may be wrong. */
+const isUrgent = (i: Incident) => !isHandled(i) && !i.case;
 
 /** Returns the colour class for something that has these open incidents. */
 export const severityOf = (incidents: Incident[]) => (incidents.some(isUrgent) ? 'bad' : 'warn');
@@ -21,6 +22,10 @@ class AlarmState {
   open = $state.raw<Incident[]>([]);
   /** The open incidents of each VM, the urgent ones first. */
   byVM = $derived(groupByVM(this.open));
+  /** The responses that wait for approval. */
+  proposals = $state.raw<ListedAnswer[]>([]);
+  /** The ids of their incidents. */
+  proposed = $derived(new Set(this.proposals.map((a) => a.incident)));
   /** The incidents were read at least once. */
   loaded = $state(false);
   /** The open incidents and the latest ones that are over, by id. */

@@ -1,6 +1,5 @@
 import { get, path } from './api';
 import { accountTitle } from './accountNames.svelte';
-import type { BlockForm } from './blockForm';
 import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
 import type { Bar } from './lanes';
@@ -33,25 +32,8 @@ export function checkText({ case: c, kind, peak }: Pick<Incident, 'case' | 'kind
   return x.checks[c.check] + count + (c.confirmed_by ? `; ${x.confirmedBy(visible(who(c.confirmed_by), 40))}` : '');
 }
 
-/**
- * What the block dialog proposes for each kind of incident: the mildest block that stops it. A VM that is attacked is not cut off,
- * because that would do the attacker's work. Instead, the block closes only the protocol of the flood, or limits the rate.
- */
-const answers: Record<string, Partial<BlockForm>> = {
-  mail: { kind: 'ports', direction: 'out', ports: 'tcp/25, tcp/465, tcp/587' },
-  guessing: { kind: 'ports', direction: 'out', ports: 'tcp/22, tcp/3389' },
-  reflection: { kind: 'ports', direction: 'in', ports: 'udp' },
-  udp_flood: { kind: 'ports', direction: 'in', ports: 'udp' },
-  icmp_flood: { kind: 'ports', direction: 'in', ports: 'icmp' },
-  syn_flood: { kind: 'limit', direction: 'in', rate: '2000', rateUnit: 'pps' },
-  fragments: { kind: 'limit', direction: 'in', rate: '100', rateUnit: 'mbit' },
-  flood_in: { kind: 'limit', direction: 'in', rate: '100', rateUnit: 'mbit' },
-  volume_in: { kind: 'limit', direction: 'in', rate: '100', rateUnit: 'mbit' },
-  traffic_day: { kind: 'limit', direction: 'both', rate: '10', rateUnit: 'mbit' },
-  traffic_month: { kind: 'limit', direction: 'both', rate: '10', rateUnit: 'mbit' },
-};
-
-const answerOf = (kind: string) => answers[kind.replace('report_', '')] ?? {};
+/** Whether a block stops an incident's traffic, or a gate protects its victim. */
+export const isHandled = (i: Pick<Incident, 'blocked' | 'gated'>) => i.blocked || !!i.gated;
 
 /** Returns the subject of an incident: a VM, or an account or network if the incident is about all of its VMs together. */
 export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { name: string; href: string; target: Target } {
@@ -59,25 +41,6 @@ export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { 
   if (i.vm) return { name: i.name || i.vm, href: href('vms', i.vm), target: { vm: i.vm } };
   const account = i.owner ?? '';
   return { name: `${t().vms.owner} ${accountTitle(account)}`, href: href('accounts', account), target: { account } };
-}
-
-/** Returns the values of the block dialog for an incident. */
-export function answerTo(i: Pick<Incident, 'kind'>): Partial<BlockForm> {
-  const reason = quotas.includes(i.kind) ? 'manual' : attacks.includes(i.kind) ? 'attack' : 'abuse';
-  return { reason, note: kindName(i.kind), end: '1d', ...answerOf(i.kind) };
-}
-
-/**
- * Returns the first step of a new policy for these kinds of incidents, or for all kinds if the list is empty. If all have the same
- * answer, it is that answer. Otherwise it is a rate limit, which does not cut off attacked VMs, or the default of the form if no kind is an
- * attack.
- */
-export function answerToAll(kinds: string[]): Partial<BlockForm> {
-  const all = (kinds.length ? kinds : [...attacks, ...abuses]).map(answerOf);
-  if (new Set(all.map((a) => JSON.stringify(a))).size === 1) return all[0]!;
-  const attacked = kinds.filter((kind) => attacks.includes(kind)).length;
-  if (kinds.length && !attacked) return {};
-  return { kind: 'limit', direction: kinds.length && attacked === kinds.length ? 'in' : 'both', rate: '100', rateUnit: 'mbit' };
 }
 
 /** An incident as a bar on a line of time. */

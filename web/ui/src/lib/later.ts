@@ -20,6 +20,7 @@ export const later = {
   schedule: () => import('../components/Schedule.svelte'),
   audience: () => import('../components/BlockAudience.svelte'),
   unblock: () => import('../components/LiftDialog.svelte'),
+  response: () => import('../components/policy/ResponseDialog.svelte'),
   editVM: () => import('../components/VMEdit.svelte'),
   drops: () => import('../components/DropsPanel.svelte'),
   moveVM: () => import('../components/MoveVM.svelte'),

@@ -1,5 +1,6 @@
 // Decides what needs a person, and in which order.
-import type { Due, FixedClaim, Listed, SeenMark, Status } from './types';
+import { attacks, quotas, reported } from './incidents';
+import type { Due, FixedClaim, Listed, ListedAnswer, SeenMark, Status } from './types';
 
 type Problem = Status['problems'][number];
 
@@ -8,6 +9,7 @@ export type Line = { key: string; level: number; urgent: boolean; since?: number
   | { kind: 'reports'; count: number }
   | { kind: 'fixed'; claim: FixedClaim }
   | { kind: 'incident'; incident: Listed }
+  | { kind: 'proposal'; answer: ListedAnswer }
   | { kind: 'unconfirmed'; due: Due }
   | { kind: 'problem'; problem: Problem }
 );
@@ -31,21 +33,37 @@ function levelOf(i: Listed): number {
 
 const seconds = (time: string) => Math.floor(Date.parse(time) / 1000);
 
-/** Returns the lines, the urgent ones first. An incident that a block stops needs nobody. A customer's word hides no measured one. */
-export function linesOf(from: { problems: Problem[]; incidents: Listed[]; claims: FixedClaim[]; due: Due[] }): Line[] {
-  const incidents = from.incidents.filter((i) => !i.blocked && !(i.case && from.claims.some((c) => c.incident === i.id)));
+/** Returns the place of a line: first running attacks on VMs, then other urgent lines, then the rest. */
+function rankOf(line: Line): number {
+  if (!line.urgent) return 2;
+  const kind = line.kind === 'incident' ? line.incident.kind : line.kind === 'proposal' ? line.answer.kind : '';
+  return attacks.includes(kind) ? 0 : 1;
+}
+
+/** A proposal is urgent if its incident is measured, and no gate protects the victim yet. */
+function proposalLine(answer: ListedAnswer, incidents: Listed[]): Line {
+  const gated = incidents.some((i) => i.id === answer.incident && i.gated);
+  const urgent = !gated && !reported.includes(answer.kind) && !quotas.includes(answer.kind);
+  return { kind: 'proposal', key: `proposal:${answer.incident}`, level: 0, urgent, answer };
+}
+
+/** Returns the lines, the most urgent first. An incident that a block stops needs nobody. A customer's word hides no measured one. */
+export function linesOf(from: { problems: Problem[]; incidents: Listed[]; proposals?: ListedAnswer[]; claims: FixedClaim[]; due: Due[] }): Line[] {
+  const proposed = new Set(from.proposals?.map((a) => a.incident));
+  const incidents = from.incidents.filter((i) => !i.blocked && !proposed.has(i.id) && !(i.case && from.claims.some((c) => c.incident === i.id)));
   const problems = from.problems.filter((p) => !reportCodes.includes(p.code));
   const unconfirmed = from.due.filter((d) => d.what === 'unconfirmed');
   return [
     ...reportCodes.flatMap((code) => reportLines(from.problems, code)),
-    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case, incident: i })),
+    ...(from.proposals ?? []).map((a) => proposalLine(a, from.incidents)),
+    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !i.gated, incident: i })),
     ...from.claims.map((claim): Line => ({ kind: 'fixed', key: `fixed:${claim.id}`, level: seconds(claim.at), urgent: false, claim })),
     ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
     ...problems.map((problem): Line => {
       const urgent = problem.severity === 'critical';
       return { kind: 'problem', key: `problem:${problem.node}:${problem.code}`, level: +urgent, urgent, problem, since: sinceOf(problem) };
     }),
-  ].sort((a, b) => +b.urgent - +a.urgent);
+  ].sort((a, b) => rankOf(a) - rankOf(b));
 }
 
 /** Returns the mark that hides a line, unless the line has got worse since, or has ended and begun again. */

@@ -1,6 +1,7 @@
 import { t } from './i18n.svelte';
 import { accountTitle } from './accountNames.svelte';
-import { answerToAll, kindName, reported } from './incidents';
+import { attacks, kindName, reported } from './incidents';
+import { blockWithoutPolicy, stepsFor } from './recommended.svelte';
 import { does, portText, visible } from './text';
 import type { Direction, ListedAnswer, NamedPolicy, StepRequest } from './types';
 
@@ -48,11 +49,16 @@ export const newStep = (): StepForm => ({ after: '', kind: 'drop', parameter: ''
 /** Whether a policy is only about reports. Only then may its first step wait, which gives the customer a deadline. */
 export const onReports = (kinds: string[]) => kinds.length > 0 && kinds.every((kind) => reported.includes(kind));
 
-/** The first step of a new policy for these kinds of incidents. */
-export function firstStep(kinds: string[]): StepForm {
-  if (onReports(kinds) && kinds.some((k) => answerToAll([k]).ports)) return { ...newStep(), kind: 'abused' };
-  const { kind = 'drop', direction = 'both', ports = '', rate = '10', rateUnit } = answerToAll(kinds);
-  return { ...newStep(), kind, direction, ports, rate, unit: rateUnit === 'pps' ? 'pps' : 'mbit' };
+/** The steps of a new policy for these kinds of incidents, or for all kinds if the list is empty. They never cut off an attacked VM. */
+export function firstSteps(kinds: string[]): StepForm[] {
+  if (onReports(kinds) && kinds.some((k) => ['report_mail', 'report_guessing'].includes(k))) return [{ ...newStep(), kind: 'abused' }];
+  const attack = kinds.length ? kinds.find((k) => attacks.includes(k)) : attacks[0];
+  const each = (attack ? [attack] : kinds).map((k): StepForm[] => {
+    const steps = stepsFor(k);
+    const { kind = 'drop', direction = 'both', ports = '' } = blockWithoutPolicy(k);
+    return steps.length ? steps.map(formOf) : [{ ...newStep(), kind, direction, ports }];
+  });
+  return new Set(each.map((steps) => JSON.stringify(steps))).size === 1 ? each[0]! : [newStep()];
 }
 
 export function formOf(s: Step): StepForm {

@@ -1,5 +1,6 @@
 import { canSparePrivate, type BlockForm } from './blockForm';
 import { t } from './i18n.svelte';
+import { firstBlock } from './recommended.svelte';
 import type { ListedRecipe, Recipe as StoredRecipe } from './types';
 
 /** The fields of the block dialog that a recipe fills in. */
@@ -13,25 +14,33 @@ export interface Recipe {
 
 const whole: Filled = { kind: 'drop', direction: 'both', ports: '', start: '', end: '', publicOnly: false };
 
-const attacked: Filled = { reason: 'attack', kind: 'limit', direction: 'in' };
 const attacker: Filled = { reason: 'attack', kind: 'drop', direction: 'both' };
+
+/** Returns the block that protects an attacked VM; null until the recommended policies are read. */
+function attacked(): Filled | null {
+  const first = firstBlock('udp_flood');
+  return first && { ...first, reason: 'attack' };
+}
 
 /** Recipes for common cases, for customers or for a stranger's address. The first one has the initial values of the dialog. */
 export function recipes(stranger = false): Recipe[] {
   const names = t().block.recipes;
   const abuse = { id: 'abuse', name: names.abuse, fill: { ...whole, reason: 'abuse' } };
   if (stranger) return [abuse, { id: 'attack', name: names.attacker, fill: { ...whole, ...attacker, end: '1d' } }];
+  const protection = attacked();
   return [
     abuse,
     { id: 'mail', name: names.mail, fill: { ...whole, reason: 'abuse', kind: 'ports', direction: 'out', ports: 'tcp/25, tcp/465, tcp/587' } },
     { id: 'unpaid', name: names.unpaid, fill: { ...whole, reason: 'unpaid', start: 'tomorrow 9:00' } },
-    { id: 'attack', name: names.attack, fill: { ...whole, ...attacked, rate: '100', rateUnit: 'mbit', end: '1d' } },
+    ...(protection ? [{ id: 'attack', name: names.attack, fill: { ...whole, ...protection, end: '1d' } }] : []),
   ];
 }
 
 /** Returns what to change in a form against an attack once its target has turned out to be a stranger's address, or not to be one. */
 export function fitted(f: BlockForm, stranger: boolean): Filled {
-  const [wrong, right] = stranger ? [attacked, attacker] : [attacker, { ...attacked, rate: '100', rateUnit: 'mbit' as const }];
+  const protection = attacked();
+  if (!protection) return {};
+  const [wrong, right] = stranger ? [protection, attacker] : [attacker, protection];
   return fits(f, { id: '', name: '', fill: wrong }) ? right : {};
 }
 

@@ -9,23 +9,24 @@
   import Name from '../components/Name.svelte';
   import PageHeader from '../components/PageHeader.svelte';
   import Problem from '../components/Problem.svelte';
+  import Mitigate from '../components/policy/Mitigate.svelte';
   import Proposals from '../components/policy/Proposals.svelte';
   import Shares from '../components/Shares.svelte';
   import Time from '../components/Time.svelte';
   import TimeBar from '../components/TimeBar.svelte';
   import Verdict from '../components/Verdict.svelte';
-  import { severityOf } from '../lib/alarm.svelte';
+  import { alarm, severityOf } from '../lib/alarm.svelte';
   import { path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
-  import { answerTo, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
+  import { attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
+  import { block } from '../lib/respond';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { Stretch } from '../lib/stretch.svelte';
   import { bytes, num, visible } from '../lib/text';
   import { span } from '../lib/time';
-  import { ui } from '../lib/ui.svelte';
   import { who } from '../lib/who';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readStory(id, signal), { of: () => id, since: () => fleet.rev.objects + fleet.rev.blocks, everyMs: 2000 });
@@ -61,7 +62,8 @@
         <span class="badge {i.ended ? '' : severityOf([i])}" data-open={!i.ended}>{i.ended ? t().incidents.over : t().incidents.goesOn}</span>
       {/snippet}
       {#snippet actions()}
-        {#if !i.network && !i.blocked}<Do look="main" scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => ui.openBlock(whom(i).target, whom(i).name, answerTo(i))}><Icon name="ban" />{t().block.open}</Do>{/if}
+        {#if measured && !alarm.proposed.has(i.id)}<Mitigate incident={i} />{/if}
+        {#if !i.network && !i.blocked}<Do scope={fleet.blockScope} label={`${t().block.open} ${visible(whom(i).name, 40)}`} onclick={() => void block(i)}><Icon name="ban" />{t().block.open}</Do>{/if}
         {#if !explained}{@render expected()}{/if}
         {#if i.seen?.bytes && fleet.sees('operator')}<a class="btn" href={path('incidents', i.id, 'packets')} download="{i.id}.pcap"><Icon name="down" />{t().incidents.packets(bytes(i.seen.bytes))}</a>{/if}
       {/snippet}

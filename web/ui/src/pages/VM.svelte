@@ -13,6 +13,7 @@
   import NodeName from '../components/NodeName.svelte';
   import NotCutOff from '../components/NotCutOff.svelte';
   import PageHeader from '../components/PageHeader.svelte';
+  import Proposals from '../components/policy/Proposals.svelte';
   import Problem from '../components/Problem.svelte';
   import Tenancies from '../components/Tenancies.svelte';
   import Restriction from '../components/Restriction.svelte';
@@ -86,6 +87,7 @@
         <div><dt>{t().vms.node}</dt><dd>{#if vm.node}<NodeName id={vm.node} />{:else}–{/if}{#if vm.destination}{' '}<span class="move"><Icon name="move" /> <Name text={vm.destination} /></span>{/if}</dd></div>
         <div><dt>{t().vms.columns.addresses}</dt><dd class="mono"><Unbroken text={vm.addresses.slice(0, keyAddresses).map(short).join(', ') || '–'} />{#if vm.addresses.length > keyAddresses}{' '}+{vm.addresses.length - keyAddresses}{/if}</dd></div>
       {/snippet}
+      <Proposals vm={vm.id} />
       <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} gone={vm.state === 'gone'} />
     </PageHeader>
     {#if error}<Problem {error} />{/if}

@@ -4,7 +4,7 @@
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { abuses, attacks, kindName, quotas, reported } from '../../lib/incidents';
-  import { firstStep, formOf, modes, nameOf, onReports, stepOf, type Policy, type StepForm } from '../../lib/policies';
+  import { firstSteps, formOf, modes, nameOf, onReports, stepOf, type Policy, type StepForm } from '../../lib/policies';
   import type { AddedStep, PolicyPreview } from '../../lib/types';
   import { visible } from '../../lib/text';
   import { detection } from '../../texts/detection';
@@ -19,11 +19,11 @@
   let whom = $state<'all' | 'vm' | 'account'>(original?.vm ? 'vm' : original?.account ? 'account' : 'all');
   let who = $state(original?.vm || original?.account || '');
   let mode = $state<Policy['mode']>(original?.mode ?? 'propose');
-  let steps = $state<StepForm[]>(original?.steps?.length ? original.steps.map(formOf) : [firstStep(untrack(() => on))]);
-  // Until somebody changes the first step, it is the one that fits the chosen kinds of incidents.
+  let steps = $state<StepForm[]>(original?.steps?.length ? original.steps.map(formOf) : untrack(() => firstSteps(on)));
+  // Until somebody changes the steps, they are those that fit the chosen kinds of incidents.
   let proposed = original?.steps?.length ? '' : untrack(() => JSON.stringify(steps));
   $effect(() => {
-    const first = [firstStep(on)];
+    const first = firstSteps(on);
     untrack(() => {
       if (JSON.stringify(steps) !== proposed) return;
       steps = first;

@@ -1,0 +1,39 @@
+<script lang="ts">
+  // The steps that a policy proposes for one incident, with the buttons that approve and decline them.
+  import { alarm } from '../../lib/alarm.svelte';
+  import { newKey, path, send } from '../../lib/api';
+  import { t } from '../../lib/i18n.svelte';
+  import { attacks, kindName } from '../../lib/incidents';
+  import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { href } from '../../lib/router.svelte';
+  import { visible } from '../../lib/text';
+  import { ui } from '../../lib/ui.svelte';
+  import Do from '../Do.svelte';
+  import Name from '../Name.svelte';
+  import Need from '../Need.svelte';
+  let { answer: a }: { answer: Answer } = $props();
+  const name = $derived(visible(nameOf(a), 40));
+  let busy = $state(false);
+  async function decline() {
+    const { incident } = a;
+    busy = true;
+    try {
+      await send('POST', path('answers', incident, 'decline'), undefined, { key: newKey() });
+      alarm.proposals = alarm.proposals.filter((p) => p.incident !== incident);
+      ui.say(t().policies.declined);
+    } catch (e) {
+      ui.fail(e);
+    }
+    busy = false;
+  }
+</script>
+
+<Need icon="siren" look={attacks.includes(a.kind) ? 'bad' : 'warn'} kind="proposal">
+  <a href={href('incidents', a.incident)}><strong>{kindName(a.kind)}: <Name text={nameOf(a)} max={40} /></strong></a>
+  <p class="small">{t().policies.proposes(visible(a.policy, 40))} <bdi>{a.steps.map(stepText).join(' → ')}</bdi></p>
+  {#if a.why}<p class="small muted"><Name text={a.why} max={200} /></p>{/if}
+  {#snippet buttons()}
+    <Do look="main" label="{t().policies.accept}: {name}" onclick={() => (ui.response = a)}>{t().policies.accept}</Do>
+    <Do look="quiet" {busy} label="{t().policies.decline}: {name}" onclick={() => void decline()}>{t().policies.decline}</Do>
+  {/snippet}
+</Need>

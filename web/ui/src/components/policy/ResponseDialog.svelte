@@ -1,0 +1,50 @@
+<script lang="ts">
+  // Says in plain words what the steps of a response do and when they end, and starts them.
+  import { alarm } from '../../lib/alarm.svelte';
+  import { path, send } from '../../lib/api';
+  import { t } from '../../lib/i18n.svelte';
+  import { kindName, type Incident } from '../../lib/incidents';
+  import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { block } from '../../lib/respond';
+  import { visible } from '../../lib/text';
+  import { ui } from '../../lib/ui.svelte';
+  import { response } from '../../texts/response';
+  import Ask from '../Ask.svelte';
+  let { answer: a, onclose }: { answer: Answer; onclose: () => void } = $props();
+  const name = $derived(visible(nameOf(a), 40));
+  const acts = $derived(a.state === 'acting');
+  const origin = $derived((acts ? response().acts : a.recommended ? response().recommended : response().own)(visible(a.policy, 40)));
+  async function start(key: string) {
+    const { incident } = a;
+    const text = t().policies.accepted(name);
+    await send('POST', path('answers', incident, 'start'), undefined, { key });
+    alarm.proposals = alarm.proposals.filter((p) => p.incident !== incident);
+    ui.say(text);
+  }
+  const other = () => void block({ kind: a.kind as Incident['kind'], vm: a.vm, name: a.name, owner: a.account ?? '' });
+</script>
+
+<Ask title="{kindName(a.kind)}: {name}" word={response().start} scope="operator" why={acts ? origin : ''} run={start} {onclose}>
+  <p>{origin}</p>
+  <ol class="stack">
+    {#each a.steps as s, i (i)}
+      <li data-step={s.kind}>
+        <strong><bdi>{stepText(s)}</bdi></strong>
+        <p>{response().effects[s.kind] ?? ''}</p>
+      </li>
+    {/each}
+  </ol>
+  <p data-ends>{response().ends(a.lasts ?? '')}</p>
+  <div><button type="button" class="btn small" onclick={other}>{response().other}</button></div>
+</Ask>
+
+<style>
+  ol {
+    gap: 8px;
+  }
+  li {
+    padding: 10px 12px;
+    border: 1px solid var(--line);
+    border-radius: 6px;
+  }
+</style>

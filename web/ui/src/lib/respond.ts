@@ -1,0 +1,33 @@
+// What the buttons of an incident do.
+import { ApiError, get, path } from './api';
+import { attacks, kindName, quotas, whom, type Incident } from './incidents';
+import { blockWithoutPolicy, firstBlock, readRecommended } from './recommended.svelte';
+import type { ListedAnswer } from './types';
+import { ui } from './ui.svelte';
+
+type Subject = Pick<Incident, 'kind' | 'vm' | 'name' | 'owner' | 'network'>;
+
+/** Opens the block dialog for an incident, with the first recommended step. */
+export async function block(i: Subject): Promise<void> {
+  const reason = quotas.includes(i.kind) ? 'manual' : attacks.includes(i.kind) ? 'attack' : 'abuse';
+  const kind = i.kind.replace('report_', '');
+  try {
+    await readRecommended();
+    const first = firstBlock(kind) ?? blockWithoutPolicy(kind);
+    ui.response = null;
+    ui.openBlock(whom(i).target, whom(i).name, { reason, note: kindName(i.kind), end: '1d', ...first });
+  } catch (e) {
+    ui.fail(e);
+  }
+}
+
+/** Shows the steps that the fleet suggests for an incident. If no policy can respond, it opens the block dialog. */
+export async function mitigate(i: Incident): Promise<void> {
+  try {
+    ui.response = await get<ListedAnswer>(path('answers', i.id, 'suggestion'));
+    ui.block = null;
+  } catch (e) {
+    if (e instanceof ApiError && ['not_found', 'upgrade_pending'].includes(e.code)) await block(i);
+    else ui.fail(e);
+  }
+}
