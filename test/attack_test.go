@@ -36,6 +36,7 @@ func TestSlowDrillUnderAttack(t *testing.T) {
 	d.means = map[string]string{"$VM": "guest3", "$INCIDENT": all.Items[0].ID}
 	d.follow(string(page))
 	d.saw("palisade incident ls", "guest3 .*udp_flood")
+	d.saw("palisade response ls", "guest3 .*attacks-on-us +acting")
 	d.saw("palisade traffic --order packets_in", "(?s)VM.*\nguest3 ") // the busiest is in the first row
 	d.saw("palisade incident export $INCIDENT /root/evidence", "evidence")
 	d.saw("palisade block ls --reason attack", "guest3 .*5000|5 kpps|5kpps")
