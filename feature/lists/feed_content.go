@@ -47,7 +47,9 @@ func feedContent(v *fsm.View, list *fsm.List, content *loaded, needed []server) 
 		return set, "", errors.New("the new content " + fault)
 	case set.Len() > fsm.MaxListPrefixes:
 		return set, "", fmt.Errorf("it has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
-	case p.Bad > 0:
+	case p.Bad == 1:
+		unreadable = fmt.Sprintf("line %d was left out: %s", p.Problems[0].Line, p.Problems[0].Detail)
+	case p.Bad > 1:
 		unreadable = fmt.Sprintf("%d lines were left out, for example line %d: %s", p.Bad, p.Problems[0].Line, p.Problems[0].Detail)
 	}
 	notes := slices.DeleteFunc([]string{inside, spared, servers, unreadable}, func(s string) bool { return s == "" })
