@@ -2,9 +2,7 @@ package browser
 
 import (
 	"encoding/base64"
-	"io"
 	"net"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,7 +11,6 @@ import (
 
 	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -43,7 +40,9 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.write("#network-prefix", "10.0.0.0/8"+kb.Enter)
 	b.until("a listed network keeps its type", says("dialog", "listed already")+" && "+says(`[data-network="10.0.0.0/8"]`, "Private"))
 	b.click("Cancel")
-	b.blockFeed(l)
+	feeds := serveFeeds(t, l)
+	b.blockFeed(l, feeds)
+	b.blockCountry(l, feeds)
 	b.suspendCustomer(l)
 	b.rebindService(l)
 
@@ -91,38 +90,6 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	b.write("#network-prefix", "203.0.113.0/24"+kb.Enter)
 	b.until("the checklist is empty", says("[data-backups=ok]", "Last")+` && !document.querySelector('[data-advice]')`)
 	return key
-}
-
-// blockFeed adds a feed with more addresses than an ordinary block may have, and lets one of them in.
-func (b *tab) blockFeed(l *rig.Rig) {
-	var listener net.Listener
-	outside, _ := l.Ends(b.t, fleet.Outside)
-	if err := (nstest.NS{Name: outside.Netns}).Do(func() (err error) {
-		listener, err = net.Listen("tcp", net.JoinHostPort(l.OutsideAddresses()[0].String(), "0"))
-		return err
-	}); err != nil {
-		b.t.Fatal(err)
-	}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, "198.18.0.0/15\n203.0.113.7\n")
-	})}
-	go func() { _ = server.Serve(listener) }()
-	b.t.Cleanup(func() { _ = server.Close() })
-
-	b.click("Blocks")
-	b.click("Lists")
-	b.click("Add a feed")
-	b.write("#feed-name", "attackers")
-	b.write("#feed-url", "http://"+listener.Addr().String()+"/feed.txt"+kb.Enter)
-	b.until("the feed is loaded and blocked", says("h1", "attackers blocked")+" && "+says("main", "198.18.0.0/15"))
-	b.write("#search", "203.0.113.7"+kb.Enter)
-	b.click("Allow for 30 minutes")
-	b.confirm("Save")
-	b.until("the address is allowed", noDialog+" && "+says("[data-exemptions]", "203.0.113.7"))
-	blocked := state(b.t, l, blocks(b.t, l, "active")[0])
-	if blocked.Reason != "attack" || blocked.Direction != "out" {
-		b.t.Errorf("the exemption does not cover the feed's block: %+v", blocked)
-	}
 }
 
 func (b *tab) suspendCustomer(l *rig.Rig) {

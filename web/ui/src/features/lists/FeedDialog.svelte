@@ -2,13 +2,14 @@
   // Adds a feed together with its list and its block, or changes the feed of a list.
   import { untrack, type Snippet } from 'svelte';
   import Ask from '../../components/Ask.svelte';
-  import { FormError, ApiError, get, path, send } from '../../lib/api';
+  import { FormError, path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { href, router } from '../../lib/router.svelte';
   import { briefDuration } from '../../lib/time';
   import type { List } from '../../lib/types';
-  import { listBlock } from './block';
+  import { blockFeed, listExists } from './block';
   import { en } from './en';
+  import NewOnlyChoice from './NewOnlyChoice.svelte';
   let { list, onclose, children }: { list?: List; onclose: () => void; children?: Snippet } = $props();
   const texts = $derived(own(en));
   const source = untrack(() => list?.source);
@@ -22,9 +23,9 @@
   });
   let name = $state('');
   let wantsBlock = $state(true);
+  let newOnly = $state(true);
   let blockFailed = $state(false);
   let checkedName = ''; // after a lost answer, a second try finds the list that the first one has made
-  // Most feeds exceed the limit of addresses, so the block needs force. That is safe only if the feed can't contain our own VMs.
   const blocks = $derived(wantsBlock && feed.outside_only);
 
   const putFeed = (target: string) =>
@@ -35,24 +36,13 @@
       max_bytes: source?.max_bytes,
     });
 
-  async function exists(target: string) {
-    try {
-      await get(path('lists', target));
-      return true;
-    } catch (e) {
-      if (e instanceof ApiError && e.status === 404) return false;
-      throw e;
-    }
-  }
-
   async function add(key: string) {
     const target = name.trim();
-    if (target !== checkedName && (await exists(target))) throw new FormError(texts.feed.nameTaken);
+    if (target !== checkedName && (await listExists(target))) throw new FormError(texts.feed.nameTaken);
     checkedName = target;
     const saved = await putFeed(target);
     try {
-      if (blocks && !saved.blocks.length)
-        await send('POST', '/v1/blocks', { target: { list: target }, ...listBlock, force: true }, { key });
+      if (blocks && !saved.blocks.length) await blockFeed(target, newOnly, key);
     } catch (e) {
       blockFailed = true;
       throw e;
@@ -108,6 +98,7 @@
       >
       <p class="small muted">{feed.outside_only ? texts.feed.blockHint : texts.feed.blockLater}</p>
     </div>
+    {#if blocks}<NewOnlyChoice bind:checked={newOnly} />{/if}
   {/if}
   <details open={!!(source?.header || source?.column || source?.allow_shrink)}>
     <summary>{texts.feed.more}</summary>

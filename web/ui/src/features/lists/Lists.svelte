@@ -2,6 +2,7 @@
   import Do from '../../components/Do.svelte';
   import Empty from '../../components/Empty.svelte';
   import Icon from '../../components/Icon.svelte';
+  import CountryDialog from './CountryDialog.svelte';
   import FeedDialog from './FeedDialog.svelte';
   import Import from './Import.svelte';
   import Loading from '../../components/Loading.svelte';
@@ -22,12 +23,14 @@
   void list.load({});
   let importing = $state(false);
   let addingFeed = $state(false);
+  let blockingCountry = $state(false);
 </script>
 
 <div class="page">
   <div class="title">
     <h1>{texts.nav}</h1>
     <Do onclick={() => (importing = true)}><Icon name="upload" />{texts.import}</Do>
+    <Do scope="admin" onclick={() => (blockingCountry = true)}><Icon name="globe" />{texts.blockCountry}</Do>
     <Do look="main" scope="admin" onclick={() => (addingFeed = true)}><Icon name="plus" />{texts.feed.add}</Do>
   </div>
   {#if list.error}<Problem error={list.error} again={() => void list.load({})} />{/if}
@@ -56,4 +59,5 @@
   {/if}
 </div>
 {#if addingFeed}<FeedDialog onclose={() => (addingFeed = false)} />{/if}
+{#if blockingCountry}<CountryDialog onclose={() => (blockingCountry = false)} />{/if}
 {#if importing}<Import onclose={() => (importing = false)} />{/if}

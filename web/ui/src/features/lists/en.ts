@@ -2,6 +2,7 @@ const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
 
 export const en = {
   nav: 'Lists',
+  blockCountry: 'Block a country',
   fields: { add: 'Add', remove: 'Remove', interval: 'Interval' },
   feed: {
     add: 'Add a feed',
@@ -9,7 +10,10 @@ export const en = {
     more: 'More options',
     waiting: 'Waiting for the first load …',
     block: 'Block traffic from these addresses, however many there are',
-    blockHint: 'The block has the reason “attack”. Your customers can’t connect to these addresses either.',
+    blockHint: 'The block has the reason “attack”.',
+    newOnly: 'Stop only new connections',
+    newOnlyHint: 'Listed addresses can’t connect to your VMs, but your VMs can still connect to them.',
+    fullHint: 'Your VMs can’t connect to these addresses either: downloads, DNS and mail to them fail.',
     blockLater: 'The feed may list your own VMs. Block it from its page, which shows who is affected.',
     blockFailed: 'The feed is saved, but adding its block has failed. Try again.',
     nameTaken: 'A list with this name exists. Choose another name.',

@@ -1,4 +1,4 @@
-// The texts of a list's prefixes. They are loaded on demand, so that the first page stays small.
+// The texts of a list's prefixes and of the dialog for countries. They are loaded on demand, so that the first page stays small.
 import { language, type Lang } from '../../lib/i18n.svelte';
 
 const en = {
@@ -31,3 +31,30 @@ const all: Record<Lang, typeof en> = { en, ru };
 
 /** The texts in the present language. */
 export const prefixTexts = () => all[language.lang];
+
+const countryEn = {
+  country: 'Country',
+  choose: 'Choose …',
+  consequences:
+    'This also stops visitors and mail from there, for all your customers. The list has the networks that are registered in the ' +
+    'country. Some of them are used elsewhere, and some people there use other networks.',
+  source: 'The leader loads it once a day. The default is the ipverse project’s public list.',
+  loaded: (size: string) => `Prefixes to block: ${size}.`,
+  failed: 'Nothing was loaded.',
+};
+
+const countryRu: typeof countryEn = {
+  country: 'Страна',
+  choose: 'Выберите …',
+  consequences:
+    'Посетители и почта оттуда тоже не пройдут, ни к одному вашему клиенту. В списке — сети, зарегистрированные в этой стране. ' +
+    'Часть из них работает в других странах, а часть жителей пользуется другими сетями.',
+  source: 'Лидер загружает список раз в сутки. По умолчанию это открытый список проекта ipverse.',
+  loaded: (size) => `Будет заблокировано сетей: ${size}.`,
+  failed: 'Ничего не загружено.',
+};
+
+const country: Record<Lang, typeof countryEn> = { en: countryEn, ru: countryRu };
+
+/** The texts of the dialog for countries in the present language. */
+export const countryTexts = () => country[language.lang];

@@ -1,0 +1,133 @@
+<script lang="ts">
+  // Blocks a country. The feed is loaded first, so that the user sees what it leaves out before anything is blocked.
+  import Dialog from '../../components/Dialog.svelte';
+  import Do from '../../components/Do.svelte';
+  import Problem from '../../components/Problem.svelte';
+  import Said from '../../components/Said.svelte';
+  import { ApiError, FormError, get, newKey, path, send } from '../../lib/api';
+  import { language, own, t } from '../../lib/i18n.svelte';
+  import { Live } from '../../lib/live.svelte';
+  import { href, router } from '../../lib/router.svelte';
+  import { fleet } from '../../lib/state.svelte';
+  import { num } from '../../lib/text';
+  import type { List } from '../../lib/types';
+  import { blockFeed, listExists } from './block';
+  import { countries, countryFeed } from './countries';
+  import { en } from './en';
+  import NewOnlyChoice from './NewOnlyChoice.svelte';
+  import { countryTexts } from './texts';
+  let { onclose }: { onclose: () => void } = $props();
+  const listTexts = $derived(own(en));
+  const texts = $derived(countryTexts());
+  const choices = $derived(countries(language.lang));
+  const id = $props.id();
+  let name = $state('');
+  let url = $state('');
+  let newOnly = $state(true);
+  let busy = $state(false);
+  let error = $state.raw<unknown>(null);
+  let key = newKey();
+
+  let created = ''; // the list that this dialog has made, even if the answer was lost
+  let saved = $state.raw<{ name: string; url: string; staleCheck?: string } | null>(null);
+  const live = new Live(async (signal) => (saved ? await get<List>(path('lists', saved.name), undefined, { signal }) : null), {
+    since: () => fleet.rev.lists,
+    everyMs: 1000, // the outcome of a load causes no event
+  });
+  const unedited = $derived(saved?.name === name.trim() && saved.url === url.trim());
+  const checkedAt = $derived(live.value?.source?.checked_at);
+  const loaded = $derived(unedited && checkedAt && checkedAt !== saved?.staleCheck ? live.value : null);
+
+  function choose(code: string) {
+    name = `country-${code}`;
+    url = countryFeed(code);
+  }
+
+  /** Deletes the list that this dialog has made. The fleet refuses that if a block uses the list. */
+  async function discard() {
+    saved = null;
+    try {
+      if (created) await send('DELETE', path('lists', created));
+    } catch (e) {
+      if (!(e instanceof ApiError && e.status === 404)) throw e;
+    }
+    created = '';
+  }
+
+  async function load() {
+    const feed = { name: name.trim(), url: url.trim(), staleCheck: checkedAt };
+    await discard();
+    if (await listExists(feed.name)) throw new FormError(listTexts.feed.nameTaken);
+    created = feed.name;
+    await send('PUT', path('lists', feed.name, 'source'), { url: feed.url, interval: '24h', outside_only: true });
+    saved = feed;
+  }
+
+  async function block(list: List) {
+    if (!list.blocks.length) await blockFeed(list.name, newOnly, key);
+    onclose();
+    router.go(href('lists', list.name));
+  }
+
+  async function submit(event: SubmitEvent) {
+    event.preventDefault();
+    if (busy || (unedited && !loaded)) return;
+    busy = true;
+    error = null;
+    try {
+      await (loaded?.size ? block(loaded) : load());
+    } catch (e) {
+      error = e;
+      if (e instanceof ApiError && e.status >= 400 && e.status < 500) key = newKey();
+    }
+    busy = false;
+  }
+
+  function cancel() {
+    if (busy) return;
+    discard().catch(() => undefined); // a list that stays is shown on the page behind this dialog, and has no effect without a block
+    onclose();
+  }
+</script>
+
+<Dialog title={listTexts.blockCountry} onclose={cancel}>
+  <form class="stack" {id} onsubmit={submit}>
+    <div class="field">
+      <label for="country">{texts.country}</label>
+      <select id="country" required onchange={(e) => choose(e.currentTarget.value)}>
+        <option value="" disabled selected>{texts.choose}</option>
+        {#each choices as country (country.code)}<option value={country.code}>{country.name}</option>{/each}
+      </select>
+    </div>
+    <p class="notice warn">{texts.consequences}</p>
+    <div class="field">
+      <label for="country-name">{listTexts.name}</label>
+      <input id="country-name" type="text" required maxlength="255" bind:value={name} />
+    </div>
+    <div class="field">
+      <label for="country-url">URL</label>
+      <input id="country-url" type="url" required maxlength="2048" bind:value={url} />
+      <span class="hint">{texts.source}</span>
+    </div>
+    <NewOnlyChoice bind:checked={newOnly} />
+    <div role="status">
+      {#if loaded}
+        <p class="notice" class:bad={!loaded.size} class:warn={loaded.size && loaded.source?.last_error} data-loaded>
+          <span>
+            <strong>{loaded.size ? texts.loaded(num(loaded.size, language.lang)) : texts.failed}</strong>
+            {#if loaded.source?.last_error}<Said text={loaded.source.last_error} max={800} />{/if}
+          </span>
+        </p>
+      {:else if unedited}
+        <p class="muted">{listTexts.feed.waiting}</p>
+      {/if}
+    </div>
+    {#if error || live.error}<Problem error={error ?? live.error} />{/if}
+  </form>
+  {#snippet footer()}
+    <button type="button" class="btn" onclick={cancel}>{t().common.cancel}</button>
+    <Do scope="admin" look="main" busy={busy || (unedited && !loaded)} form={id}>
+      {loaded?.size ? t().block.open : listTexts.look}
+    </Do>
+  {/snippet}
+</Dialog>
