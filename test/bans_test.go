@@ -41,6 +41,7 @@ func newBanBed(t *testing.T, tool string) *banBed {
 	testenv.NeedPrograms(t, "apt-get", "curl", "python3")
 	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: 1})
 	b := &banBed{lab: l, t: t, flows: l.Flows(t), from: map[string][]*probe.Flow{}}
+	b.flows.UsePort(161) // a service's port: a list that stops only new connections lets UDP to high ports pass
 	built, err := shared.Binaries()
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,8 @@ var recipes = []struct {
 	{page: "guides/blocks.md", heading: "Close a port for all VMs", leaves: "no-mail ports active"},
 	{page: "guides/unblocking.md", heading: "Open a port for one customer", after: "check_open_ports"},
 	{page: "guides/lists.md", heading: "Block a list", leaves: "attack drop active"},
-	{page: "guides/lists.md", heading: "Load a feed"},
+	{page: "guides/lists.md", heading: "Load a feed", leaves: "attack drop active"},
+	{page: "guides/lists.md", heading: "Block a country", leaves: "attack drop active"},
 	{page: "guides/unblocking.md", heading: "Let an address in", after: "palisade unblock 203.0.113.65 --only --for 30d"},
 	{page: "guides/unblocking.md", heading: "Keep policies from acting"},
 	{page: "reference/api.md", heading: "Many blocks at once",
@@ -146,7 +147,7 @@ func TestTheManualOnTheDemo(t *testing.T) {
 		t.Fatal("the README does not say what to do after make demo")
 	}
 	elsewhere := strings.NewReplacer("$PWD/bin", filepath.Dir(b.Palisade), "/var/tmp/palisade-demo", state,
-		"https://127.0.0.1:18441", up.Nodes[0].API)
+		"https://127.0.0.1:18441", up.Nodes[0].API, "raw.githubusercontent.com", "lists.example")
 	seen := len(blocksOf(t, api))
 	follow := func(page, commands, leaves string) {
 		cmd := exec.CommandContext(t.Context(), "bash", "-eux", "-o", "pipefail", "-c", elsewhere.Replace(first[1]+commands))

@@ -53,6 +53,9 @@ func (f *Flows) UDP(a, b string) []*probe.Flow {
 	return out
 }
 
+// UsePort makes the flows of UDP and One go to a port. Call it before the first flow starts.
+func (f *Flows) UsePort(port uint16) { f.mesh.Port = port }
+
 // One starts one flow of numbered packets.
 func (f *Flows) One(a, b string, from, to probe.End) *probe.Flow {
 	f.t.Helper()

@@ -1,18 +1,22 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
 	"sync"
 )
 
-// meshPort is where all stations of a Mesh listen.
+// meshPort is where the stations of a Mesh listen by default.
 const meshPort = 20001
 
 // Mesh starts flows between many network namespaces. It runs one Station in each: with dozens of flows, starting two processes for each
 // flow took longer than most tests. Its methods are safe for concurrent use.
 type Mesh struct {
+	// Port replaces the default port of the receivers. Set it before the first flow starts.
+	Port uint16
+
 	probe *Probe
 
 	mu       sync.Mutex
@@ -30,7 +34,7 @@ func (p *Probe) Mesh() *Mesh {
 func (m *Mesh) UDP(ctx context.Context, name string, from, to End, rate int) (*Flow, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	at := netip.AddrPortFrom(to.Addr, meshPort)
+	at := netip.AddrPortFrom(to.Addr, cmp.Or(m.Port, meshPort))
 	if err := m.order(ctx, to.Netns, StationOrder{Hear: []netip.AddrPort{at}}); err != nil {
 		return nil, err
 	}
