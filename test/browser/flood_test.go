@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -34,7 +35,8 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 	}
 	client := endpoint(t, l, "guest2")
 	client.ServesNames(t)
-	router := &testnet.Endpoint{Name: "router", NS: testnet.OpenNamespace(t, l.Prefix+"-r0")}
+	from, _ := l.Ends(t, fleet.Outside)
+	outside := &testnet.Endpoint{Name: fleet.Outside, NS: testnet.OpenNamespace(t, from.Netns)}
 	b := open(t, l, "node-1")
 	b.login("operator")
 	b.until("the overview is full of warnings", `+document.querySelector('[data-needs]')?.dataset.needs >= 10`)
@@ -45,7 +47,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		victim.Echoes(t, 443)
 		reached := victim.CountForged(t)
 		callAPI(t, l, "PUT", "/v1/ceilings/"+name, map[string]int{"udp_flood": 300})
-		defer router.FloodAs(t, "udp_flood", victim.V4)()
+		defer outside.FloodAs(t, "udp_flood", victim.V4)()
 		b.until("the attack comes first", says("[data-need]", "UDP flood: "+name))
 		b.until("its button is on the first screen", onScreen(button))
 		b.fits("the overview", width)
