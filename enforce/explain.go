@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	protocolTCP = 6
-	protocolUDP = 17
-	portHTTP    = 80
-	portHTTPS   = 443
+	protocolICMP   = 1
+	protocolTCP    = 6
+	protocolUDP    = 17
+	protocolICMPv6 = 58
+	portHTTP       = 80
+	portHTTPS      = 443
 )
 
 // Explain returns what this node does with a packet, and because of which blocks. It knows only the view and the node's Local, and does not
@@ -37,6 +39,9 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	slices.SortStableFunc(e.holds, func(a, b explained) int { return cmp.Compare(a.rank, b.rank) })
 	out := fsm.Explanation{Verdict: fsm.VerdictPass, Why: "no block applies to it", Guards: e.exempt}
 	for i, h := range e.holds {
+		if out.Verdict == fsm.VerdictPass && h.mayBeReply {
+			out.Why = fmt.Sprintf("block %s on %s stops only new connections, and this may be a reply", h.Block, h.target)
+		}
 		if i == 0 && h.Treats {
 			out.Verdict, out.Why = h.verdict, fmt.Sprintf("block %s on %s: %s", h.Block, h.target, h.why)
 			if h.only.vm != "" {
@@ -80,6 +85,8 @@ type explained struct {
 	why     string
 	rank    int          // place of its rule in the kernel; the first rule decides
 	only    guestAddress // set if the effect is only true of this guest
+
+	mayBeReply bool // only that lets it pass a block with NewOnly
 }
 
 // guestAddress is an address as one guest has it.
@@ -279,6 +286,7 @@ func (e *explainer) links(vm *fsm.VM) (here, known bool) {
 // The ranks of effects, the strictest first.
 const (
 	rankDrop = iota
+	rankNew  // new connections from a list
 	rankPorts
 	rankReject
 	rankSilence  // what a redirected target sends
@@ -314,6 +322,12 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 	case b.PublicOnly && !addrscope.New(e.view.Networks()).Public(e.packet.Src.Unmap(), e.packet.Dst.Unmap(), d):
 		h.rank, h.Treats = rankIdle, false
 		e.say("private traffic: block " + b.ID + " applies only to public traffic")
+	case b.NewOnly && passesAsReply(e.packet):
+		h.rank, h.Treats, h.mayBeReply = rankIdle, false, true
+	case b.NewOnly && e.packet.Reply:
+		h.rank, h.verdict, h.why = rankNew, fsm.VerdictDrop, "replies of this protocol or to this port are dropped like new connections"
+	case b.NewOnly:
+		h.rank, h.verdict, h.why = rankNew, fsm.VerdictDrop, "new connections are dropped; replies pass, and so does UDP to ports from 1024"
 	case kind != fsm.Drop && e.muted && d == fsm.Out:
 		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
 			"everything that the VM sends is dropped, because nothing less can be enforced on its network (openvswitch-userspace)"

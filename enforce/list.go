@@ -16,7 +16,7 @@ import (
 
 // ListElement is a prefix whose packets a kernel drops because it is in a blocked list.
 type ListElement struct {
-	Direction fsm.Direction
+	Direction fsm.Direction // or NewOnly
 	Prefix    netip.Prefix
 }
 
@@ -39,7 +39,8 @@ type listHold struct {
 	set       fsm.PrefixSet
 }
 
-// heldList is a blocked list with the direction of its blocks: Both if it has blocks for different directions.
+// heldList is a blocked list with the direction of its blocks: Both if it has blocks for different directions. Its blocks with NewOnly
+// have a heldList of their own.
 type heldList struct {
 	direction fsm.Direction
 	name      string
@@ -70,14 +71,15 @@ func CompileLists(v *fsm.View, l Local) *Lists {
 			continue
 		}
 		set = withoutExceptions(set, b)
-		c.holds = append(c.holds, listHold{b.ID, b.Direction, set})
-		i := slices.IndexFunc(c.held, func(h heldList) bool { return h.name == b.Target.List })
+		d := listDirection(b)
+		c.holds = append(c.holds, listHold{b.ID, d, set})
+		i := slices.IndexFunc(c.held, func(h heldList) bool { return h.name == b.Target.List && (h.direction == NewOnly) == b.NewOnly })
 		switch {
 		case i < 0:
-			c.held = append(c.held, heldList{b.Direction, b.Target.List, set})
+			c.held = append(c.held, heldList{d, b.Target.List, set})
 		case c.held[i].set.Hash() != set.Hash(): // an earlier block on this list has other exceptions
-			c.held = append(c.held, heldList{b.Direction, b.Target.List + " " + b.ID, set})
-		case c.held[i].direction != b.Direction:
+			c.held = append(c.held, heldList{d, b.Target.List + " " + b.ID, set})
+		case c.held[i].direction != d:
 			c.held[i].direction = fsm.Both
 		}
 	}
@@ -114,19 +116,24 @@ func (c *Lists) Hash() [sha256.Size]byte {
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// Holding iterates over the ids of the blocks that drop packets from an address (d is Out) or to it (In). It does not check whether the
-// address is protected.
+// Holding iterates over the ids of the blocks that drop packets from an address (d is Out) or to it (In). Blocks with NewOnly are left out
+// if another block drops all of these packets. It does not check whether the address is protected.
 func (c *Lists) Holding(a netip.Addr, d fsm.Direction) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, h := range c.holds {
-			if h.direction != fsm.Both && h.direction != d {
-				continue
-			}
-			if _, ok := h.set.Covering(netip.PrefixFrom(a, a.BitLen())); ok && !yield(h.id) {
-				return
-			}
+	ids := c.holding(a, d, fsm.Both)
+	if len(ids) == 0 && d == fsm.Out {
+		ids = c.holding(a, NewOnly)
+	}
+	return slices.Values(ids)
+}
+
+// holding returns the ids of the blocks that have an address, and one of the directions.
+func (c *Lists) holding(a netip.Addr, directions ...fsm.Direction) (ids []string) {
+	for _, h := range c.holds {
+		if slices.Contains(directions, h.direction) && h.set.Overlaps(netip.PrefixFrom(a, a.BitLen())) {
+			ids = append(ids, h.id)
 		}
 	}
+	return ids
 }
 
 // names reports whether a blocked list overlaps p.

@@ -50,7 +50,7 @@ func ParseLists(b []byte, index uint64, guarded []netip.Prefix) (*Lists, error) 
 	for n := r.number(); n > 0 && r.err == nil; n-- {
 		l := heldList{direction: fsm.Direction(r.bytes()), name: string(r.bytes())}
 		switch l.direction {
-		case fsm.In, fsm.Out, fsm.Both:
+		case fsm.In, fsm.Out, fsm.Both, NewOnly:
 		default:
 			return nil, fmt.Errorf("%w: direction %q", errSavedLists, l.direction)
 		}

@@ -46,17 +46,25 @@ func packList(list []netip.Prefix) []byte {
 
 // slowElements computes in the simplest way what must be dropped.
 func slowElements(v *fsm.View, l Local) map[ListElement]bool {
-	directions := map[string]fsm.Direction{}
+	type use struct {
+		list    string
+		newOnly bool
+	}
+	directions := map[use]fsm.Direction{}
 	for b := range v.HeldLists() {
-		if d, ok := directions[b.Target.List]; ok && d != b.Direction {
-			directions[b.Target.List] = fsm.Both
-		} else {
-			directions[b.Target.List] = b.Direction
+		u := use{b.Target.List, b.NewOnly}
+		switch d, ok := directions[u]; {
+		case b.NewOnly:
+			directions[u] = NewOnly
+		case ok && d != b.Direction:
+			directions[u] = fsm.Both
+		default:
+			directions[u] = b.Direction
 		}
 	}
 	all := map[ListElement]bool{}
-	for name, d := range directions {
-		_, set, _ := v.List(name)
+	for u, d := range directions {
+		_, set, _ := v.List(u.list)
 		for p := range set.All() {
 			for _, piece := range carve(v, l, p) {
 				if piece.Bits()%2 == 0 {
@@ -104,7 +112,8 @@ func TestListsAgainstModel(t *testing.T) {
 			},
 			"hold": func(t *rapid.T) {
 				d := rapid.SampledFrom([]fsm.Direction{fsm.In, fsm.Out, fsm.Both}).Draw(t, "direction")
-				f.do(t, fsm.AddBlock{Target: fsm.Target{List: name.Draw(t, "name")}, Direction: d, Force: true})
+				newOnly := d == fsm.Out && rapid.Bool().Draw(t, "new only")
+				f.do(t, fsm.AddBlock{Target: fsm.Target{List: name.Draw(t, "name")}, Direction: d, NewOnly: newOnly, Force: true})
 			},
 			"lift": func(t *rapid.T) {
 				if ids := slices.Collect(f.store.View().HeldLists()); len(ids) > 0 {

@@ -135,6 +135,7 @@ type Packet struct {
 	Src, Dst         netip.Addr
 	Protocol         uint8 // IP protocol number: 6 TCP, 17 UDP
 	SrcPort, DstPort uint16
+	Reply            bool `json:",omitempty"` // it answers a packet in the other direction; otherwise it begins an exchange
 }
 
 // Verdict is what a node does with a packet.

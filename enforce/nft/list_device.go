@@ -54,7 +54,7 @@ func (k *Lists) addDevices(ctx context.Context) (*ruleset.Table, error) {
 			return nil, w.err
 		}
 	}
-	w.Replace(have, want)
+	w.Replace(w.Create(have, want), want)
 	w.flush()
 	return want[ruleset.Netdev], w.err
 }

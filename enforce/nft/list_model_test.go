@@ -76,8 +76,8 @@ func TestSlowListsAgainstModel(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"put": func(rt *rapid.T) { s.put(name.Draw(rt, "name"), several.Draw(rt, "list")) },
 			"hold": func(rt *rapid.T) {
-				d := rapid.SampledFrom([]fsm.Direction{fsm.In, fsm.Out, fsm.Both}).Draw(rt, "direction")
-				s.do(fsm.AddBlock{Target: fsm.Target{List: name.Draw(rt, "name")}, Direction: d, Force: true})
+				d := rapid.SampledFrom([]fsm.Direction{fsm.In, fsm.Out, fsm.Both, enforce.NewOnly}).Draw(rt, "direction")
+				s.do(listBlock(name.Draw(rt, "name"), d))
 			},
 			"lift": func(rt *rapid.T) {
 				if all := slices.Collect(s.store.View().HeldLists()); len(all) > 0 {

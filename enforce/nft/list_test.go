@@ -66,8 +66,15 @@ func (s *listState) put(name string, list []netip.Prefix) {
 	}
 }
 
+func listBlock(name string, d fsm.Direction) fsm.AddBlock {
+	if d == enforce.NewOnly {
+		return fsm.AddBlock{Target: fsm.Target{List: name}, NewOnly: true, Force: true}
+	}
+	return fsm.AddBlock{Target: fsm.Target{List: name}, Direction: d, Force: true}
+}
+
 func (s *listState) hold(name string, d fsm.Direction) string {
-	r := s.do(fsm.AddBlock{Target: fsm.Target{List: name}, Direction: d, Force: true})
+	r := s.do(listBlock(name, d))
 	if r.Err != nil {
 		s.t.Fatal(r.Err)
 	}
@@ -221,9 +228,20 @@ func TestListPackets(t *testing.T) {
 		ids := []string{s.hold("every", fsm.Both), s.hold("every", fsm.Out)}
 		bring(t, k, s.change(guards...))
 		check("every length, the guest by the "+name, func(f *flow) bool { return from(b.Blocked, f) || to(b.Blocked, f) })
-		for _, id := range ids {
-			s.do(fsm.LiftBlock{ID: id})
-		}
+		// These flows go to high ports, so they pass as replies, unless another block drops them.
+		s.do(fsm.LiftBlock{ID: ids[0]})
+		newOnly := s.hold("every", enforce.NewOnly)
+		bring(t, k, s.change(guards...))
+		check("new only and out, by the "+name, func(f *flow) bool { return from(b.Blocked, f) })
+		s.do(fsm.LiftBlock{ID: ids[1]})
+		bring(t, k, s.change(guards...))
+		check("new only, by the "+name, func(*flow) bool { return false })
+		s.put("receiver", []netip.Prefix{p("10.9.0.128/25"), p("fd09::8000/113")})
+		receiver := s.hold("receiver", fsm.In)
+		bring(t, k, s.change(guards...))
+		check("new only, to a listed receiver", func(f *flow) bool { return to(b.Outside, f) })
+		s.do(fsm.LiftBlock{ID: receiver})
+		s.do(fsm.LiftBlock{ID: newOnly})
 	}
 }
 

@@ -28,6 +28,7 @@ type block struct {
 	by        by
 	kind      fsm.Kind
 	direction fsm.Direction
+	newOnly   bool
 	notHere   bool // only the other node has the block in its kernel
 }
 
@@ -35,6 +36,9 @@ func (h block) String() string {
 	where := ""
 	if h.notHere {
 		where = ", only in force on the other node"
+	}
+	if h.newOnly {
+		where += ", only new connections"
 	}
 	return fmt.Sprintf("%s %s, %s%s", h.by, h.direction, h.kind, where)
 }
@@ -50,6 +54,10 @@ func (h block) open(c cell) string {
 		return "nothing is blocked"
 	case h.direction == fsm.In && c.out, h.direction == fsm.Out && !c.out:
 		return "the block is for the other direction"
+	case h.newOnly && k.reply && k.twice:
+		return dependsOnKernel
+	case h.newOnly && k.reply:
+		return "it may be a reply"
 	}
 	if strings.HasSuffix(k.name, "LLDP") && !c.topology.device {
 		return "a bridge gives LLDP to the node without calling its hooks"

@@ -61,7 +61,7 @@ func walkKernelSwitch(t *testing.T) {
 	f, table := newFleet(t, b), newTable()
 	e := environment{tracked: true} // the switch turns connection tracking on by itself
 	b.set(e)
-	list, _ := cells(b.topologies, e)
+	list, _ := cells(b.topologies, e, kinds())
 	tell(t, e.String(), block{}, b.walk(block{}, list))
 	for _, by := range []by{byVM, byAddress, byPrefix, byList, byListPrefix} {
 		h := block{by: by, kind: fsm.Drop, direction: fsm.Both}
@@ -71,6 +71,7 @@ func walkKernelSwitch(t *testing.T) {
 		table.add(h, results)
 		f.lift(blocks)
 	}
+	walkNewOnly(t, b, f, e)
 	for _, k := range kinds() {
 		t.Logf("measured: %s: %s", k.name, table.cell(kernelSwitchName, k.name))
 	}

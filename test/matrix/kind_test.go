@@ -34,6 +34,7 @@ type kind struct {
 	deep         bool // more VLAN tags than rules look behind
 	tunnel       bool // has the addresses inside a tunnel, into which only the rules of newer kernels look
 	socket       bool // a node can send it only with a packet socket
+	reply        bool // passes a block that stops only new connections
 	upward       bool // a bridge passes it only to the node
 }
 

@@ -2,6 +2,9 @@ package matrix_test
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
@@ -15,7 +18,7 @@ func TestEveryCell(t *testing.T) {
 	table := newTable()
 	for _, e := range []environment{{}, {bridged: true}, {tracked: true}, {bridged: true, tracked: true}} {
 		b.set(e)
-		list, absent := cells(b.topologies, e)
+		list, absent := cells(b.topologies, e, kinds())
 		tell(t, e.String(), block{}, b.walk(block{}, list))
 		for why, n := range absent {
 			t.Logf("%s: %d cells do not exist: %s", e, n, why)
@@ -28,9 +31,53 @@ func TestEveryCell(t *testing.T) {
 			table.add(h, results)
 			f.lift(blocks)
 		}
+		walkNewOnly(t, b, f, e)
 		tell(t, e.String()+", all lifted", block{}, b.walk(block{}, list))
 	}
 	table.check(t, "../../docs/design/packets.md")
+}
+
+// walkNewOnly checks a list that stops only new connections, and that a full block of the same addresses still drops the replies.
+func walkNewOnly(t *testing.T, b *bed, f *fleet, e environment) {
+	t.Helper()
+	list, _ := cells(b.topologies, e, kindsOfConnections())
+	list = slices.DeleteFunc(list, func(c cell) bool { return !c.out && !strings.HasPrefix(c.kind.name, "TCP to 22 ") })
+	h := block{by: byList, kind: fsm.Drop, direction: fsm.Out, newOnly: true}
+	blocks := f.block(h, b.topologies, f.nodes)
+	tell(t, fmt.Sprint(e, ", ", h), h, b.walk(h, list))
+	if e == (environment{}) {
+		walkFullBlocksWin(t, b, f, list)
+	}
+	f.lift(blocks)
+}
+
+// walkFullBlocksWin checks that replies are dropped if a full block has their source, or their destination.
+func walkFullBlocksWin(t *testing.T, b *bed, f *fleet, list []cell) {
+	t.Helper()
+	list = slices.DeleteFunc(list, func(c cell) bool { return !strings.HasPrefix(c.kind.name, "UDP from 53 to 1024") })
+	h := block{by: byList, kind: fsm.Drop, direction: fsm.Out}
+	blocks := f.block(h, b.topologies, f.nodes)
+	tell(t, "a full block of the same list", h, b.walk(h, list))
+	f.lift(blocks)
+
+	var receivers []netip.Prefix
+	for _, p := range b.topologies {
+		receivers = append(receivers, whole(p.others[near].v4), whole(p.others[near].v6))
+	}
+	f.list("receivers", receivers)
+	blocks = f.commit(f.nodes, fsm.AddBlock{Target: fsm.Target{List: "receivers"}, Direction: fsm.In, Force: true})
+	for _, c := range list {
+		if c.role == near {
+			onOneCPU(t, func() {
+				b.shots++
+				b.send(c, c.topology.blocked, b.shots)
+				if b.settle(); b.received(c, c.topology.blocked, b.shots) > 0 {
+					t.Errorf("LEAKED %v, to a listed receiver", c)
+				}
+			})
+		}
+	}
+	f.lift(blocks)
 }
 
 // TestSlowEveryKindOfBlock walks the matrix with blocks of one direction, with blocks that answer the sender, and with blocks that are in
@@ -40,7 +87,7 @@ func TestSlowEveryKindOfBlock(t *testing.T) {
 	f := newFleet(t, b)
 	for _, e := range []environment{{}, {bridged: true}} {
 		b.set(e)
-		list, _ := cells(b.topologies, e)
+		list, _ := cells(b.topologies, e, kinds())
 		var elsewhere []cell
 		for _, c := range list {
 			if c.role == far {

@@ -101,7 +101,7 @@ func newStack(t testing.TB, ns netNS, devices ...string) *stack {
 			family    int
 			protocols []int
 		}{{unix.AF_INET, []int{protoUDP, protoTCP, protoICMP, protoTest}}, {unix.AF_INET6, []int{protoUDP, protoTCP, protoICMPv6, protoTest}}} {
-			for _, protocol := range in.protocols {
+			for _, protocol := range append(in.protocols, tunnels()...) {
 				fd, err := unix.Socket(in.family, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, protocol)
 				if err != nil {
 					return os.NewSyscallError("socket", err)

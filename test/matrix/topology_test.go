@@ -133,12 +133,12 @@ func (c cell) absent(gathered bool) string {
 }
 
 // cells returns the cells that exist, and the number of those that do not, by reason.
-func cells(topologies []*topology, e environment) (exist []cell, absent map[string]int) {
+func cells(topologies []*topology, e environment, rows []kind) (exist []cell, absent map[string]int) {
 	absent = make(map[string]int)
 	for _, p := range topologies {
 		for _, r := range roles() {
 			for _, out := range []bool{true, false} {
-				for _, k := range kinds() {
+				for _, k := range rows {
 					c := cell{p, r, out, k}
 					if why := c.absent(e.gathers(c)); why != "" {
 						absent[why]++

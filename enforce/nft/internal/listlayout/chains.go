@@ -38,7 +38,7 @@ func (b Base) Name(generation int) string {
 func ParseName(s string) (b Base, generation int, ok bool) {
 	direction, rest, _ := strings.Cut(s, "_")
 	b.Direction = fsm.Direction(direction)
-	if b.Direction != fsm.In && b.Direction != fsm.Out && b.Direction != fsm.Both {
+	if !slices.Contains([]fsm.Direction{fsm.In, fsm.Out, fsm.Both, enforce.NewOnly}, b.Direction) {
 		return b, 0, false
 	}
 	b.Base, generation, ok = nftset.ParseName(rest)
@@ -58,7 +58,7 @@ func KeyOf(e enforce.ListElement) (Base, nfnetlink.Key) {
 
 // looks reports whether packets are looked up in the set by this field. Packets from a listed address are outgoing, packets to it incoming.
 func (b Base) looks(m nftrule.Match) bool {
-	return m == nftrule.Source && b.Direction != fsm.In || m == nftrule.Dest && b.Direction != fsm.Out
+	return m == nftrule.Source && b.Direction != fsm.In || m == nftrule.Dest && (b.Direction == fsm.In || b.Direction == fsm.Both)
 }
 
 // Chain is a chain of the tables of lists. A base chain sends the packets of each protocol to chains that look up an address. These
@@ -72,6 +72,7 @@ type Chain struct {
 	Look     nftrule.Match // of a chain that a base chain calls: the field that it looks up
 	Kind     nftset.Kind   // of such a chain: IPv4 or IPv6
 	hit      bool          // this chain counts and drops the packets that a lookup chain has found
+	replies  bool          // this chain returns the replies among them, if only sets of enforce.NewOnly have their source
 	depth    nftrule.Depth // where the IP header is
 	// tagged is the depth of the address in frames with more VLAN tags than the kernel removes. There is a chain for them.
 	tagged nftrule.Depth
@@ -94,10 +95,7 @@ func Chains(families ruleset.Families) []Chain {
 					if d != nftrule.Outer && f == ruleset.Inet || d == nftrule.PastTags && m == nftrule.Source && f == ruleset.Bridge {
 						continue
 					}
-					all = append(all,
-						Chain{Family: f, name: hitChain(m, k) + chainSuffix(d), Look: m, Kind: k, depth: d, hit: true},
-						Chain{Family: f, name: lookName(m, k) + chainSuffix(d), Look: m, Kind: k, depth: d},
-					)
+					all = append(all, lookupChains(Chain{Family: f, Look: m, Kind: k, depth: d})...)
 				}
 			}
 		}
@@ -120,6 +118,18 @@ func Chains(families ruleset.Families) []Chain {
 		Chain{Family: ruleset.Inet, name: "postrouting", hook: unix.NF_INET_POST_ROUTING, priority: ruleset.PriorityAfterNAT, matches: both},
 	)
 	return slices.DeleteFunc(all, func(c Chain) bool { return !slices.Contains(families, c.Family) })
+}
+
+// lookupChains returns a lookup chain, after the chains in which the packets that it finds continue.
+func lookupChains(look Chain) []Chain {
+	hit, replies := look, look
+	look.name = lookName(look.Look, look.Kind) + chainSuffix(look.depth)
+	hit.name, hit.hit = look.hitName(), true
+	replies.name, replies.replies = look.repliesName(), true
+	if !look.seesReplies() {
+		return []Chain{hit, look}
+	}
+	return []Chain{hit, replies, look}
 }
 
 // Chains that the base chains of devices call.
@@ -149,10 +159,10 @@ func Declare(families ruleset.Families, sets []Set, coarse ...CoarseSet) ruleset
 	for _, c := range Chains(families) {
 		t := r[c.Family]
 		spec := &ruleset.Chain{Rules: ruleset.MarshalRules(c.Family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
+		if len(spec.Rules) == 0 && (c.hooked() || c.replies) {
+			continue // even an empty hook costs each packet time, and earlier releases do not know the chains of replies
+		}
 		if c.hooked() {
-			if len(spec.Rules) == 0 {
-				continue // even an empty hook costs each packet time
-			}
 			spec.Type, spec.Hook, spec.Priority, spec.Policy = "filter", c.hook, c.priority, ruleset.PolicyAccept
 		}
 		t.Chains[c.name] = spec
@@ -211,12 +221,18 @@ func (c Chain) rules(sets []Set) (rules [][]expr.Any) {
 			mine = append(mine, s)
 		}
 	}
+	if c.replies {
+		return c.replyRules(mine)
+	}
 	if len(mine) == 0 {
 		return nil
 	}
 	// Nearly every packet is in none of the sets. One rule loads its address once, masks it to shorter and shorter lengths, and returns if no
-	// set has it. Packets that pass this rule are counted and dropped.
-	found := &expr.Verdict{Kind: expr.VerdictGoto, Chain: hitChain(c.Look, c.Kind) + chainSuffix(c.depth)}
+	// set has it. Packets that pass this rule are counted and dropped, unless they pass as replies.
+	found := &expr.Verdict{Kind: expr.VerdictGoto, Chain: c.hitName()}
+	if c.seesReplies() && slices.ContainsFunc(mine, Set.newOnly) {
+		found.Chain = c.repliesName()
+	}
 	last := mine[max(0, len(mine)-setsInRule):]
 	for _, s := range mine[:len(mine)-len(last)] {
 		put(slices.Concat(c.address(), s.find(c.depth.Register(c.Family), false), []expr.Any{found})...)

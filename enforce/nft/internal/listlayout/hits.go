@@ -23,7 +23,7 @@ const (
 // HitSet returns the name of the set that counts what a chain with this lookup finds.
 func HitSet(m nftrule.Match, k nftset.Kind) string { return "hits_" + lookName(m, k) }
 
-func hitChain(m nftrule.Match, k nftset.Kind) string { return "hit_" + lookName(m, k) }
+func (c Chain) hitName() string { return "hit_" + lookName(c.Look, c.Kind) + chainSuffix(c.depth) }
 
 // hitRules returns the rules that count the address and drop the packet. If the set is full, the first rule ends there and the second one
 // drops.
