@@ -94,17 +94,17 @@ func (v *View) NewlyStops(earlier *View, a netip.Addr) *Block {
 	return nil
 }
 
-// CutOffBy returns an active block that cuts off an address on all nodes, nil if there is none.
+// CutOffBy returns an active block that keeps nodes from connecting to an address, nil if there is none.
 func (v *View) CutOffBy(a netip.Addr) *Block {
 	for _, b := range v.stopping(a) {
-		if b.State == BlockActive && !v.WatchOnly() {
+		if b.State == BlockActive && !b.NewOnly && !v.WatchOnly() {
 			return b
 		}
 	}
 	return nil
 }
 
-// stopping returns the active and pending blocks that cut off an address on all nodes.
+// stopping returns the active and pending blocks that keep an address from connecting to any node.
 func (v *View) stopping(a netip.Addr) []*Block {
 	single := netip.PrefixFrom(a, a.BitLen())
 	if v.Protects(a) {

@@ -175,5 +175,8 @@ func heldRow(h client.ExplainedHold) []string {
 	case h.Started:
 		by += " (started here, without quorum)"
 	}
+	if h.NewOnly {
+		h.Kind += " new-only"
+	}
 	return []string{h.Block, h.Kind, h.Direction, by, h.Reason, local(h.Since), strconv.FormatUint(h.Counters.Packets, 10)}
 }

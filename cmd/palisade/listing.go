@@ -116,6 +116,9 @@ func printBlocksCSV(t feature.Terminal, blocks []client.Block) error {
 		if b.Counters != nil {
 			dropped = strconv.FormatUint(b.Counters.Packets, 10)
 		}
+		if b.NewOnly {
+			b.Direction = "new-only"
+		}
 		table.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
 			b.State, b.Actor, optional(b.CreatedAt), optional(b.StartsAt), optional(b.Since), until(&b), optional(b.LiftedAt), b.LiftedBy,
 			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)

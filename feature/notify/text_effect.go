@@ -25,6 +25,9 @@ func (w words) staffEffect(b *fsm.Block) string {
 	if b == nil {
 		return w["state unknown"]
 	}
+	if b.NewOnly {
+		return w["state new only"]
+	}
 	effect, _ := httpapi.EffectOf(b)
 	var ports []string
 	for _, p := range effect.Ports {

@@ -94,6 +94,7 @@ func english() words {
 		"by quota":   "its traffic quota",
 
 		"state drop":     "cut off{direction}",
+		"state new only": "kept from opening connections",
 		"state reject":   "cut off{direction} with an error for senders",
 		"state redirect": "cut off behind a suspension page",
 		"state limit":    "slowed down to {rate}{direction}",
@@ -222,6 +223,7 @@ func russian() words {
 		"by quota":   "квотой трафика",
 
 		"state drop":     "отключение от сети{direction}",
+		"state new only": "запрет новых соединений",
 		"state reject":   "отключение от сети{direction} с уведомлением отправителей",
 		"state redirect": "отключение от сети с заглушкой для посетителей",
 		"state limit":    "ограничение скорости до {rate}{direction}",

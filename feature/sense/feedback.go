@@ -67,7 +67,7 @@ func (d *detector) causedByBlocks(view *fsm.View, id string, f detect.Finding, m
 	case kindSYNFlood:
 		s := d.discarded[id]
 		value = s.passed(r, m)
-		if slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Kind.CutsOff() && b.Direction == fsm.Out }) {
+		if slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.CutsOff() && b.Direction == fsm.Out }) {
 			value -= synTries * usual.Connections // the VM's SYN/ACKs reach no client
 		}
 	case "scan", "syn_flood_out":

@@ -48,13 +48,13 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 		direction = fsm.Out
 	}
 	closed := func(p flow) bool {
-		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.Kind.CutsOff() || p.closedBy(b) })
+		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.CutsOff() || p.closedBy(b) })
 	}
 	all := func(list []flow) bool {
 		return len(list) > 0 && !slices.ContainsFunc(list, func(p flow) bool { return !closed(p) })
 	}
 	if incident.IsQuota(kind) {
-		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.Kind.CutsOff() || b.Kind == fsm.Limit })
+		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.CutsOff() || b.Kind == fsm.Limit })
 	}
 	return closed(flow{}) || all(flowsOf(kind)) || all(mainPorts(seen()))
 }
@@ -63,7 +63,7 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
 	r := view.Restriction(vm)
 	for _, e := range r.Effects {
-		is := func(b *fsm.Block) bool { return b == e.Block }
+		is := func(b *fsm.Block) bool { return b == e.Block && !b.NewOnly } // UDP to high ports passes those
 		if r.Everywhere(fsm.Out, is) {
 			blocks = append(blocks, e.Block)
 		}

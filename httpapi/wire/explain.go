@@ -46,6 +46,7 @@ type ExplainedHold struct {
 	Reason    string    `json:"reason"`
 	Kind      string    `json:"kind" doc:"As the node enforces it: drop for a kind that its kernel does not support"`
 	Direction string    `json:"direction" doc:"For a packet: in or out, seen from the target. For a VM: the direction of the block"`
+	NewOnly   bool      `json:"new_only,omitempty" doc:"The block stops only new connections"`
 	By        string    `json:"by" doc:"Why it matches" example:"192.0.2.7 of VM vm-1"`
 	Treats    bool      `json:"treats" doc:"false if the block matches the packet's address, but not its port"`
 	Decides   bool      `json:"decides,omitempty" doc:"It is the strictest block, which decides what happens"`

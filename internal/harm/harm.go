@@ -36,6 +36,7 @@ type Harm struct {
 type Missing struct {
 	Reason   string    `json:"reason"`
 	Kind     fsm.Kind  `json:"kind"`
+	NewOnly  bool      `json:"new_only,omitempty"`
 	StartsAt time.Time `json:"starts_at,omitzero"` // zero for at once
 	// Account had the target, if that is a VM. The block is not meant for another customer.
 	Account string `json:"account,omitempty"`

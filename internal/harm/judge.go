@@ -74,7 +74,7 @@ func (h Harm) replaced(view *fsm.View) bool {
 		partial := h.Target.Account != "" && b.Target != h.Target // it is on one of the account's VMs or addresses
 		brief := b.Incident != "" && !b.EndsAt.IsZero() && (h.Until.IsZero() || b.EndsAt.Before(h.Until))
 		late := b.State == fsm.BlockPending && b.StartsAt.After(h.Missing.StartsAt)
-		suffices := b.Kind == h.Missing.Kind || b.Kind.CutsOff()
+		suffices := (b.Kind == h.Missing.Kind || b.Kind.CutsOff()) && (h.Missing.NewOnly || !b.NewOnly)
 		return b.Reason == h.Missing.Reason && suffices && !partial && !brief && !late
 	})
 }

@@ -68,7 +68,7 @@ func Surprises(view *fsm.View, vm VM) []*fsm.Block {
 // Effect says what a block does, as in "cut off by block b5 on account 7 (unpaid)".
 func Effect(b *fsm.Block) string {
 	how := "restricted"
-	if b.Kind.CutsOff() {
+	if b.CutsOff() {
 		how = "cut off"
 	}
 	if b.State == fsm.BlockPending {

@@ -32,7 +32,7 @@ func IsAutomatic(view *fsm.View, b *fsm.Block) bool {
 // Covers reports whether block a stops all packets that block b stops. Both must apply to the same VM.
 func Covers(a, b *fsm.Block) bool {
 	switch {
-	case a.Direction != fsm.Both && a.Direction != b.Direction:
+	case a.Direction != fsm.Both && a.Direction != b.Direction, a.NewOnly && !b.NewOnly:
 		return false
 	case a.Kind.CutsOff():
 		return true

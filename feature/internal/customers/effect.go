@@ -25,6 +25,9 @@ func Effect(t Texts, b *fsm.Block) string {
 	default:
 		text = t.Text("effect_cut_" + direction)
 	}
+	if b.NewOnly {
+		text = t.Text("effect_new_only")
+	}
 	if b.PublicOnly {
 		text += " " + t.Text("effect_public")
 	}

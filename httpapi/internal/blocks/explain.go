@@ -107,7 +107,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 		}
 		if b, ok := v.Block(h.Block); ok { // this node may be behind
 			block := api.WireBlock(v, b)
-			w.Target, w.Reason = block.Target, block.Reason
+			w.Target, w.Reason, w.NewOnly = block.Target, block.Reason, block.NewOnly
 		}
 		out.Holds = append(out.Holds, w)
 	}
@@ -159,7 +159,7 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 		w := api.WireBlock(v, b)
 		out.Holds = append(out.Holds, wire.ExplainedHold{
 			Block: b.ID, Target: w.Target, Reason: w.Reason, Kind: w.Kind, Direction: w.Direction, By: holdsBy(vm, b), Treats: !guarded,
-			Since: b.Since(), Counters: counters[b.ID],
+			Since: b.Since(), Counters: counters[b.ID], NewOnly: b.NewOnly,
 		})
 	}
 	return out, nil

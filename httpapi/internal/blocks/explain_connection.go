@@ -16,7 +16,7 @@ const ephemeralPort = 50_000
 
 // replyTo returns the packet that answers a request.
 func replyTo(p fsm.Packet) fsm.Packet {
-	reply := fsm.Packet{Src: p.Dst, Dst: p.Src, Protocol: p.Protocol, SrcPort: p.DstPort, DstPort: p.SrcPort}
+	reply := fsm.Packet{Src: p.Dst, Dst: p.Src, Protocol: p.Protocol, SrcPort: p.DstPort, DstPort: p.SrcPort, Reply: true}
 	if p.DstPort != 0 && p.SrcPort == 0 {
 		reply.DstPort = ephemeralPort
 	}
@@ -31,7 +31,7 @@ func (s *Resource) explainPacket(ctx context.Context, v *fsm.View, p fsm.Packet,
 	answers := map[fsm.Packet]*wire.Explanation{}
 	var asking sync.WaitGroup
 	for _, packet := range []fsm.Packet{p, replyTo(p), opposite, replyTo(opposite)} {
-		if answers[packet] == nil { // without ports, only two of the four differ
+		if answers[packet] == nil {
 			answer := &wire.Explanation{}
 			answers[packet] = answer
 			asking.Go(func() { *answer = s.askNodes(ctx, v, packet, node) })

@@ -108,7 +108,7 @@ func wrongWay(v *fsm.View, b *fsm.Block) bool {
 // dropsReplies reports whether a block stops the packets from a list, or only those from outside addresses. People expect that VMs
 // can still connect to them.
 func dropsReplies(v *fsm.View, b *fsm.Block) bool {
-	if b.Direction == fsm.In || !b.Kind.CutsOff() || b.State.Over() {
+	if b.Direction == fsm.In || !b.CutsOff() || b.State.Over() {
 		return false
 	}
 	return b.Target.List != "" || b.Direction == fsm.Out && b.Target.Prefix.IsValid() && !hasVMs(v, b.Target.Prefix)

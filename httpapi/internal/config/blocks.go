@@ -157,6 +157,9 @@ func (p *planner) forceListBlock(ctx context.Context, b *fsm.Block) *wire.Proble
 // normalizeBlock returns an entry as the state would have it, with defaults and sorted ports. It leaves the draft unchanged.
 func (p *planner) normalizeBlock(ctx context.Context, s *step) (wanted standingBlock, problem *wire.Problem) {
 	defaults := fleetconfig.Values{"kind": string(fsm.Drop), "direction": string(fsm.Both), "reason": fsm.ReasonManual}
+	if s.values["new_only"] == true {
+		defaults["direction"] = string(fsm.Out)
+	}
 	if current := s.get(p.draft.view, s.name); current.looksLike(&entry{values: merge(defaults, s.values)}) {
 		return current.Value.(standingBlock), nil
 	}

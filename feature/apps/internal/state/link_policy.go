@@ -23,7 +23,7 @@ func NewLinkPolicy(ports []uint16) LinkPolicy {
 // Apply restricts the policy by a block on the link's target.
 func (p *LinkPolicy) Apply(b *fsm.Block) {
 	switch {
-	case b.Kind.CutsOff(): // TCP needs both directions
+	case b.CutsOff(): // TCP needs both directions
 		p.Ports = nil
 	case b.PublicOnly: // a link is private traffic
 	case b.Kind == fsm.Ports && b.Direction != fsm.Out:

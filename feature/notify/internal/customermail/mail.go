@@ -65,14 +65,15 @@ type effect struct {
 	Rate       fsm.Rate        `json:"rate,omitzero"`
 	Ports      []fsm.PortRange `json:"ports,omitempty"`
 	PublicOnly bool            `json:"public_only,omitempty"`
+	NewOnly    bool            `json:"new_only,omitempty"`
 }
 
 func effectOf(b *fsm.Block) effect {
-	return effect{Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, PublicOnly: b.PublicOnly}
+	return effect{Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, PublicOnly: b.PublicOnly, NewOnly: b.NewOnly}
 }
 
 func (e effect) block() *fsm.Block {
-	return &fsm.Block{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly}
+	return &fsm.Block{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly, NewOnly: e.NewOnly}
 }
 
 func (e effect) covers(other effect) bool { return customers.Covers(e.block(), other.block()) }
