@@ -41,7 +41,6 @@ func held(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
 	}
 	put(fsm.CommitList{Upload: "u"})
 	put(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out, Force: true})
-	put(fsm.AddBlock{Target: fsm.Target{List: "feed"}, NewOnly: true, Force: true})
 	results, err := store.ApplyBatch(entries)
 	if err != nil {
 		t.Fatal(err)
