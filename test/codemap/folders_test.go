@@ -182,6 +182,7 @@ var folders = []folder{
 	{"internal/outbound", helpers, "connects to URLs that an admin has set, such as webhooks and feeds"},
 	{"internal/packetsock", helpers, "sends and receives Ethernet frames"},
 	{"internal/platform", helpers, "names the platforms that manage VMs, and the accounts of their tenants"},
+	{"internal/problemcodes", helpers, "the names of problems, and the web pages on which they are fixed"},
 	{"internal/routes", helpers, "reads the kernel's routing tables without copying them"},
 	{"internal/sandbox", helpers, "parses untrusted input in a child process with limits"},
 	{"internal/sender", helpers, "tells which node has sent a question"},

@@ -2,6 +2,7 @@
 package wording
 
 import (
+	"flag"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -14,6 +15,7 @@ import (
 )
 
 var (
+	update     = flag.Bool("update", false, "copy the advice of problems from the code into the manual")
 	repository = os.DirFS("../..")
 	problemRow = regexp.MustCompile("(?m)^\\| `([a-z_0-9]+)` \\| (?:warning|critical) \\| [^|\n]+\\|(.*)$")
 )
@@ -27,12 +29,18 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
+// The source of a problem's advice is its Advice in the code. The CLI, the web page and notifications get it from the node, and the manual
+// has a copy. The web page also has a Russian translation.
 func TestEveryProblemSaysWhatToDo(t *testing.T) {
 	documented := map[string]string{}
-	for _, row := range problemRow.FindAllStringSubmatch(read(t, "docs/problems.md"), -1) {
+	manual, russian := read(t, "docs/problems.md"), read(t, "web/ui/src/texts/problems.ru.ts")
+	for _, row := range problemRow.FindAllStringSubmatch(manual, -1) {
 		code, advice := row[1], strings.Trim(row[2], " |")
 		if documented[code] = advice; advice == "" {
 			t.Errorf("docs/problems.md does not say what to do about %s", code)
+		}
+		if !strings.Contains(russian, "\n  "+code+":") {
+			t.Errorf("problems.ru.ts has no text for %s", code)
 		}
 	}
 	declared := declaredProblems(t)
@@ -43,8 +51,18 @@ func TestEveryProblemSaysWhatToDo(t *testing.T) {
 		switch {
 		case advice == "":
 			t.Errorf("the problem %s has no Advice", code)
-		case !strings.Contains(documented[code], advice):
-			t.Errorf("docs/problems.md needs a row for %s whose last column has the advice: %s", code, advice)
+		case documented[code] == advice:
+		case *update && documented[code] != "":
+			manual = regexp.MustCompile("(?m)^\\| `"+code+"` .*$").ReplaceAllStringFunc(manual, func(row string) string {
+				return strings.Replace(row, documented[code], advice, 1)
+			})
+		default:
+			t.Errorf("docs/problems.md needs a row for %s whose last column is the advice (-update copies it): %s", code, advice)
+		}
+	}
+	if *update {
+		if err := os.WriteFile("../../docs/problems.md", []byte(manual), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
