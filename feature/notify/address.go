@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"strings"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
@@ -201,7 +202,13 @@ func (b *bundler) whole(n *notice) bool {
 func (m *Message) add(events []*Occurrence, whole bool) (used int) {
 	bytes := size(m.Events)
 	for _, e := range events {
-		if bytes += size(e); bytes > maxEvents && len(m.Events) > 0 || !whole && len(m.Events) >= listed {
+		if !whole && len(m.Events) >= listed {
+			if m.Topic != problem {
+				break
+			}
+			e = m.withoutRepeatedText(e) // equal problems become one line, so there is room for many nodes
+		}
+		if bytes += size(e); bytes > maxEvents && len(m.Events) > 0 {
 			break
 		}
 		m.Events = append(m.Events, *e)
@@ -212,6 +219,15 @@ func (m *Message) add(events []*Occurrence, whole bool) (used int) {
 	}
 	m.Count += used
 	return used
+}
+
+// withoutRepeatedText returns a problem's event, without its text if the message describes that problem already.
+func (m *Message) withoutRepeatedText(e *Occurrence) *Occurrence {
+	short := *e
+	if slices.ContainsFunc(m.Events, func(known Occurrence) bool { return known.Type == e.Type && known.Kind == e.Kind }) {
+		short.Text = ""
+	}
+	return &short
 }
 
 // messageID follows from the event, so that every leader gives the same message the same id. It begins with the time, by which objects are

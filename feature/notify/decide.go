@@ -48,6 +48,7 @@ type decider struct {
 	nodes *watch
 	wake  chan<- struct{} // wakes the sender
 
+	ledSince     time.Time // when this node became the leader
 	feed         *fsm.Watcher
 	revision     uint64 // revision of the progress object from whose index feed begins
 	index        uint64 // log index up to which events were read
@@ -80,7 +81,7 @@ func (d *decider) Problem() string {
 // Run decides until ctx ends.
 func (d *decider) Run(ctx context.Context) error {
 	defer d.older.Store("")
-	d.revision, d.round = 0, 0
+	d.revision, d.round, d.ledSince = 0, 0, d.node.Now()
 	defer d.setProblem("")
 	defer func() { d.exemptions = exemptionFeed{} }() // frees its view
 	inUse := reconcile.HasObjects(kindRule.Name(), kindProgress.Name())
@@ -136,7 +137,7 @@ func (d *decider) step(ctx context.Context, now time.Time) error {
 	nodes, round := d.nodes.Latest()
 	var problems []*Occurrence
 	if round != d.round {
-		problems = nodes.problems(view, now)
+		problems = nodes.problems(view, now, d.ledSince)
 	}
 	var reports []*notice
 	if m := now.Truncate(time.Minute); !m.Equal(d.lookedAt) && nodes != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/problemcodes"
 )
 
 // isIncident reports whether events of this type are about incidents, so that rules can name a kind of incident.
@@ -63,7 +64,7 @@ func (r *Rule) warning(view *fsm.View, owners map[string]bool) string {
 			missing = append(missing, "no incident of the kind "+kind)
 		}
 		switch of, kind, one := strings.Cut(e, ":"); {
-		case one && (of == problem || of == problemOver) && russianProblems()[kind] == "":
+		case one && (of == problem || of == problemOver) && problemcodes.All()[kind].English == "":
 			missing = append(missing, "no known problem "+kind)
 		case one && slices.Contains([]string{blockSet, blockStarted, blockLifted, blockEnded}, of) && !knownReason(view, kind):
 			missing = append(missing, "no block with the reason "+kind)

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/problemcodes"
 	"github.com/palisade/palisade/internal/reconcile"
 )
 
@@ -136,8 +137,35 @@ func (c *nodeCondition) over(code string) bool {
 // announcedProblems has the problems of a node that somebody was told of, by code, and when each of them began.
 type announcedProblems map[string]time.Time
 
-// problems returns the problems that have begun or ended since somebody was told.
-func (c condition) problems(view *fsm.View, at time.Time) (out []*Occurrence) {
+// fleetProblemLasts reports whether a problem of the whole fleet may still exist, although the node that announced it no longer reports it.
+// After an election the new leader reports it, but only once it has watched for long enough.
+func (c condition) fleetProblemLasts(code string, began, ledSince, now time.Time) bool {
+	if began.Before(ledSince) && now.Sub(ledSince) < provenAfter {
+		return true
+	}
+	for _, node := range c {
+		if slices.ContainsFunc(node.problems, func(p fsm.Problem) bool { return p.Code == code }) {
+			return true
+		}
+	}
+	return false
+}
+
+// announcedCodes returns the codes of the problems that somebody was told of, on any node.
+func announcedCodes(view *fsm.View) map[string]bool {
+	codes := map[string]bool{}
+	for _, announced := range kindProblems.All(view) {
+		for code := range announced {
+			codes[code] = true
+		}
+	}
+	return codes
+}
+
+// problems returns the problems that have begun or ended since somebody was told. A problem of the whole fleet begins and ends once, under
+// the node that reported it first. ledSince is when this node became the leader.
+func (c condition) problems(view *fsm.View, at, ledSince time.Time) (out []*Occurrence) {
+	codes, anywhere := problemcodes.All(), announcedCodes(view)
 	for _, node := range slices.Sorted(maps.Keys(c)) {
 		answer := c[node]
 		problems, known := answer.now(at)
@@ -148,12 +176,19 @@ func (c condition) problems(view *fsm.View, at time.Time) (out []*Occurrence) {
 		n, _ := view.Node(node)
 		drained := n != nil && n.State == fsm.NodeDrained // somebody works on it
 		for _, code := range slices.Sorted(maps.Keys(problems)) {
+			if codes[code].Fleet && anywhere[code] {
+				continue
+			}
 			if _, old := announced[code]; !old && !drained {
 				p := problems[code]
+				anywhere[code] = true
 				out = append(out, &Occurrence{Type: problem, At: p.Since.UTC(), Kind: code, Node: node, Text: line(p.Text, maxText)})
 			}
 		}
 		for _, code := range slices.Sorted(maps.Keys(announced)) {
+			if codes[code].Fleet && c.fleetProblemLasts(code, announced[code], ledSince, at) {
+				continue
+			}
 			if _, still := problems[code]; !still && answer.over(code) {
 				out = append(out, &Occurrence{Type: problemOver, At: at.UTC(), Kind: code, Node: node, Starts: announced[code]})
 			}

@@ -89,7 +89,7 @@ func TestADrainedNodeWakesNobody(t *testing.T) {
 func TestANodeThatHasJustJoinedIsNotDrained(t *testing.T) {
 	b := newBed(t)
 	nodes := condition{"n9": {heard: true, problems: []fsm.Problem{{Code: "disk_full"}}}}
-	if got := nodes.problems(b.View(), b.now); len(got) != 1 || got[0].Node != "n9" {
+	if got := nodes.problems(b.View(), b.now, time.Time{}); len(got) != 1 || got[0].Node != "n9" {
 		t.Errorf("got %+v, want the problem of n9", got)
 	}
 }

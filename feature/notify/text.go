@@ -20,52 +20,78 @@ const (
 	maxChat = 3900
 )
 
+// draft is the text of a message before it is fitted to a channel.
+type draft struct {
+	subject, sms string
+	entries      []entry
+}
+
+// entry is a paragraph of a message, and the number of events that it covers.
+type entry struct {
+	text   string
+	events int
+}
+
+func (w words) draft(m *Message, zone *time.Location) (d draft) {
+	if m.Topic == problem && len(m.Events) > 0 {
+		return w.draftProblems(m, zone)
+	}
+	var lines []string
+	for i := range m.Events {
+		e := &m.Events[i]
+		lines = append(lines, w.sentence(e, zone))
+		l := timestamp(e.At, zone) + lines[i] + w.instructions(e.customerFacts())
+		if e.Type != incidentOver && e.Link != "" { // subjects and SMS have no room for it
+			l += " " + e.Link
+		} else if e.topic() == moveTopic {
+			l += w["move back"] + e.returnCommand()
+		}
+		d.entries = append(d.entries, entry{text: l, events: 1})
+	}
+	if len(lines) == 0 { // it was written by another build
+		lines = []string{w.fill("unknown", nil)}
+		d.entries = []entry{{text: lines[0], events: 1}}
+	}
+	d.subject = lines[0]
+	count := m.eventCount()
+	if count == 1 {
+		d.subject = lines[len(lines)-1] // if one incident began and ended, its end says more
+	}
+	if count > 1 {
+		d.subject = w.fill("many "+m.Topic, map[string]string{"count": strconv.Itoa(count), "first": lines[0]})
+	}
+	d.sms = d.subject
+	return d
+}
+
+func timestamp(t time.Time, zone *time.Location) string {
+	return t.In(zone).Format("2006-01-02 15:04:05 MST") + "  "
+}
+
 // write returns the subject and the text of a message for people.
 func write(m *Message, to *Recipient) (subject, text string) {
 	words := wordsOf(to.Language)
-	zone := to.zone()
-	var lines []string
-	for i := range m.Events {
-		lines = append(lines, words.sentence(&m.Events[i], zone))
-	}
-	if len(lines) == 0 { // it was written by another build
-		lines = []string{words.fill("unknown", nil)}
-	}
-	subject = lines[0]
-	count := m.eventCount()
-	if count == 1 {
-		subject = lines[len(lines)-1] // if one incident began and ended, its end says more
-	}
-	if count > 1 {
-		subject = words.fill("many "+m.Topic, map[string]string{"count": strconv.Itoa(count), "first": lines[0]})
-	}
+	d := words.draft(m, to.zone())
+	subject = d.subject
 	if to.Channel == gateway.SMS {
 		if len(m.Events) > 0 && m.Events[0].Type == decision && m.Events[0].Link != "" { // the link is the way to decide, so it is never cut
 			link := " " + m.Events[0].Link
-			return subject, line(subject, max(maxSMS-len(link), maxSMS/2)) + link
+			return subject, line(d.sms, max(maxSMS-len(link), maxSMS/2)) + link
 		}
 		if m.Topic == moveTopic && len(m.Events) > 0 { // a shortened command could name another node
 			command := words["move back"] + m.Events[0].returnCommand()
-			return subject, line(subject, max(maxSMS-len([]rune(command)), maxSMS/2)) + command
+			return subject, line(d.sms, max(maxSMS-len([]rune(command)), maxSMS/2)) + command
 		}
-		return subject, strings.Join(append([]string{line(subject, maxSMS)}, m.customerLinks(1)...), " ")
+		return subject, strings.Join(append([]string{line(d.sms, maxSMS)}, m.customerLinks(1)...), " ")
 	}
 	var out strings.Builder
 	shown := 0
-	for i, l := range lines {
-		if i < len(m.Events) {
-			l = m.Events[i].At.In(zone).Format("2006-01-02 15:04:05 MST") + "  " + l + words.instructions(m.Events[i].customerFacts())
-			if e := &m.Events[i]; e.Type != incidentOver && e.Link != "" { // subjects and SMS have no room for it
-				l += " " + e.Link
-			} else if e.topic() == moveTopic {
-				l += words["move back"] + e.returnCommand()
-			}
-		}
-		if to.Channel == gateway.Chat && i > 0 && out.Len()+len(l) >= maxChat {
+	for i, e := range d.entries {
+		if to.Channel == gateway.Chat && i > 0 && out.Len()+len(e.text) >= maxChat {
 			break
 		}
-		out.WriteString(l + "\n")
-		shown++
+		out.WriteString(e.text + "\n")
+		shown += e.events
 	}
 	if more := m.Count - shown; more > 0 {
 		out.WriteString(words.fill("more", map[string]string{"count": strconv.Itoa(more)}) + "\n")
@@ -137,6 +163,9 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	if e.ToOwner && w["owner "+e.Type] != "" {
 		return w.toCustomer(e, zone)
 	}
+	if e.topic() == problem {
+		return w.problemSentence(problemGroup{e}, zone)
+	}
 	kind := cmp.Or(w["kind "+e.Kind], e.Kind)
 	vm := cmp.Or(e.Name, e.VM)
 	target := e.Target
@@ -172,9 +201,6 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		return w.fill(e.Type, values)
 	}
 	text := e.Type
-	if e.leaderless() {
-		return w.fill(leaderless, values)
-	}
 	if e.VM == "" && e.Target != "" && w[text+" account"] != "" {
 		text += " account"
 	}
@@ -182,7 +208,7 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 		text += " case"
 		values["check"] = w.fill(checkText(e), values)
 	}
-	byProgram := e.Type == problem || e.Type == decision
+	byProgram := e.Type == decision
 	var out strings.Builder
 	out.WriteString(w.fill(text, values))
 	for _, part := range []struct {

@@ -2,8 +2,6 @@ package notify
 
 import (
 	"net/netip"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -97,12 +95,13 @@ func TestTextsOfEvents(t *testing.T) {
 		{"The block on shop (abuse) ended because nobody confirmed it.",
 			"shop: блокировка с причиной «злоупотребление» закончилась, потому что её никто не подтвердил.",
 			Occurrence{Type: blockEnded, Kind: "abuse", Target: "101", VM: "101", Name: "shop", By: fsm.ByNoConfirmation}},
-		{"problem on n1: disk_full. the disk is full", "проблема на n1: на диске кончается место. Подробности: palisade status",
+		{"problem on n1: a disk is nearly full (disk_full). the disk is full",
+			"проблема на n1: на диске кончается место (disk_full). Подробности: palisade status",
 			Occurrence{Type: problem, Kind: "disk_full", Node: "n1", Text: "the disk is full"}},
 		{"2026-12-21 13:00 UTC: traffic since midnight 1.5 GB to VMs, 999 B from them; 60 VMs on 3 nodes, 2 blocks; highest load 3.1 on n2 with 8 cores. All is normal.",
 			"2026-12-21 13:00 UTC: трафик с полуночи: 1.5 ГБ к ВМ, 999 Б от них; ВМ: 60, узлов: 3, блокировок: 2; наибольшая нагрузка 3.1 на n2, ядер: 8. В пределах нормы.",
 			Occurrence{Type: hourly, At: at, State: state}},
-		{"2026-12-21 13:00 UTC: traffic since midnight 1.5 GB to VMs, 999 B from them; 60 VMs on 3 nodes, 2 blocks; highest load 3.1 on n2 with 8 cores. NOT normal: 1 incidents, 2 problems (n2 disk_full)",
+		{"2026-12-21 13:00 UTC: traffic since midnight 1.5 GB to VMs, 999 B from them; 60 VMs on 3 nodes, 2 blocks; highest load 3.1 on n2 with 8 cores. NOT normal: 1 incidents, 2 problems (n2 a disk is nearly full)",
 			"2026-12-21 13:00 UTC: трафик с полуночи: 1.5 ГБ к ВМ, 999 Б от них; ВМ: 60, узлов: 3, блокировок: 2; наибольшая нагрузка 3.1 на n2, ядер: 8. НЕ в норме: инцидентов: 1, проблем: 2 (n2 на диске кончается место)",
 			Occurrence{Type: daily, At: at, State: &sick}},
 		{"2026-12-21 13:00 UTC: traffic since midnight 0 B to VMs, 0 B from them; 5 VMs on 1 nodes, 0 blocks; n1 is OVERLOADED: load 43.0 with 2 cores. NOT normal: 0 incidents, 0 problems",
@@ -127,31 +126,6 @@ func TestLanguagesAreComplete(t *testing.T) {
 	for key := range russian() {
 		if english()[key] == "" && !strings.HasPrefix(key, "kind ") && !strings.HasPrefix(key, "unit ") {
 			t.Errorf("the English text %q is missing", key)
-		}
-	}
-}
-
-// TestEachProblemHasARussianName reads the codes of all problems from docs/problems.md. The web page has texts of its own, which also say
-// what to do.
-func TestEachProblemHasARussianName(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/problems.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile("../../web/ui/src/texts/problems.ru.ts")
-	if err != nil {
-		t.Fatal(err)
-	}
-	codes := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (?:warning|critical) \\|").FindAllSubmatch(guide, -1)
-	if len(codes) < 50 {
-		t.Fatalf("the guide has %d problems", len(codes))
-	}
-	for _, code := range codes {
-		if name := string(code[1]); russianProblems()[name] == "" && name != codePeersSilent {
-			t.Errorf("the problem %s has no Russian name", name)
-		}
-		if !regexp.MustCompile(`\n  ` + string(code[1]) + `:\s+'`).Match(page) {
-			t.Errorf("the page has no Russian text for the problem %s", code[1])
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/kinds"
+	"github.com/palisade/palisade/internal/problemcodes"
 )
 
 func english() words {
@@ -39,6 +40,10 @@ func english() words {
 		problemOver:     "no longer a problem on {node}: {kind}",
 		test:            "This is a test of Palisade's notifications.",
 		leaderless:      "the fleet had no leader from {starts} to {ends}. Meanwhile blocks could not be changed, and no notifications were sent",
+
+		"fleet problem":      "problem in the fleet: {kind}",
+		"fleet problem_over": "no longer a problem in the fleet: {kind}",
+		"many nodes":         "{count} nodes",
 
 		"your server":         "your server {name}",
 		"your account":        "your account {name}",
@@ -117,7 +122,7 @@ func english() words {
 		"many incident": "{count} incidents, first {first}",
 		"many decision": "{count} decisions wait, first: {first}",
 		"many block":    "{count} changes of blocks, first {first}",
-		"many problem":  "{count} changes of problems, first {first}",
+		"many problem":  "{first} (and {count} more)",
 		"many report":   "{first}",
 		"unknown":       "see palisade notify sent",
 
@@ -133,6 +138,9 @@ func english() words {
 	maps.Copy(out, customers.English())
 	for _, k := range incident.AllKinds() {
 		out["kind "+k.ID], out["unit "+k.ID] = k.Name, k.Unit
+	}
+	for code, p := range problemcodes.All() {
+		out["kind "+code] = p.English
 	}
 	return out
 }
@@ -168,6 +176,10 @@ func russian() words {
 		problemOver:     "проблема на {node} устранена: {kind}",
 		test:            "Это проверка уведомлений Palisade.",
 		leaderless:      "у кластера не было лидера с {starts} до {ends}. Блокировки нельзя было менять, уведомления не отправлялись",
+
+		"fleet problem":      "проблема в кластере: {kind}",
+		"fleet problem_over": "проблема в кластере устранена: {kind}",
+		"many nodes":         "узлах ({count})",
 
 		"your server":         "вашего сервера {name}",
 		"your account":        "вашего аккаунта {name}",
@@ -246,7 +258,7 @@ func russian() words {
 		"many incident": "инцидентов: {count}, первый: {first}",
 		"many decision": "ждут решения: {count}, первое: {first}",
 		"many block":    "изменений блокировок: {count}, первое: {first}",
-		"many problem":  "изменений в проблемах: {count}, первое: {first}",
+		"many problem":  "{first} (и ещё {count})",
 		"many report":   "{first}",
 		"unknown":       "подробности: palisade notify sent",
 
@@ -272,8 +284,8 @@ func russian() words {
 	}
 	maps.Copy(out, kinds.Russian())
 	maps.Copy(out, customers.Russian())
-	for code, name := range russianProblems() {
-		out["kind "+code] = name
+	for code, p := range problemcodes.All() {
+		out["kind "+code] = p.Russian
 	}
 	return out
 }
