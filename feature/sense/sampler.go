@@ -49,6 +49,7 @@ type sampler struct {
 	known  map[string]*history
 	left   map[string]*history // of VMs that have left in the last two minutes, for the handover to their new nodes
 	blind  map[string]string   // VMs that can't be counted, with the reason
+	total  count.Counts        // traffic of all VMs since the start; it does not fall when a VM leaves
 }
 
 // counterReader is the part of a meter that the sampler uses. The simulation of large fleets has one without a kernel.
@@ -250,6 +251,7 @@ func (s *sampler) take(end time.Time, now *readings) {
 			continue
 		}
 		s.minute.add(id, &passed)
+		s.total.In, s.total.Out = detect.Plus(s.total.In, passed.In), detect.Plus(s.total.Out, passed.Out)
 		h := s.known[id]
 		if h == nil {
 			h = &history{Ring: series.Ring[detect.Sample]{Step: step, Size: curveSteps}}

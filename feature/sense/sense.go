@@ -83,7 +83,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 			return id, rates
 		}
 		if n.Metrics != nil {
-			n.Metrics.MustRegister(newIncidentCollector(n.View))
+			n.Metrics.MustRegister(newIncidentCollector(n.View), newTrafficCollector(s))
 		}
 		m := &mover{detector: d, sampler: s}
 		p := newPast(s)
