@@ -65,6 +65,8 @@ func (w *wiring) newWatchdog(h *host, more []feature.Problem) *watchdog.Watchdog
 	})
 	to.NewGaugeVec(prometheus.GaugeOpts{Name: "palisade_build_info", Help: "1, with the version of the build."},
 		[]string{"version"}).WithLabelValues(w.version).Set(1)
+	to.NewGaugeVec(prometheus.GaugeOpts{Name: "palisade_node_info", Help: "1, with the id of the node."},
+		[]string{"node"}).WithLabelValues(w.cfg.Node.ID).Set(1)
 	more = append(more, w.optional.problem(), w.crashes.Problem())
 	more = append(more, w.addBootWait(h)...)
 	out := watchdog.New(w.log.With("room", "watchdog"), reg, append(v.Checks(reg), more...), h.flowtables.Refresh)

@@ -267,6 +267,13 @@ func TestSlowPrometheusReadsTheFleet(t *testing.T) {
 		}
 		return err
 	})
+	l.Eventually(t, "the traffic is counted under a node's name", func() error {
+		values, err := p.query(t.Context(), `palisade_traffic_bytes_total > 0 and on (instance) palisade:node{node=~"node-.+"}`)
+		if err == nil && len(values) == 0 {
+			err = errors.New("none")
+		}
+		return err
+	})
 	metrics := string(l.raw(t, leader, "GET", "/metrics", "").body)
 	promtool(t, strings.NewReader(metrics), "check", "metrics")
 	documented(t, metrics)

@@ -5,13 +5,18 @@ groups:
       # Somebody works on a drained node, so it raises no alerts. If it is down, its last answer counts for a day.
       - record: palisade:drained
         expr: 'last_over_time(palisade_drained[1d]) == 1'
+      # Summaries look up the id of their node here. Unlike a join, a failed look-up can't suppress an alert: the address is shown instead.
+      - record: palisade:node
+        expr: 'palisade_node_info or on (job, instance) last_over_time(palisade_node_info[1d])'
       - alert: PalisadeNodeDown
         expr: 'up{job="palisade"} == 0 unless on (job, instance) palisade:drained'
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'The agent of {{ $labels.instance }} can''t be reached'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The agent of {{ $n }} can't be reached
           description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
           runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -31,7 +36,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} has no contact to a leader'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} has no contact to a leader
           description: 'The node is cut off, or the fleet has no majority. The node answers reads with an old state and refuses writes. Its kernel keeps enforcing.'
           runbook: 'If other nodes have a leader, check the network between this node and them. Otherwise follow the advice for PalisadeNoLeader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -40,7 +47,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The leader {{ $labels.instance }} can''t commit'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The leader {{ $n }} can't commit
           description: 'Its writes have not been committed for {{ $value | humanizeDuration }}. After 10 s, the process exits so that another node can lead.'
           runbook: 'Check the disks of the other voters (PalisadeSlowDisk) and the network between the voters.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -50,7 +59,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The kernel of {{ $labels.instance }} is behind the state'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The kernel of {{ $n }} is behind the state
           description: 'Changes of the last {{ $value | humanizeDuration }} are not in force on this node.'
           runbook: '`palisade node show` and the agent''s log show the error of nftables. The agent retries all the time.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -60,7 +71,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} is behind the leader'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} is behind the leader
           description: 'Its state is {{ $value | humanizeDuration }} old, so blocks reach its kernel late.'
           runbook: 'Check the node''s CPU and disk, and its network for packet loss. The node catches up by itself.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -70,7 +83,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} enforces old versions of lists'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} enforces old versions of lists
           description: 'Changes of lists from the last {{ $value | humanizeDuration }} are not in force there.'
           runbook: 'A list of a million prefixes takes seconds. If it takes longer, the agent''s log shows the error of nftables.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -79,7 +94,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Another program changed Palisade''s rules on {{ $labels.instance }}'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            Another program changed Palisade's rules on {{ $n }}
           description: 'The rules of {{ $labels.tables }} were changed. The agent restored them within about a tenth of a second. Until then, blocked packets may have passed.'
           runbook: 'Find the program that flushes nftables, for example a firewall service that restarts, or a script with `nft flush ruleset`. It must not change the tables named `palisade`. `palisade status` shows what was changed.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -89,7 +106,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Rules that another program changed on {{ $labels.instance }} can''t be restored'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            Rules that another program changed on {{ $n }} can't be restored
           description: 'Blocked packets may pass on this node.'
           runbook: 'The agent''s log shows the error. Usual reasons are a missing capability (`CAP_NET_ADMIN`), tables that belong to another program, or a kernel without nf_tables.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -98,7 +117,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Blocked packets pass on {{ $labels.instance }}'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            Blocked packets pass on {{ $n }}
           description: 'The node sends test packets that its kernel must drop. They arrived twice in a row.'
           runbook: 'Either something leads packets past the rules (XDP, tc, a flowtable, or a netdev chain that forwards), or the rules do not work. Check `tc filter`, `ip link` and `nft list ruleset`. Until this is solved, stop blocked VMs by other means.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -108,7 +129,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} can''t verify that it drops blocked packets'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} can't verify that it drops blocked packets
           description: 'Its test packets could not be sent, or those that are not blocked did not arrive either.'
           runbook: 'See the agent''s log. Usual reasons are a firewall that drops all frames of bridges, or another program''s interface named `palcanary`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -117,7 +140,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} can''t change its kernel''s rules'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} can't change its kernel's rules
           description: '{{ $value | humanize }} changes failed in 5 minutes and were retried.'
           runbook: 'See the agent''s log.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -127,7 +152,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Blocks reach the kernel of {{ $labels.instance }} slowly'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            Blocks reach the kernel of {{ $n }} slowly
           description: 'One in a hundred changes took more than {{ $value | humanizeDuration }} from the leader to this kernel.'
           runbook: 'Compare this with the times of writes and of the disk on the dashboard. The cause is the disk, the network, or this node''s CPU.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -136,7 +163,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Writes on {{ $labels.instance }} ended without a known outcome'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            Writes on {{ $n }} ended without a known outcome
           description: 'The callers were informed. A retry with the same idempotency key is safe.'
           runbook: 'This happens if a leader fails during a write. Frequent causes are the network or the disks of the voters.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -146,7 +175,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of {{ $labels.instance }} is slow'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The disk of {{ $n }} is slow
           description: 'Writing entries of the log took {{ $value | humanizeDuration }}. If a write takes 5 s, the process exits so that another node can lead.'
           runbook: 'Check the disk of `data_dir` (`iostat -x 1`, SMART). It should be used by nothing else, and not be a network disk.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -156,7 +187,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} can''t read which VMs run on it'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} can't read which VMs run on it
           description: 'The fleet does not learn of VMs that start there, so blocks of their accounts do not apply to them. All earlier blocks stay in force.'
           runbook: 'Check that the hypervisor runs, and that the agent has the right to read from it. `palisade status` and the agent''s log show the error.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -166,7 +199,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The clock of {{ $labels.instance }} is wrong'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The clock of {{ $n }} is wrong
           description: 'It differs from the voters'' clocks by {{ $value | humanizeDuration }}. This ends no block early. But if the node is cut off, it starts scheduled blocks at the wrong time.'
           runbook: 'Synchronize the clock by NTP: `timedatectl`, `chronyc tracking`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -194,7 +229,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The fleet of {{ $labels.instance }} elects new leaders often'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The fleet of {{ $n }} elects new leaders often
           description: 'There were {{ $value | humanize }} elections in 15 minutes.'
           runbook: 'Usual causes are packet loss or delay between voters, too little CPU time, or a slow disk of the leader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -204,7 +241,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} ends soon'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The certificate of {{ $n }} ends soon
           description: 'It expires in {{ $value | humanizeDuration }}. After that, the other nodes refuse connections from this one. The certificate should have been renewed after two thirds of its lifetime.'
           runbook: 'The agent''s log shows why the renewal fails. The node must be able to reach the leader.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -214,7 +253,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} can''t write its audit'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} can't write its audit
           description: 'The other nodes still record all changes.'
           runbook: 'Check the disk of `data_dir/audit`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -242,7 +283,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The API of {{ $labels.instance }} returns errors'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            The API of {{ $n }} returns errors
           description: '{{ $value | humanizePercentage }} of the requests get a status of 500 or more.'
           runbook: '503 means that there is no quorum, 504 that the outcome of a write is unknown, and 500 that Palisade has a fault: see the log, and send us a debug bundle.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
@@ -261,7 +304,9 @@ groups:
         for: 2m
         # The alert has the severity of the problem.
         annotations:
-          summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
+          summary: >-
+            {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
+            {{ $n }} has the problem {{ $labels.code }}
           description: '`palisade status` explains the problem and what to do.'
           runbook: 'See the list of problems.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts

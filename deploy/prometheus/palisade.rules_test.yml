@@ -17,6 +17,38 @@ tests:
               runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The agent of n1:8440 can''t be reached'
+  - name: a node that is down keeps its name
+    interval: 15s
+    input_series:
+      - series: 'up{instance="10.0.0.2:8440",job="palisade"}'
+        values: '1x4 0x240'
+      - series: 'palisade_node_info{instance="10.0.0.2:8440",job="palisade",node="node-2"}'
+        values: '1x4 stale'
+      - series: 'palisade_node_info{instance="10.0.0.3:8440",job="palisade",node="node-3"}'
+        values: '1x240'
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: PalisadeNodeDown
+        exp_alerts:
+          - exp_labels: {instance: '10.0.0.2:8440', job: 'palisade', severity: 'warning'}
+            exp_annotations:
+              description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
+              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
+              runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
+              summary: 'The agent of node-2 can''t be reached'
+  - name: a reinstalled node has its new name
+    interval: 15s
+    input_series:
+      - series: 'palisade_node_info{instance="10.0.0.2:8440",job="palisade",node="old"}'
+        values: '1x4 stale'
+      - series: 'palisade_node_info{instance="10.0.0.2:8440",job="palisade",node="new"}'
+        values: '_x10 1x20'
+    promql_expr_test:
+      - expr: palisade:node
+        eval_time: 6m
+        exp_samples:
+          - labels: 'palisade:node{instance="10.0.0.2:8440",job="palisade",node="new"}'
+            value: 1
   - name: PalisadeNodeDown does not fire
     interval: 15s
     input_series:

@@ -31,3 +31,11 @@ func TestAlertsHaveTheSeverityOfTheirProblems(t *testing.T) {
 		t.Error("PalisadeProblem overwrites the severities of problems")
 	}
 }
+
+func TestAlertsNameTheNodeInsteadOfItsAddress(t *testing.T) {
+	for line := range strings.Lines(read(t, "deploy/prometheus/palisade.rules.yml")) {
+		if strings.Contains(line, "$labels.instance") && !strings.Contains(line, "palisade:node") {
+			t.Errorf("this does not look up the node in palisade:node: %s", line)
+		}
+	}
+}
