@@ -25,6 +25,9 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.until("the first user is to be an admin", says("main", "--role admin"))
 	callAPI(t, l, "PUT", "/v1/users/admin", map[string]string{"scope": "admin", "password": password})
 	b.login("admin")
+	b.until("the checklist comes first, and watch-only mode has only its banner", `document.querySelector('[data-banner=watch-only]') &&
+		document.querySelector('[data-needs] + [data-set-up]') && !document.querySelector('[data-problem=watch_only]')`)
+	b.checkLayout("new-fleet")
 	key := b.completeChecklist(l)
 	b.click("Start enforcing")
 	b.confirm("Start enforcing")
@@ -55,6 +58,17 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.checkLayout("failing-backups")
 	b.click("Overview")
 	b.until("the overview has it too", says("[data-backups=failing]", "the folder must exist"))
+	b.followProblem()
+}
+
+// followProblem goes from the voters' failed backups to the page on which they are fixed.
+func (b *tab) followProblem() {
+	const line = "[data-problem=backup_failing]"
+	b.until("the voters share a line", says(line, "node-1, node-2, node-3")+` && document.querySelectorAll('`+line+`').length === 1`)
+	b.checkLayout("problem-line")
+	b.click("Open Backups")
+	b.until("the advice is above its page", says("h1", "Failing")+" && "+says(line+" [open]", "Check that the backup folder"))
+	b.checkLayout("problem-advice")
 }
 
 // completeChecklist uses the form of each item, and returns the file with the secret key of the backups.

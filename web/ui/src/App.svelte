@@ -69,6 +69,7 @@
         <Rail page={page.nav} />
         <main class="page-main" class:old={fleet.link === 'lost'} id="main" tabindex="-1">
           <Banners />
+          {#if router.query.get('problem')}<Later load={later.problems} code={router.query.get('problem')} />{/if}
           {#if !page.props['id']}<Siblings page={page.nav} />{/if}
           {#key page.key}<Page {...page.props} />{/key}
         </main>

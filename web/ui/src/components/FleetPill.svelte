@@ -1,18 +1,20 @@
 <script lang="ts">
   // The state of the fleet in one line: its health, and the node that this page is connected to.
   import { t } from '../lib/i18n.svelte';
+  import { groupProblems } from '../lib/problems';
   import { fleet } from '../lib/state.svelte';
   import { span } from '../lib/time';
   const s = $derived(fleet.status);
+  const problems = $derived(groupProblems(s?.problems ?? []));
   const level = $derived.by(() => {
     if (fleet.link === 'lost') return 'bad';
     if (!s) return '';
     if (!s.quorum) return 'bad';
-    if (s.problems.some((p) => p.severity === 'critical')) return 'bad';
-    if (s.problems.length || s.counts.alive < fleet.members.length || fleet.members.some((n) => !n.healthy)) return 'warn';
+    if (problems.some((p) => p.urgent)) return 'bad';
+    if (problems.length || s.counts.alive < fleet.members.length || fleet.members.some((n) => !n.healthy)) return 'warn';
     return 'ok';
   });
-  const word = $derived(fleet.link === 'lost' ? t().pill.lost : !s ? t().pill.connecting : !s.quorum ? t().pill.noQuorum : level === 'ok' ? t().pill.ok : t().pill.problems(Math.max(1, s.problems.length)));
+  const word = $derived(fleet.link === 'lost' ? t().pill.lost : !s ? t().pill.connecting : !s.quorum ? t().pill.noQuorum : level === 'ok' ? t().pill.ok : t().pill.problems(Math.max(1, problems.length)));
   const name = (id: string) => fleet.nodeName(id);
 </script>
 

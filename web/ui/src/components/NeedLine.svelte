@@ -4,7 +4,8 @@
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { checkText, kindName, whom } from '../lib/incidents';
-  import { withoutCommands, type Line } from '../lib/needs';
+  import { later } from '../lib/later';
+  import type { Line } from '../lib/needs';
   import { clauseOf, isAutomatic } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { sentence } from '../lib/said';
@@ -16,16 +17,16 @@
   import { who } from '../lib/who';
   import Ask from './Ask.svelte';
   import Do from './Do.svelte';
+  import Later from './Later.svelte';
   import Name from './Name.svelte';
   import Need from './Need.svelte';
   import NoteField from './NoteField.svelte';
   import Mitigate from './policy/Mitigate.svelte';
   import Time from './Time.svelte';
-  import Wrong from './Wrong.svelte';
   import Unbroken from './Unbroken.svelte';
   let { line, mark, onchange }: { line: Exclude<Line, { kind: 'proposal' }>; mark?: SeenMark | undefined; onchange: () => void } = $props();
   const texts = $derived(t().needs);
-  const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock', problem: 'warn' } as const;
+  const icons = { reports: 'chat', fixed: 'user', incident: 'siren', unconfirmed: 'clock' } as const;
   const claimed = $derived(line.kind === 'fixed' ? visible(line.claim.name || line.claim.vm || '', 40) : '');
   let lifting = $state.raw<Block[] | null>(null);
   let note = $state('');
@@ -42,6 +43,11 @@
       .then(onchange);
 </script>
 
+{#snippet acknowledge()}<Do look="quiet" onclick={toggle}>{mark ? texts.unmark : texts.mark}</Do>{/snippet}
+
+{#if line.kind === 'problem'}
+<Later load={later.problemLine} group={line.group} acknowledgement={mark && texts.seenBy(who(mark.by))} action={acknowledge} />
+{:else}
 <Need icon={icons[line.kind]} look={mark ? 'muted' : line.urgent ? 'bad' : 'warn'} kind={line.kind}>
   {#if line.kind === 'reports'}<strong>{(line.urgent ? texts.urgentReports : texts.reports)(line.count)}</strong>
   {:else if line.kind === 'fixed'}
@@ -56,7 +62,7 @@
     {#if i.case}<p class="small muted"><bdi>{sentence(checkText(i))}</bdi></p>{/if}
   {:else if line.kind === 'unconfirmed'}
     <strong><bdi><Unbroken text={texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))} /></bdi></strong>
-  {:else}<strong><Name text={line.problem.node} />:</strong> <Wrong p={line.problem} shorten={withoutCommands} />{/if}
+  {/if}
   {#if mark}<p class="small muted">{texts.seenBy(who(mark.by))}</p>{/if}
   {#snippet buttons()}
     {#if line.kind === 'reports'}{#if fleet.sees('operator')}<a class="btn" href="/reports?result=waiting">{texts.look}</a>{/if}
@@ -67,11 +73,12 @@
       {@const i = line.incident}
       {#if i.network || i.case || i.gated}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
       {:else}<Mitigate incident={i} />{/if}
-    {:else}<a class="btn" href={line.kind === 'problem' ? href('nodes', line.problem.node) : href('blacklist', line.due.block.id)}>{texts.look}</a>{/if}
+    {:else}<a class="btn" href={href('blacklist', line.due.block.id)}>{texts.look}</a>{/if}
     <!-- An urgent report waits for an admin, so nobody can hide it. -->
-    {#if line.kind !== 'reports' || !line.urgent}<Do look="quiet" onclick={toggle}>{mark ? texts.unmark : texts.mark}</Do>{/if}
+    {#if line.kind !== 'reports' || !line.urgent}{@render acknowledge()}{/if}
   {/snippet}
 </Need>
+{/if}
 {#if lifting}
   <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="operator" run={lift} onclose={() => (lifting = null)}>
     <p>{texts.liftAsk}</p>

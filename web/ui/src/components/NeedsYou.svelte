@@ -42,8 +42,7 @@
 </script>
 
 {#snippet list(some: Line[])}
-  <!-- A node can have two problems with the same code. -->
-  {#each some.slice(0, maxLines) as line, i (line.kind === 'problem' ? i : line.key)}
+  {#each some.slice(0, maxLines) as line (line.key)}
     {#if line.kind === 'proposal'}<Proposal answer={line.answer} />
     {:else}<NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />{/if}
   {/each}

@@ -1,8 +1,7 @@
 // Decides what needs a person, and in which order.
 import { attacks, quotas, reported } from './incidents';
-import type { Due, FixedClaim, Listed, ListedAnswer, SeenMark, Status } from './types';
-
-type Problem = Status['problems'][number];
+import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
+import type { Due, FixedClaim, Listed, ListedAnswer, SeenMark } from './types';
 
 /** An alert on the overview. Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
 export type Line = { key: string; level: number; urgent: boolean; since?: number } & (
@@ -11,7 +10,7 @@ export type Line = { key: string; level: number; urgent: boolean; since?: number
   | { kind: 'incident'; incident: Listed }
   | { kind: 'proposal'; answer: ListedAnswer }
   | { kind: 'unconfirmed'; due: Due }
-  | { kind: 'problem'; problem: Problem }
+  | { kind: 'problem'; group: ProblemGroup }
 );
 
 const reportCodes = ['report_urgent', 'reports_waiting'];
@@ -59,9 +58,9 @@ export function linesOf(from: { problems: Problem[]; incidents: Listed[]; propos
     ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !i.gated, incident: i })),
     ...from.claims.map((claim): Line => ({ kind: 'fixed', key: `fixed:${claim.id}`, level: seconds(claim.at), urgent: false, claim })),
     ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
-    ...problems.map((problem): Line => {
-      const urgent = problem.severity === 'critical';
-      return { kind: 'problem', key: `problem:${problem.node}:${problem.code}`, level: +urgent, urgent, problem, since: sinceOf(problem) };
+    ...groupProblems(problems).map((group): Line => {
+      const since = Math.max(...group.reports.map(sinceOf));
+      return { kind: 'problem', key: `problem:${group.code}`, level: group.reports.length, urgent: group.urgent, group, since };
     }),
   ].sort((a, b) => rankOf(a) - rankOf(b));
 }
@@ -73,9 +72,4 @@ export function markOf(line: Line, marks: SeenMark[]): SeenMark | undefined {
   // Fewer reports may still include a new one.
   const covered = line.kind === 'reports' ? line.level === mark.level : line.level <= mark.level;
   return covered ? mark : undefined;
-}
-
-/** Removes the sentences of a problem's advice that name a command. The node's page has the whole text. */
-export function withoutCommands(text: string): string {
-  return text.split(/(?<=\.) (?=[A-ZА-Я])/).filter((s, i) => i === 0 || !/\b(palisade|systemctl|journalctl|nft|sysctl) /.test(s)).join(' ');
 }

@@ -2,7 +2,7 @@
   // One node: its health, load and VMs, with buttons that take it out of service.
   import IncidentBadge from '../components/IncidentBadge.svelte';
   import Restriction from '../components/Restriction.svelte';
-  import Wrong from '../components/Wrong.svelte';
+  import ProblemList from '../components/ProblemList.svelte';
   import Ask from '../components/Ask.svelte';
   import Do from '../components/Do.svelte';
   import DropsPanel from '../components/DropsPanel.svelte';
@@ -34,7 +34,6 @@
   let act = $state<'' | 'drain' | 'undrain' | 'retire'>('');
   let force = $state(false);
   const n = $derived(live.value);
-  const problems = $derived((fleet.status?.problems ?? []).filter((p) => p.node === id));
   const change = (what: string, key: string, body?: unknown) => send<Node>('POST', path('nodes', id, what), body, { key }).then(async (x) => { live.value = x; await fleet.readStanding(); });
 </script>
 
@@ -64,7 +63,7 @@
         <div><dt>{t().nodes.version}</dt><dd><Name text={n.version} /></dd></div>
       {/snippet}
     </PageHeader>
-    {#each problems as p (p.code)}<div class="notice {p.severity === 'critical' ? 'bad' : 'warn'}"><Icon name="warn" /><div class="grow"><Wrong {p} /> <code class="small muted">{p.code}</code></div></div>{/each}
+    <ProblemList node={id} />
     {#if n.state === 'retired'}
       <p class="notice" class:warn={!n.wiped_at}><Icon name="info" />{n.wiped_at ? consequences().wiped : consequences().notWiped}</p>
     {/if}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import Wrong from '../components/Wrong.svelte';
+  import ProblemList from '../components/ProblemList.svelte';
   import UpgradeNote from '../components/UpgradeNote.svelte';
   import Copy from '../components/Copy.svelte';
   import Do from '../components/Do.svelte';
@@ -46,16 +46,13 @@
     }
   }
   const offset = (ms: number) => `${(Math.round(ms * 10) / 10 || 0).toLocaleString('en', { signDisplay: 'exceptZero' })} ms`;
-  const problems = $derived(fleet.status?.problems ?? []);
 </script>
 
 <div class="page">
   <div class="title"><h1>{t().nav.nodes} <span class="badge num">{fleet.members.length}</span></h1>
     {#if fleet.nodes.length > 12}<input type="search" class="find" aria-label={t().nodes.search} placeholder={t().nodes.search} bind:value={search} />{/if}
     <Do look="main" scope="admin" onclick={() => (adding = true)}><Icon name="plus" />{t().nodes.add}</Do></div>
-  {#if problems.length}
-    <section class="stack" aria-label={t().overview.problems}>{#each problems as p, i (p.node + p.code + i)}<div class="notice {p.severity === 'critical' ? 'bad' : 'warn'}"><Icon name="warn" /><div class="grow"><strong><Name text={p.node} /></strong> <Wrong {p} /> <span class="small muted"><code>{p.code}</code>{#if p.since} · <Time at={p.since} relative />{/if}</span></div></div>{/each}</section>
-  {/if}
+  <ProblemList />
   <UpgradeNote />
   {#if !fleet.loaded}<Loading />{:else}
     <section class="panel scroll">

@@ -14,6 +14,7 @@
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { readMapVMs, toMapVM } from '../lib/map';
+  import { isNewFleet } from '../lib/newFleet';
   import { fleet } from '../lib/state.svelte';
   const large = $derived(fleet.loaded && !fleet.drawn);
   const fetched = new Live(async (signal) => (large ? readMapVMs(signal) : []), {
@@ -29,6 +30,7 @@
   {:else}
     <FleetFigures {vms} />
     <NeedsYou />
+    {#if isNewFleet(fleet.nodes)}<Later load={later.checklist} upper />{/if}
     <div class="split">
       <FleetTraffic />
       <DueList />

@@ -2,7 +2,7 @@
   // What billing systems have reported: their syncs, their services and the conflicts among these, and the limit on their blocks.
   import More from '../../components/More.svelte';
   import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
+  import ProblemList from '../../components/ProblemList.svelte';
   import SearchField from '../../components/SearchField.svelte';
   import { Live } from '../../lib/live.svelte';
   import { Paged } from '../../lib/paged.svelte';
@@ -31,8 +31,6 @@
   }
   const conflicts = new Live(readConflicts, { since, gapMs: 5_000, everyMs: 60_000 });
   let shownConflicts = $state(pageSize);
-  const problemCodes = ['service_unbound', 'service_addresses', 'vm_unbilled', 'billing_accounts'];
-  const problems = $derived(fleet.status?.problems.filter((p) => problemCodes.includes(p.code)) ?? []);
   function reload() {
     services.soon();
     conflicts.soon();
@@ -48,7 +46,7 @@
 
 <div class="page">
   <div class="title"><h1>{texts.title}</h1></div>
-  {#each problems as problem, i (i)}<p class="notice warn"><span><Said text={problem.text} max={600} /></span></p>{/each}
+  <ProblemList view="/billing" />
   <Syncs onchange={reload} />
   {#if conflicts.error}<Problem error={conflicts.error} again={reload} />{/if}
   {#if conflicts.value?.length}

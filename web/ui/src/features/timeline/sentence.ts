@@ -4,7 +4,6 @@ import { serviceHref } from '../../lib/services';
 import { language, own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import type { IconName } from '../../lib/icons';
-import { withoutCommands } from '../../lib/needs';
 import { effectOf, isAutomatic, reasonOf } from '../../lib/restriction';
 import { href, router } from '../../lib/router.svelte';
 import { bytes, oneLine, short, targetOf, visible } from '../../lib/text';
@@ -121,4 +120,9 @@ export function authorOf({ actor, type }: Moment): string {
   if (!actor || actor.startsWith('quota:') || type.startsWith('vm_') || ['login', 'problem', 'host', 'fixed', 'node_joined'].includes(type)) return '';
   if (actor.startsWith('policy:')) return type === 'policy' ? '' : own(en).byPolicy(who(actor));
   return own(en).by(who(actor));
+}
+
+/** Removes the sentences of a problem's advice that name a command. */
+function withoutCommands(text: string): string {
+  return text.split(/(?<=\.) (?=[A-ZА-Я])/).filter((s, i) => i === 0 || !/\b(palisade|systemctl|journalctl|nft|sysctl) /.test(s)).join(' ');
 }
