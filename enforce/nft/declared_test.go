@@ -76,6 +76,8 @@ func TestRulesMeanWhatTheyMeanForNft(t *testing.T) {
 		"limit rate over 100/second burst 20 packets drop", "limit rate 500 kbytes/second accept",
 		"iifname . ip saddr & 255.255.255.0 @a4_24 return", "icmpv6 type nd-router-advert drop", "ether saddr 52:54:00:00:00:02 accept",
 		"iifname . ether saddr != @macs drop", "meta mark 7 accept", "meta mark set 9",
+		`iifname != "pv*" iifname @taps iifname . ether saddr @macs iifname . ip saddr @a4_24 iifname @taps oifname @taps accept`,
+		"iifname @taps meta mark 7 iifname @taps meta mark set 9 iifname @taps",
 		"ip daddr 192.0.2.7 ip daddr set 10.0.0.2 accept", "ip saddr 10.0.0.2 ip saddr set 192.0.2.7 accept",
 	}
 	bridged := []string{"ether type arp goto other", "arp saddr ip 192.0.2.1 drop", "arp saddr ether 52:54:00:00:00:02 accept",

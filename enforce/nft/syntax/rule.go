@@ -44,6 +44,7 @@ type rule struct {
 	family byte
 	words  []string          // not translated yet
 	tested map[string]string // fields whose value the rule has tested, with the value
+	loaded string            // the name of an interface field that is still in the first register, or ""
 	list   []expr.Any
 }
 
@@ -218,9 +219,18 @@ func (r *rule) parts() (parts []part, err error) {
 	}
 }
 
-// load loads parts into consecutive registers, from the first one on.
+// load loads parts into consecutive registers, from the first one on. Unlike nft, it does not load an interface's name again while the
+// first register has it, because that costs almost as much as a lookup. nft prints both forms alike.
 func (r *rule) load(parts []part) {
 	at := 0 // in registers of 4 bytes
+	switch first := parts[0]; {
+	case first.datatype != ifname || first.mask != nil:
+		r.loaded = ""
+	case first.name == r.loaded:
+		parts, at = parts[1:], unix.IFNAMSIZ/4
+	default:
+		r.loaded = first.name
+	}
 	for _, p := range parts {
 		register := uint32(unix.NFT_REG32_00 + at)
 		if at%4 == 0 { // the kernel reports such a register under the name of the 16-byte one that begins there
@@ -265,7 +275,8 @@ func (r *rule) require(protocol string) {
 	}
 	r.tested[name] = value
 	data, _ := fields[name].parse(value)
-	r.add(fields[name].load(unix.NFT_REG_1), &expr.Cmp{Op: expr.CmpOpEq, Register: unix.NFT_REG_1, Data: data})
+	r.load([]part{{field: fields[name], name: name}})
+	r.add(&expr.Cmp{Op: expr.CmpOpEq, Register: unix.NFT_REG_1, Data: data})
 }
 
 // match reads a test of the packet, or a change of it.
@@ -373,6 +384,7 @@ func (r *rule) store(parts []part) error {
 	if err != nil {
 		return err
 	}
+	r.loaded = ""
 	r.add(&expr.Immediate{Register: unix.NFT_REG_1, Data: data}, p.store(unix.NFT_REG_1))
 	return nil
 }

@@ -34,26 +34,31 @@ func (p *layout) fastPath(family table.Family, d fsm.Direction) table.Chain {
 	return chain
 }
 
-// countDirectly returns the statements that do to a public packet what skipFlooded and countRules do in the usual case.
-func countDirectly(family table.Family, d fsm.Direction, ip ipOf, protocol int) (statements []string) {
-	count := func(c ledger.Class) string {
-		return restrict.ByInterface.Field(d) + " @" + restrict.Set{Name: string(c)}.NameFor(restrict.ByInterface)
+// countDirectly returns the statements that do to a public packet what skipFlooded and countRules do in the usual case. All those that
+// begin with the interface's name come last, so that the kernel loads it only once.
+func countDirectly(family table.Family, d fsm.Direction, ip ipOf, protocol int) []string {
+	var tests, flooded, asked []string
+	class := ledger.Sent
+	switch {
+	case d == fsm.Out && protocol == unix.IPPROTO_TCP:
+		tests = []string{establishedTCP}
+	case d == fsm.Out:
+		asked = []string{ip.rememberAsked()}
+	case protocol == unix.IPPROTO_TCP:
+		tests, class = []string{"meta l4proto tcp"}, ledger.GotTCP
+	default:
+		asked, class = []string{ip.wasAsked()}, ledger.GotOther
 	}
 	switch {
 	case family == table.Inet: // routers do not flood
 	case d == fsm.Out:
-		statements = []string{ip.rememberSource()}
+		flooded = []string{ip.rememberSource()}
 	default:
-		statements = []string{destinationNIC(family) + " @macs"}
+		flooded = []string{destinationNIC(family) + " @macs"}
 	}
-	switch {
-	case d == fsm.Out && protocol == unix.IPPROTO_TCP:
-		return append(statements, establishedTCP, count(ledger.Sent))
-	case d == fsm.Out:
-		return append(statements, ip.rememberAsked(), count(ledger.Sent))
-	case protocol == unix.IPPROTO_TCP:
-		return append(statements, "meta l4proto tcp", count(ledger.GotTCP))
-	default:
-		return append(statements, ip.wasAsked(), count(ledger.GotOther))
-	}
+	return slices.Concat(tests, flooded, asked, []string{lookUpInterface(d, string(class))})
+}
+
+func lookUpInterface(d fsm.Direction, set string) string {
+	return restrict.ByInterface.Field(d) + " @" + restrict.Set{Name: set}.NameFor(restrict.ByInterface)
 }
