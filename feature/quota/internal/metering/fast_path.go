@@ -2,6 +2,8 @@ package metering
 
 import (
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,12 +15,25 @@ import (
 	"github.com/palisade/palisade/internal/restrict"
 )
 
-// fastPath returns a chain that counts ordinary TCP and UDP between a VM and a public address in one rule. All other packets go on to the
-// general rules. Both use the same sets, and the counter is the last test of a rule, so no packet is counted twice.
-func (p *layout) fastPath(family table.Family, d fsm.Direction) table.Chain {
-	chain := table.Chain{Name: "fast_" + string(d)}
+const (
+	// prefixBytes is short enough for one prefix to cover a hypervisor's interfaces, such as tap100i0 and tap200i0.
+	prefixBytes = 3
+	// maxPrefixes keeps a rule below the kernel's limit of 128 expressions.
+	maxPrefixes = 64
+)
+
+// plainName matches the beginnings of interface names that a rule can contain without escaping.
+var plainName = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}`, prefixBytes))
+
+// fastPath returns rules that count ordinary TCP and UDP between a VM and a public address in one step. Other packets go on to the general
+// rules. Both use the same sets, and the counter is the last test of a rule, so no packet is counted twice. nics are all that are counted
+// or limited, but packets of other interfaces may meet these rules, too.
+func (p *layout) fastPath(family table.Family, d fsm.Direction, nics []restrict.Card) (rules []string) {
+	if family != table.Netdev { // its hooks are only on the interfaces of VMs
+		rules = skipOtherInterfaces(d, nics)
+	}
 	if limited := p.limited(d); len(limited.Cards) > 0 {
-		chain.Rules = limited.Rules(d, restrict.GotoPublic(d))
+		rules = append(rules, limited.Rules(d, restrict.GotoPublic(d))...)
 	}
 	for _, ip := range families() {
 		for _, public := range restrict.SurelyPublic(p.networks, d, ip.name == "ip") {
@@ -26,12 +41,28 @@ func (p *layout) fastPath(family table.Family, d fsm.Direction) table.Chain {
 				// Raw fields come first, because they are the cheapest way to leave a rule.
 				tests := []string{fmt.Sprintf("%s %d", ip.protocolField, protocol), public, ip.match(family)}
 				rule := slices.Concat(tests, countDirectly(family, d, ip, protocol), []string{"accept"})
-				chain.Rules = append(chain.Rules, strings.Join(rule, " "))
+				rules = append(rules, strings.Join(rule, " "))
 			}
 		}
 	}
-	chain.Rules = append(chain.Rules, restrict.GotoPublic(d))
-	return chain
+	return rules
+}
+
+// skipOtherInterfaces returns a rule that accepts the packets of interfaces, such as uplinks, whose names share no prefix with the NICs.
+// That is cheaper than a lookup. It returns no rule if the NICs can't all be recognized by a few prefixes.
+func skipOtherInterfaces(d fsm.Direction, nics []restrict.Card) []string {
+	tests := map[string]bool{}
+	for _, nic := range nics {
+		prefix := plainName.FindString(nic.Interface())
+		if prefix == "" {
+			return nil
+		}
+		tests[fmt.Sprintf(`%s != "%s*"`, restrict.ByInterface.Field(d), prefix)] = true
+	}
+	if len(tests) > maxPrefixes {
+		return nil
+	}
+	return []string{strings.Join(slices.Sorted(maps.Keys(tests)), " ") + " accept"}
 }
 
 // countDirectly returns the statements that do to a public packet what skipFlooded and countRules do in the usual case. All those that
@@ -55,6 +86,9 @@ func countDirectly(family table.Family, d fsm.Direction, ip ipOf, protocol int) 
 		flooded = []string{ip.rememberSource()}
 	default:
 		flooded = []string{destinationNIC(family) + " @macs"}
+	}
+	if d == fsm.Out && len(flooded)+len(asked) > 0 { // other interfaces must not fill the sets
+		tests = append(tests, lookUpInterface(d, allNICs))
 	}
 	return slices.Concat(tests, flooded, asked, []string{lookUpInterface(d, string(class))})
 }

@@ -34,7 +34,7 @@ func randomLayout(r *rand.Rand, n *replay.Node) layout {
 		l.networks = append(l.networks, fsm.Network{Prefix: replay.Prefix(r), Shared: r.IntN(2) == 0})
 	}
 	slices.SortStableFunc(l.networks, func(a, b fsm.Network) int { return b.Prefix.Bits() - a.Prefix.Bits() })
-	for i, port := range replay.Ports()[1:] {
+	for i, port := range replay.Ports()[1:] { // vnet1 belongs to no VM, but its name begins like that of one
 		card := restrict.Card{Key: restrict.ByInterface, Element: port}
 		switch r.IntN(6) {
 		case 0:
@@ -54,13 +54,20 @@ func randomLayout(r *rand.Rand, n *replay.Node) layout {
 	return l
 }
 
-// editFastPath returns the tables with other rules in the chains of the fast path. The dynamic sets get the given size.
-func editFastPath(l layout, size uint32, edit func([]string) []string) []table.Table {
+// entersGeneralRules reports whether a rule of a base chain is one of those that follow the fast path.
+func entersGeneralRules(rule string) bool {
+	return strings.Contains(rule, "@"+allNICs) && strings.Contains(rule, " goto ")
+}
+
+// tablesWith returns the tables with only some of the rules that packets meet first. The dynamic sets get the given size.
+func tablesWith(l layout, size uint32, keep func(rule string) bool) []table.Table {
 	tables := l.tables()
 	for _, t := range tables {
 		for i, c := range t.Chains {
-			if strings.HasPrefix(c.Name, "fast_") {
-				t.Chains[i].Rules = edit(c.Rules)
+			if c.Hook != "" || strings.HasPrefix(c.Name, "device_") {
+				t.Chains[i].Rules = slices.DeleteFunc(slices.Clone(c.Rules), func(rule string) bool {
+					return !keep(rule) && !strings.Contains(rule, restrict.VLAN0)
+				})
 			}
 		}
 		for i, s := range t.Sets {
@@ -97,15 +104,15 @@ func TestFastPathChangesNothing(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		l, frames, size := randomLayout(r, n), replay.Frames(t, r, 2000), replay.Pick[uint32](r, 6, 1000)
 		n.Netfilter(r.IntN(2) == 0)
-		want, wantCounts := run(editFastPath(l, size, func(rules []string) []string { return rules[len(rules)-1:] }), frames)
-		got, counts := run(editFastPath(l, size, slices.Clone), frames)
+		want, wantCounts := run(tablesWith(l, size, entersGeneralRules), frames)
+		got, counts := run(tablesWith(l, size, func(string) bool { return true }), frames)
 		replay.Compare(t, frames, got, want)
 		if !maps.Equal(counts, wantCounts) {
 			t.Fatalf("the fast path counts\n%v, want\n%v", counts, wantCounts)
 		}
 		n.ReloadRuleset()
 		l.limits = nil
-		_, counts = run(editFastPath(l, size, func(rules []string) []string { return rules[:len(rules)-1] }), frames)
+		_, counts = run(tablesWith(l, size, func(rule string) bool { return !entersGeneralRules(rule) }), frames)
 		for name, c := range counts {
 			countedFast[strings.Fields(name)[0]] += c.Packets
 		}
@@ -129,6 +136,59 @@ func TestFastPathFitsWithAnyNumberOfNetworks(t *testing.T) {
 		if err := driver.Apply(t.Context(), l.tables()...); err != nil {
 			t.Fatalf("with %d networks: %v", len(l.networks), err)
 		}
+	}
+}
+
+func TestFastPathHasNoNeedlessTests(t *testing.T) {
+	l := layout{counted: []restrict.Card{{Key: restrict.ByInterface, Element: "vnet1"}}}
+	for family, wantSkip := range map[table.Family]bool{table.Bridge: true, table.Inet: true, table.Netdev: false} {
+		for _, d := range restrict.Directions(fsm.Both) {
+			rules := l.fastPath(family, d, l.counted)
+			if strings.Contains(rules[0], `"vne*"`) != wantSkip {
+				t.Errorf("the first rule of the family %s is %q", family, rules[0])
+			}
+			for _, rule := range rules {
+				if strings.Contains(rule, "@"+allNICs) != strings.Contains(rule, "update @") {
+					t.Errorf("%q: want a lookup of the NIC only before an update", rule)
+				}
+			}
+		}
+	}
+}
+
+func TestOtherInterfacesAreSkippedByName(t *testing.T) {
+	named := func(names ...string) (nics []restrict.Card) {
+		for _, name := range names {
+			nics = append(nics, restrict.Card{Key: restrict.ByInterface, Element: name})
+		}
+		return nics
+	}
+	var many []string
+	for i := range maxPrefixes + 1 {
+		many = append(many, fmt.Sprintf("%03dvm", i))
+	}
+	shared := restrict.Card{Key: restrict.BySharedIPv4, Element: "venet0 . 10.7.0.2"}
+	atBoot := restrict.Card{Key: restrict.ByMAC, Element: "52:54:00:00:00:02"}
+	kernel := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(t).FD})
+	t.Cleanup(func() { _ = kernel.Close() })
+	driver := kernel.Open("traffic")
+	for _, c := range []struct {
+		nics []restrict.Card
+		want string
+	}{
+		{named("tap100i0", "veth300i0", "tap200i0"), `oifname != "tap*" oifname != "vet*" accept`},
+		{append(named("a", "b+1"), shared), `oifname != "a*" oifname != "b*" oifname != "ven*" accept`},
+		{append(named("tap100i0"), atBoot), ""},
+		{named("tap100i0", "+1"), ""},
+		{named(many...), ""},
+	} {
+		if got := strings.Join(skipOtherInterfaces(fsm.In, c.nics), "\n"); got != c.want {
+			t.Errorf("for %v, the rule is %q, want %q", c.nics, got, c.want)
+		}
+	}
+	l := layout{counted: named(many[:maxPrefixes]...)}
+	if err := driver.Apply(t.Context(), l.tables()...); err != nil {
+		t.Errorf("with %d prefixes: %v", maxPrefixes, err)
 	}
 }
 

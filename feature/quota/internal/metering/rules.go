@@ -21,6 +21,9 @@ const (
 	askedSize = 1 << 18
 )
 
+// allNICs names the set of the NICs that are counted or limited.
+const allNICs = "vms"
+
 // layout is what the tables of a node are made of.
 type layout struct {
 	counted  []restrict.Card
@@ -94,7 +97,7 @@ func (p *layout) set(c ledger.Class) restrict.Set {
 }
 
 func (p *layout) tables() []table.Table {
-	all := restrict.Set{Name: "vms", Cards: slices.Clone(p.counted)}
+	all := restrict.Set{Name: allNICs, Cards: slices.Clone(p.counted)}
 	for _, l := range p.limits {
 		all.Cards = append(all.Cards, l.Cards...)
 	}
@@ -122,8 +125,8 @@ func (p *layout) table(family table.Family, all restrict.Set) table.Table {
 	}
 	t.Sets = append(t.Sets, all.Declare()...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-		hook, fast := restrict.Hook(d), p.fastPath(family, d)
-		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: all.Rules(d, "goto "+fast.Name)}, fast)
+		hook, first := restrict.Hook(d), append(p.fastPath(family, d, all.Cards), all.Rules(d, restrict.GotoPublic(d))...)
+		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: first})
 		counting := p.countRules(d)
 		if family != table.Inet {
 			counting = p.skipFlooded(&t, d, counting)
