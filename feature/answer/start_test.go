@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -93,6 +95,10 @@ func TestWhichResponseIsSuggested(t *testing.T) {
 		want(t, "the proposal's policy is gone", f.suggested("i2"), "proposed closer 10m: drop")
 		f.start("i2")
 		want(t, "the fleet's policy is started", f.blocks("vm-2"), "drop active 10m")
+
+		f.Apply(feature.PutObject(incident.Object, "all", incident.Incident{Owner: "alice", Kind: "udp_flood", Began: time.Now()}, 0))
+		f.start("all")
+		want(t, "an attack on an account", f.blocks(""), "gate active 10m")
 
 		f.Apply(fsm.PutGuard{VM: "vm-3"})
 		f.incident("i3", "vm-3", "udp_flood", false)

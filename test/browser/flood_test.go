@@ -58,6 +58,12 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		b.visit("/vms/" + id(t, l, name))
 		b.until("the VM's page offers the response, too", onScreen(button))
 		b.shoot(picture + "-vm")
+		b.press("b")
+		b.pick("Under attack")
+		b.until("the recipe is a gate, and the dialog leads to the response",
+			`document.querySelector('dialog input[value=gate]:checked') && `+says("dialog", "ends with the attack"))
+		b.shoot(picture + "-recipe")
+		b.click("Cancel")
 		b.visit("/")
 		b.job("to protect a flooded VM", 2, func() {
 			b.click(button)

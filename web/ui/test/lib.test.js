@@ -90,6 +90,8 @@ test('only what needs a person is listed, and a seen line returns when it gets w
   assert.equal(lines(100)[2].count, 5);
   assert.ok(markOf(lines(110)[1], lines(100)));
   assert.ok(!markOf(lines(200)[1], lines(100)));
+  const flood = (gated) => linesOf({ problems: [], incidents: [{ id: 'flood', peak: 100, gated }], claims: [], due: [] });
+  assert.ok(!markOf(flood(false)[0], flood(true)));
 });
 
 test('a running attack comes first, also if it waits for approval, until a gate protects its victim', async () => {

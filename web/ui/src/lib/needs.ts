@@ -25,8 +25,9 @@ function reportLines(problems: Problem[], code: string): Line[] {
   return count ? [{ kind: 'reports', key: code, level: count, urgent: code === 'report_urgent', count, since }] : [];
 }
 
-/** An incident gets worse each time its peak passes a power of two, and a case also with each new report. */
+/** An incident gets worse each time its peak passes a power of two, and a case also with each new report. It also does if its gate ends. */
 function levelOf(i: Listed): number {
+  if (i.gated) return 0;
   return Math.floor(Math.log2(1 + Math.max(0, i.peak))) + (i.case ? seconds(i.case.last_report) : 0);
 }
 

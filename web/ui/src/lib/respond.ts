@@ -5,7 +5,12 @@ import { blockWithoutPolicy, firstBlock, readRecommended } from './recommended.s
 import type { ListedAnswer } from './types';
 import { ui } from './ui.svelte';
 
-type Subject = Pick<Incident, 'kind' | 'vm' | 'name' | 'owner' | 'network'>;
+type Subject = Pick<Incident, 'id' | 'kind' | 'vm' | 'name' | 'owner' | 'network'>;
+
+/** Returns what a response says about its incident. */
+export function subjectOf(a: ListedAnswer): Subject {
+  return { id: a.incident, kind: a.kind as Incident['kind'], vm: a.vm, name: a.name, owner: a.account ?? '' };
+}
 
 /** Opens the block dialog for an incident, with the first recommended step. */
 export async function block(i: Subject): Promise<void> {
@@ -22,7 +27,7 @@ export async function block(i: Subject): Promise<void> {
 }
 
 /** Shows the steps that the fleet suggests for an incident. If no policy can respond, it opens the block dialog. */
-export async function mitigate(i: Incident): Promise<void> {
+export async function mitigate(i: Subject): Promise<void> {
   try {
     ui.response = await get<ListedAnswer>(path('answers', i.id, 'suggestion'));
     ui.block = null;

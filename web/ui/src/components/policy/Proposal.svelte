@@ -5,6 +5,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { attacks, kindName } from '../../lib/incidents';
   import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { mitigate, subjectOf } from '../../lib/respond';
   import { href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
@@ -33,7 +34,7 @@
   <p class="small">{t().policies.proposes(visible(a.policy, 40))} <bdi>{a.steps.map(stepText).join(' → ')}</bdi></p>
   {#if a.why}<p class="small muted"><Name text={a.why} max={200} /></p>{/if}
   {#snippet buttons()}
-    <Do look="main" label="{t().policies.accept}: {name}" onclick={() => (ui.response = a)}>{t().policies.accept}</Do>
+    <Do look="main" label="{t().policies.accept}: {name}" onclick={() => void mitigate(subjectOf(a))}>{t().policies.accept}</Do>
     <Do look="quiet" {busy} label="{t().policies.decline}: {name}" onclick={() => void decline()}>{t().policies.decline}</Do>
   {/snippet}
 </Need>

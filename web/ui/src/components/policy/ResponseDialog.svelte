@@ -3,9 +3,9 @@
   import { alarm } from '../../lib/alarm.svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
-  import { kindName, type Incident } from '../../lib/incidents';
+  import { kindName } from '../../lib/incidents';
   import { nameOf, stepText, type Answer } from '../../lib/policies';
-  import { block } from '../../lib/respond';
+  import { block, subjectOf } from '../../lib/respond';
   import { visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
   import { response } from '../../texts/response';
@@ -21,7 +21,6 @@
     alarm.proposals = alarm.proposals.filter((p) => p.incident !== incident);
     ui.say(text);
   }
-  const other = () => void block({ kind: a.kind as Incident['kind'], vm: a.vm, name: a.name, owner: a.account ?? '' });
 </script>
 
 <Ask title="{kindName(a.kind)}: {name}" word={response().start} scope="operator" why={acts ? origin : ''} run={start} {onclose}>
@@ -35,7 +34,7 @@
     {/each}
   </ol>
   <p data-ends>{response().ends(a.lasts ?? '')}</p>
-  <div><button type="button" class="btn small" onclick={other}>{response().other}</button></div>
+  <div><button type="button" class="btn small" onclick={() => void block(subjectOf(a))}>{response().other}</button></div>
 </Ask>
 
 <style>
