@@ -15,12 +15,7 @@ export type Incident = Listed;
 /** An incident with all its details. */
 export type IncidentDetails = Detailed;
 
-/** All kinds: first attacks on a VM, then abuse by one, then more traffic in a day or month than a ceiling allows. */
-export const attacks = ['reflection', 'syn_flood', 'fragments', 'icmp_flood', 'udp_flood', 'flood_in', 'volume_in'];
-export const abuses = ['mail', 'guessing', 'scan', 'syn_flood_out', 'udp_flood_out', 'icmp_flood_out', 'fragments_out', 'reflection_out', 'flood_out', 'volume_out'];
-export const quotas = ['traffic_day', 'traffic_month', 'quota_near', 'quota_used'];
-/** Kinds of cases: abuse that strangers have reported. They have no ceilings. */
-export const reported = ['guessing', 'mail', 'scan', 'flood', 'phishing', 'malware', 'copyright', 'child_abuse', 'other'].map((k) => `report_${k}`);
+export { abuses, attacks, quotas, reported } from './incidentKinds';
 
 export const kindName = (kind: string) => t().incidents.kinds[kind] ?? kind;
 

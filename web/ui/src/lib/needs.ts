@@ -1,5 +1,5 @@
 // Decides what needs a person, and in which order.
-import { attacks, quotas, reported } from './incidents';
+import { attacks, quotas, reported } from './incidentKinds';
 import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
 import type { Due, FixedClaim, Listed, ListedAnswer, SeenMark } from './types';
 
