@@ -77,8 +77,8 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		l.Eventually(t, "the flood ends before the victim", func() error {
 			from, before := time.Now(), reached()
 			time.Sleep(time.Second) // to measure a rate takes some time
-			if rate := float64(reached()-before) / time.Since(from).Seconds(); rate > 300 {
-				return fmt.Errorf("%.0f packets a second reach it", rate)
+			if count, seconds := float64(reached()-before), time.Since(from).Seconds(); count > 300*seconds {
+				return fmt.Errorf("%.0f packets a second reach it", count/seconds)
 			}
 			return nil
 		})

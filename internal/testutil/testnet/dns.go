@@ -1,45 +1,57 @@
 package testnet
 
 import (
+	"bytes"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
-
-	"github.com/miekg/dns"
+	"time"
 
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// ServesNames starts a DNS server that answers each query with the endpoint's IPv4 address.
+// dnsQuestion asks for the IPv4 address of example.com.
+const dnsQuestion = "\x07example\x03com\x00\x00\x01\x00\x01"
+
+// ServesNames starts a DNS server that answers the queries of Resolves with the endpoint's IPv4 address.
 func (e *Endpoint) ServesNames(t *testing.T) {
 	t.Helper()
-	server := &dns.Server{Handler: dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
-		reply := new(dns.Msg).SetReply(query)
-		header := dns.RR_Header{Name: query.Question[0].Name, Rrtype: dns.TypeA, Class: dns.ClassINET}
-		reply.Answer = []dns.RR{&dns.A{Hdr: header, A: e.V4.AsSlice()}}
-		_ = w.WriteMsg(reply)
-	})}
+	var c *net.UDPConn
 	e.NS.Do(func() (err error) {
-		server.PacketConn, err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(e.V4, 53)))
+		c, err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(e.V4, 53)))
 		return err
 	})
-	t.Cleanup(func() { _ = server.PacketConn.Close() })
-	go func() { _ = server.ActivateAndServe() }()
+	t.Cleanup(func() { _ = c.Close() })
+	const header, record = "\x81\x80\x00\x01\x00\x01\x00\x00\x00\x00", "\xc0\x0c\x00\x01\x00\x01\x00\x00\x00\x3c\x00\x04"
+	go func() {
+		for {
+			id := make([]byte, 2)
+			_, from, err := c.ReadFromUDPAddrPort(id)
+			if err != nil {
+				return
+			}
+			_, _ = c.WriteToUDPAddrPort(slices.Concat(id, []byte(header+dnsQuestion+record), e.V4.AsSlice()), from)
+		}
+	}()
 }
 
 // Resolves asks the DNS server of another endpoint 20 times, each time from a new port and without a retry. All replies must arrive.
 func (e *Endpoint) Resolves(t *testing.T, server *Endpoint) {
 	t.Helper()
-	client := &dns.Client{Timeout: wait.Patience}
+	const header = "\x00\x01\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00"
 	for i := range 20 {
-		var conn *dns.Conn
+		var c *net.UDPConn
 		e.NS.Do(func() (err error) {
-			conn, err = client.DialContext(t.Context(), netip.AddrPortFrom(server.V4, 53).String())
+			c, err = net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(server.V4, 53)))
 			return err
 		})
-		reply, _, err := client.ExchangeWithConn(new(dns.Msg).SetQuestion("example.com.", dns.TypeA), conn)
-		_ = conn.Close()
-		if err != nil || len(reply.Answer) != 1 {
+		_ = c.SetDeadline(time.Now().Add(wait.Patience))
+		_, _ = c.Write([]byte(header + dnsQuestion)) // an error shows as a missing reply
+		reply := make([]byte, 512)
+		n, err := c.Read(reply)
+		_ = c.Close()
+		if !bytes.HasSuffix(reply[:n], server.V4.AsSlice()) {
 			t.Fatalf("%s got no answer to query %d: %v", e.Name, i+1, err)
 		}
 	}
