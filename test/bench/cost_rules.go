@@ -50,7 +50,7 @@ func (c *costs) closeMail(ctx context.Context) error {
 
 func (c *costs) addQuotas(ctx context.Context) error {
 	for _, guest := range slices.Backward(c.ours.Guests()) { // awaitCounting watches the first guests, so they come last
-		if _, err := c.ours.Palisade(ctx, "quota", "set", guest.VM, "100TB"); err != nil {
+		if err := c.clients[0].Put(ctx, "/v1/quotas/vm:"+guest.VM, map[string]int64{"bytes": 1e14}, client.Write{}, nil); err != nil {
 			return err
 		}
 	}
