@@ -4,11 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/replay"
 )
 
@@ -35,24 +37,38 @@ func randomElements(r *rand.Rand) []enforce.Element {
 	})
 }
 
-// deleteFastPath deletes the rules by which the base chains of blocks accept packets early.
-func deleteFastPath(t *testing.T, n netNS) {
+// randomList also has prefixes that no frame has, of so many lengths that the rules use coarse sets.
+func randomList(r *rand.Rand) (list []netip.Prefix) {
+	for _, p := range []string{"45.1.1.1", "45.2.0.0/24", "45.3.0.0/22", "46.0.0.0/12", "2a00:2::/64", "2a00:3::/48", "2a01::/28"} {
+		list = append(list, prefix(p).Prefix)
+	}
+	return append(list, replay.Prefix(r), replay.Prefix(r))
+}
+
+// statelessNAT changes addresses between the first and the last of our hooks.
+const statelessNAT = `table inet admin {
+	chain before { type filter hook prerouting priority -300; th dport 443 ip daddr set 10.8.0.2; th dport 443 ip6 daddr set fd08::2; }
+	chain after { type filter hook postrouting priority 100; th sport 67 ip saddr set 192.0.2.1; th sport 67 ip6 saddr set 2001:db8::1; }
+}`
+
+// deleteFastPath deletes the rules by which the base chains of a table accept packets early.
+func deleteFastPath(t *testing.T, n netNS, table string) {
 	t.Helper()
 	var script strings.Builder
 	for _, family := range []string{"bridge", "inet"} {
 		var chain string
-		for line := range strings.Lines(n.Run("nft", "-a", "list", "table", family, "palisade")) {
+		for line := range strings.Lines(n.Run("nft", "-a", "list", "table", family, table)) {
 			if rest, found := strings.CutPrefix(line, "\tchain "); found {
 				chain = strings.Fields(rest)[0]
 			}
 			_, handle, accepts := strings.Cut(line, " accept # ")
 			if accepts && slices.Contains([]string{"prerouting", "output", "postrouting"}, chain) {
-				fmt.Fprintf(&script, "delete rule %s palisade %s %s", family, chain, handle)
+				fmt.Fprintf(&script, "delete rule %s %s %s %s", family, table, chain, handle)
 			}
 		}
 	}
 	if script.Len() == 0 {
-		t.Fatal("there is no fast path")
+		t.Fatal("there is no fast path in", table)
 	}
 	n.RunInput(script.String(), "nft", "-f", "-")
 }
@@ -60,6 +76,9 @@ func deleteFastPath(t *testing.T, n netNS) {
 func TestFastPathChangesNothing(t *testing.T) {
 	n := replay.New(t)
 	k := adopted(t, n.Namespace)
+	lists := openLists(t, n.Namespace)
+	n.RunInput(statelessNAT, "nft", "-f", "-")
+	state := newListState(t)
 	var passed, dropped uint64
 	for seed := range *fastPathSeeds {
 		t.Log("seed", seed)
@@ -67,10 +86,18 @@ func TestFastPathChangesNothing(t *testing.T) {
 		list, frames := randomElements(r), replay.Frames(t, r, 2000)
 		n.Netfilter(r.IntN(2) == 0)
 		apply(t, k, 2*seed+1, list, nil)
+		state.put("feed", randomList(r))
+		listed := state.hold("feed", replay.Pick(r, fsm.In, fsm.Out, fsm.Both))
+		bring(t, lists, state.change())
+		noError(t, lists.Sweep(t.Context()))
+		if rules := n.Run("nft", "list", "chain", "inet", "palisade_lists", "postrouting"); !strings.Contains(rules, "@coarse_") {
+			t.Fatalf("the rules use no coarse set:\n%s", rules)
+		}
 		got := n.Replay(frames)
 		once, err := k.Counters(t.Context(), list)
 		noError(t, err)
-		deleteFastPath(t, n.Namespace)
+		deleteFastPath(t, n.Namespace, "palisade")
+		deleteFastPath(t, n.Namespace, "palisade_lists")
 		replay.Compare(t, frames, got, n.Replay(frames))
 		twice, err := k.Counters(t.Context(), list)
 		noError(t, err)
@@ -82,6 +109,10 @@ func TestFastPathChangesNothing(t *testing.T) {
 		}
 		passed += uint64(len(slices.DeleteFunc(got, func(result string) bool { return result == "" })))
 		noError(t, k.Heal(t.Context()))
+		if lists.Check(t.Context()) == nil {
+			t.Fatal("the driver of lists misses no rule")
+		}
+		state.do(fsm.LiftBlock{ID: listed})
 		apply(t, k, 2*seed+2, nil, list)
 	}
 	if min(passed, dropped) < 100**fastPathSeeds {
