@@ -61,7 +61,9 @@ ip netns exec n1 nft add table inet palisades
 tc -n n1 qdisc add dev eth0 clsact
 tc -n n1 filter add dev eth0 ingress bpf bytecode '1,6 0 0 0'
 ip -n n1 rule add priority 900 table 77
-ip -n n1 rule add priority 10 fwmark 0x70616c02 table 0x70616c02 # as a killed agent leaves it
+ip -n n1 rule add priority 9 fwmark 0x70616c02 iif lo goto 11 # as a killed agent leaves them
+ip -n n1 rule add priority 10 fwmark 0x70616c02 table 0x70616c02
+ip -n n1 rule add priority 11 fwmark 0x70616c04 table 0x70616c02
 
 # The bypass of one node does not make the other one unwell.
 on 2 node bypass --config n2.toml
@@ -82,7 +84,7 @@ on 1 uninstall --config n1.toml --yes --force
 [ "$(ip -n n1 -o link | grep -ci pal)" = 0 ]
 tc -n n1 filter show dev eth0 ingress | grep bytecode
 ip -n n1 rule | grep 'lookup 77'
-[ -z "$(ip -n n1 rule show priority 10)" ]
+[ "$(ip -n n1 rule | grep -c fwmark)" = 0 ]
 [ ! -e palisade/seal.key ]
 [ -e palisade/backup.age ]
 [ "$(ls palisade/boot)" = pxelinux.0 ]

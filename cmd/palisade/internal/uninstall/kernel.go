@@ -30,8 +30,7 @@ const (
 	frontTable   = "palisade_apps" // belongs to "palisade host", not to the node
 	moveTable    = 4789
 	movePriority = 900
-	pageTable    = 0x70616c02
-	pagePriority = 10
+	pageMark     = 0x70616c02 // also the number of the page's routing table
 )
 
 // MovedVMs returns the ids of the VMs that reach their network by a link through this node.
@@ -57,7 +56,10 @@ func cleanNetwork() error {
 			failed = errors.Join(failed, fmt.Errorf("interface %s: %w", l.Attrs().Name, err))
 		}
 	}
-	return errors.Join(failed, deleteRules(moveTable, movePriority), deleteRules(pageTable, pagePriority))
+	moves, toPage, pastPage := netlink.NewRule(), netlink.NewRule(), netlink.NewRule()
+	moves.Table, moves.Priority = moveTable, movePriority
+	toPage.Table, pastPage.Mark = pageMark, pageMark
+	return errors.Join(failed, deleteRules(moves), deleteRules(toPage), deleteRules(pastPage))
 }
 
 func cleanLink(l netlink.Link) error {
@@ -94,13 +96,15 @@ func detachXDP(l netlink.Link) error {
 	return netlink.LinkSetXdpFdWithFlags(l, -1, unix.XDP_FLAGS_SKB_MODE)
 }
 
-// deleteRules deletes the rules that lead to a routing table.
-func deleteRules(table, priority int) error {
+// deleteRules deletes the routing rules that have all fields of a pattern.
+func deleteRules(pattern *netlink.Rule) error {
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
-		rule := netlink.NewRule()
-		rule.Family, rule.Table, rule.Priority = family, table, priority
-		err := netlink.RuleDel(rule)
-		if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
+		pattern.Family = family
+		var err error
+		for err == nil {
+			err = netlink.RuleDel(pattern)
+		}
+		if !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
 			return fmt.Errorf("delete a routing rule: %w", err)
 		}
 	}

@@ -48,7 +48,8 @@ func (c chain) redirects(s setList, refused []expr.Any) (rules [][]expr.Any) {
 	// A request of the node itself passes on its way over the loopback. On other interfaces the mark means nothing: while the agent does not
 	// run, there is no routing rule, and visitors' packets are routed to the guest.
 	ownVisit := func(loopback expr.MetaKey) {
-		rules = append(rules, nftrule.Join(nftrule.HasMark(nftrule.MarkVisitor), nftrule.MetaIs(loopback, nftrule.InterfaceName("lo")...), leave))
+		onLoopback := nftrule.MetaIs(loopback, nftrule.InterfaceName("lo")...)
+		rules = append(rules, nftrule.Join(nftrule.HasMark(nftrule.MarkOwnVisitRouted), onLoopback, leave))
 	}
 
 	switch {
@@ -143,7 +144,7 @@ func (c chain) pageAnswers(s setList) (rules [][]expr.Any) {
 
 // pageReroute returns the rule for the node itself as a visitor. The kernel routes a packet anew if a chain of type route changes its mark.
 func (chain) pageReroute(setList) [][]expr.Any {
-	return [][]expr.Any{nftrule.Join(nftrule.HasMark(nftrule.MarkOwnVisit), nftrule.SetMark(nftrule.MarkVisitor))}
+	return [][]expr.Any{nftrule.Join(nftrule.HasMark(nftrule.MarkOwnVisit), nftrule.SetMark(nftrule.MarkOwnVisitRouted))}
 }
 
 // page returns the rules that hand a visitor's request to the node's own stack if this node answers for the guest, or routes the request.

@@ -28,10 +28,12 @@ const (
 	// other program sees a packet with it.
 	MarkReject = 0x70616c01
 	// MarkVisitor is the mark by which routing delivers a visitor's packet to this node's page, although it has the address of a VM. Package
-	// page adds the routing rule for it.
+	// page adds the routing rules for it.
 	MarkVisitor = 0x70616c02
 	// MarkOwnVisit is the mark of a request that this node itself sends to a redirected address, until the request is routed anew.
 	MarkOwnVisit = 0x70616c03
+	// MarkOwnVisitRouted is the mark by which routing then delivers that request to the page.
+	MarkOwnVisitRouted = 0x70616c04
 )
 
 // Join returns a new rule that consists of these parts.

@@ -1,0 +1,101 @@
+package page
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// visitorMark is the packet mark that the rules of package nft give to visitors. It is also the number of their routing table.
+	visitorMark = 0x70616c02
+	// ownMark is the packet mark of the node's own visits.
+	ownMark = 0x70616c04
+	// The priorities put the routing rules before those of VRFs and VPNs.
+	skipPriority, visitorPriority, ownPriority = 9, 10, 11
+	// repairEvery is how often the rules are added again: systemd-networkd deletes rules of others when it configures an interface.
+	repairEvery = 2 * time.Second
+)
+
+// rules returns the rules that send visitors to their routing table, in an order in which each is safe without the later ones.
+//
+// With src_valid_mark or tcp_fwmark_accept, the kernel also uses a visitor's mark to look up the way back. Such lookups come from "lo", and
+// must skip the table. The node's own visits come from "lo", too, so they have another mark.
+func rules(family int) []*netlink.Rule {
+	own, skip, visitors := markRule(family, ownPriority, ownMark), markRule(family, skipPriority, visitorMark),
+		markRule(family, visitorPriority, visitorMark)
+	own.Table, visitors.Table = visitorMark, visitorMark
+	skip.IifName, skip.Goto = "lo", ownPriority
+	return []*netlink.Rule{own, skip, visitors}
+}
+
+func markRule(family, priority int, mark uint32) *netlink.Rule {
+	rule := netlink.NewRule()
+	rule.Family, rule.Priority, rule.Mark = family, priority, mark
+	return rule
+}
+
+// deleteRules also deletes those that killed agents of earlier releases have left. These name a port as well, and the kernel deletes a
+// rule that has more fields than were given.
+func deleteRules(h *netlink.Handle, family int) {
+	for _, rule := range slices.Backward(rules(family)) {
+		for err := error(nil); err == nil; {
+			err = h.RuleDel(rule)
+		}
+	}
+}
+
+// route makes the kernel deliver all visitors' packets to this node. If an agent is killed, its rules stay until the next page is opened,
+// and match only visitors.
+func route(family int) (unroute func(), err error) {
+	h, err := netlink.NewHandle(unix.NETLINK_ROUTE) // stays in this namespace, whichever thread removes the rules
+	if err != nil {
+		return nil, err
+	}
+	const loopback = 1 // its index in every namespace
+	everything := &net.IPNet{IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)}
+	if family == unix.AF_INET {
+		everything = &net.IPNet{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}
+	}
+	local := &netlink.Route{Table: visitorMark, Dst: everything, Type: unix.RTN_LOCAL, Scope: unix.RT_SCOPE_HOST, LinkIndex: loopback}
+	add := func() error {
+		if err := h.RouteReplace(local); err != nil {
+			return err
+		}
+		for _, rule := range rules(family) {
+			if err := h.RuleAdd(rule); err != nil && !errors.Is(err, unix.EEXIST) {
+				return err
+			}
+		}
+		return nil
+	}
+	stop, repairing := make(chan struct{}), &sync.WaitGroup{}
+	unroute = func() {
+		close(stop)
+		repairing.Wait()
+		deleteRules(h, family)
+		_ = h.RouteDel(local) // another program may have removed it
+		h.Close()
+	}
+	deleteRules(h, family)
+	if err := add(); err != nil {
+		unroute()
+		return nil, err
+	}
+	repairing.Go(func() {
+		for {
+			select {
+			case <-stop:
+				return
+			case <-time.After(repairEvery):
+				_ = add() // until it works again, visitors get no page, and the VM stays blocked
+			}
+		}
+	})
+	return unroute, nil
+}
