@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,8 +10,58 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
+
+// busyLeader writes a quota just before the next write of the API.
+type busyLeader struct {
+	*apitest.Fleet
+	races int
+}
+
+func (b *busyLeader) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+	if put, ok := c.Op.(fsm.PutObject); ok && b.races > 0 {
+		b.races--
+		stored, _ := b.View().Object(put.Kind, put.ID)
+		b.Apply(fsm.PutObject{Kind: put.Kind, ID: put.ID, Data: stored.Data + " "})
+	}
+	return b.Fleet.Propose(ctx, c)
+}
+
+func TestAWriteOfTheLeaderDoesNotRefuseAQuota(t *testing.T) {
+	fleet := &busyLeader{Fleet: apitest.New(t)}
+	fleet.RunVM("web", "web", "n1", "203.0.113.7")
+	api, err := httpapi.New(httpapi.Options{Backend: fleet, Routes: New().New(featuretest.Node(fleet.Fleet, feature.Node{})).Routes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range []struct {
+		method, path, body string
+		races              int
+		allowed            uint64
+	}{
+		{http.MethodPut, "", `{"bytes":5000}`, 0, 5000},
+		{http.MethodPut, "", `{"bytes":6000}`, 2, 6000},
+		{http.MethodPost, "/additions", `{"bytes":100}`, 2, 6100},
+	} {
+		fleet.races = c.races
+		for range 2 { // the second request is a retry
+			r, w := httptest.NewRequestWithContext(t.Context(), c.method, path+"/vm:web"+c.path, strings.NewReader(c.body)), httptest.NewRecorder()
+			r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
+			r.Header.Set("Content-Type", "application/json")
+			r.Header.Set("Idempotency-Key", fmt.Sprint("key", i))
+			api.Handler().ServeHTTP(w, r)
+			var q trafficQuota
+			if err := json.Unmarshal(w.Body.Bytes(), &q); err != nil || q.Period.Allowed != c.allowed {
+				t.Fatalf("%s %s: %d %s", c.method, c.body, w.Code, w.Body)
+			}
+		}
+	}
+}
 
 func TestASecondTabCannotOverwriteAQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

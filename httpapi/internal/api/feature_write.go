@@ -89,7 +89,9 @@ func (f Fleet) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields Fie
 
 // Commit commits an op that is one step of a write. The result may have a refusal.
 func (f Fleet) Commit(ctx context.Context, op fsm.Op) (fsm.Result, error) {
-	return f.s.Commit(ctx, "", op)
+	res, err := f.s.Commit(ctx, "", op)
+	noteConflict(ctx, res)
+	return res, err
 }
 
 const (

@@ -23,7 +23,7 @@ type handlerKey struct{}
 
 // callHandler is what huma calls for every route.
 func callHandler[In, Out any](ctx context.Context, in *In) (*Out, error) {
-	return ctx.Value(handlerKey{}).(func(context.Context, *In) (*Out, error))(ctx, in)
+	return retryConflicts(ctx, in, ctx.Value(handlerKey{}).(func(context.Context, *In) (*Out, error)))
 }
 
 // intercept puts the route's handler into each request's context, or the handler that its interceptor chooses.

@@ -29,25 +29,29 @@ func successors(key string) string {
 
 // PresentKey returns the key under which a request with the caller's key is proposed now: the key itself, or its latest successor. A
 // request with several commands adds a suffix, part, to the key of each; otherwise part is empty.
+//
+// A conflict (see isConflict) has changed nothing, so its key expires at once, and the next attempt of the request can have another op.
 func PresentKey(v *fsm.View, now time.Time, actor, key, part string) string {
-	latest, index := key, uint64(0)
-	if r, ok := v.Remembered(actor, key+part); ok {
-		index = r.Index
-	}
+	latest := key
+	result, _ := v.Remembered(actor, key+part)
 	prefix := successors(key)
 	for k, r := range v.RememberedUnder(actor, prefix) {
 		base, ok := strings.CutSuffix(k, part)
-		if _, err := strconv.ParseUint(strings.TrimPrefix(base, prefix), 10, 64); ok && err == nil && r.Index > index {
-			latest, index = base, r.Index
+		if _, err := strconv.ParseUint(strings.TrimPrefix(base, prefix), 10, 64); ok && err == nil && r.Index > result.Index {
+			latest, result = base, r
 		}
 	}
-	if index == 0 {
+	if result.Index == 0 {
 		return key
 	}
-	if by := v.AppliedBy(index); by.IsZero() || now.Sub(by) <= keyLife {
+	successor := prefix + strconv.FormatUint(result.Index, 10)
+	if part == "" && isConflict(result) { // the parts of a request must stay under one key
+		return successor
+	}
+	if by := v.AppliedBy(result.Index); by.IsZero() || now.Sub(by) <= keyLife {
 		return latest
 	}
-	return prefix + strconv.FormatUint(index, 10)
+	return successor
 }
 
 // SendKeyed proposes an op under the present key (see PresentKey) for a caller's key, and returns the present key, too.

@@ -37,6 +37,8 @@ type requestAudit struct {
 
 	committed atomic.Bool // a command of the request is in the raft log
 	announced atomic.Bool // Fleet.Record has written a record
+
+	conflict, effect atomic.Bool // see retryConflicts
 }
 
 type requestAuditKey struct{}

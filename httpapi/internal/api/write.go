@@ -31,6 +31,7 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 	if err != nil {
 		return fsm.Result{}, err
 	}
+	noteConflict(ctx, res)
 	if res.Err != nil {
 		if fields == nil {
 			fields = Fields{}
@@ -108,6 +109,9 @@ func (s *Shared) Send(ctx context.Context, key string, op fsm.Op) (fsm.Result, e
 	res, err := s.Opts.Backend.Propose(ctx, c)
 	if err == nil && res.Index != 0 {
 		noteCommitted(ctx)
+	}
+	if !isConflict(res) {
+		noteEffect(ctx)
 	}
 	if err != nil || !KeyReused(res) || reflect.DeepEqual(c.Op, op) {
 		return res, err
