@@ -126,12 +126,12 @@ func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client
 	case !setsContact && !setsOthers:
 		return usagef("nothing to change: see palisade account set --help")
 	case !setsContact:
-		return c.retryOnConflict(func(write client.Write) error { return c.setOthers(ctx, t, api, write) })
+		return retryOnConflict(c.write(), func(write client.Write) error { return c.setOthers(ctx, t, api, write) })
 	case setsOthers:
 		if err := c.sendContact(ctx, api, true); err != nil {
 			return err
 		}
-		if err := c.retryOnConflict(func(write client.Write) error { return c.setOthers(ctx, silentTerminal{t}, api, write) }); err != nil {
+		if err := retryOnConflict(c.write(), func(write client.Write) error { return c.setOthers(ctx, silentTerminal{t}, api, write) }); err != nil {
 			return err
 		}
 	}

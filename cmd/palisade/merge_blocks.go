@@ -182,10 +182,12 @@ func (m *merger) protect(ctx context.Context, e *wire.Exemption) error {
 	if id := e.Subject.Account; id != "" {
 		return m.changeAccount(ctx, id, func(r *client.AccountRequest) { r.DoNotBlockUntil = e.EndsAt })
 	}
-	vm, err := m.api.VM(ctx, e.Subject.VM)
-	if err == nil {
-		request := client.VMRequest{Owner: vm.Owner, Addresses: vm.Declared, DoNotBlockUntil: e.EndsAt}
-		_, err = m.api.PutVM(ctx, vm.ID, request, client.Write{IfMatch: vm.Revision})
-	}
-	return err
+	return retryOnConflict(client.Write{}, func(client.Write) error {
+		vm, err := m.api.VM(ctx, e.Subject.VM)
+		if err == nil {
+			request := client.VMRequest{Owner: vm.Owner, Addresses: vm.Declared, DoNotBlockUntil: e.EndsAt}
+			_, err = m.api.PutVM(ctx, vm.ID, request, client.Write{IfMatch: vm.Revision})
+		}
+		return err
+	})
 }

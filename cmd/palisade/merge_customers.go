@@ -61,14 +61,16 @@ func (m *merger) addVMs(ctx context.Context) error {
 
 // changeAccount edits an account, which need not exist.
 func (m *merger) changeAccount(ctx context.Context, id string, edit func(*client.AccountRequest)) error {
-	a, err := m.api.Account(ctx, id)
-	if err != nil && !isNotFound(err) {
+	return retryOnConflict(client.Write{}, func(client.Write) error {
+		a, err := m.api.Account(ctx, id)
+		if err != nil && !isNotFound(err) {
+			return err
+		}
+		request := client.AccountRequest{DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note}
+		edit(&request)
+		_, err = m.api.PutAccount(ctx, id, request, client.Write{IfMatch: a.Revision})
 		return err
-	}
-	request := client.AccountRequest{DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note}
-	edit(&request)
-	_, err = m.api.PutAccount(ctx, id, request, client.Write{IfMatch: a.Revision})
-	return err
+	})
 }
 
 func (m *merger) addAccounts(ctx context.Context) error {

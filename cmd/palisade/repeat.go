@@ -9,16 +9,15 @@ import (
 
 // retryOnConflict retries a read-modify-write that fails with a revision mismatch. Mismatches happen even with a single user, because
 // agents update VMs in the background, and a follower can serve a stale read.
-func (w *Writing) retryOnConflict(readAndWrite func(client.Write) error) error {
+func retryOnConflict(write client.Write, readAndWrite func(client.Write) error) error {
 	const maxAttempts = 5
-	write := w.write()
 	for attempt := 1; ; attempt++ {
 		err := readAndWrite(write)
 		p, refused := errors.AsType[*client.Problem](err)
-		if !refused || p.Code != wire.CodeRevision || w.DryRun || attempt == maxAttempts { // a dry run would print twice
+		if !refused || p.Code != wire.CodeRevision || write.Preview != nil || attempt == maxAttempts { // a dry run would print twice
 			return err
 		}
-		write.Key = "" // the server has stored the refusal under this idempotency key
+		write.Key = "" // an older agent keeps the refusal under this idempotency key
 	}
 }
 

@@ -85,7 +85,7 @@ func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	if c.MinListShare != nil && *c.MinListShare == 0 { // the API would take 0 for a missing value
 		return usagef("--min-list-share is a percentage, 1 to 100")
 	}
-	return c.retryOnConflict(func(write client.Write) error { return c.set(ctx, t, api, write) })
+	return retryOnConflict(c.write(), func(write client.Write) error { return c.set(ctx, t, api, write) })
 }
 
 // set applies the flags to the current settings and saves them. It fails if they are changed concurrently.

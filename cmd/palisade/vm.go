@@ -277,7 +277,7 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api 
 		return usagef("nothing to change: see palisade vm set --help")
 	}
 	var previous *client.VM
-	return c.retryOnConflict(func(write client.Write) error {
+	return retryOnConflict(c.write(), func(write client.Write) error {
 		v, err := api.VM(ctx, c.VM)
 		if isNotFound(err) && c.Create {
 			v, err = client.VM{ID: c.VM}, nil
