@@ -46,7 +46,7 @@ func TestAnOpenIncidentIsShownAsItIs(t *testing.T) {
 		t.Errorf("after 30 seconds its course has %d", got)
 	}
 	fleet.Set(func() { fleet.Peers["n2"].Down = true })
-	if got := seconds(); got > 5 {
+	if got := seconds(); got > 15 {
 		t.Errorf("while its node is down its course has %d seconds, more than were stored", got)
 	}
 }

@@ -59,6 +59,7 @@ type open struct {
 	looked  bool      // its packets were looked at, or will be
 
 	adopted time.Time     // when this node took it over from the state
+	savedAt time.Time     // when this node wrote it last
 	reached time.Duration // the longest of detector.durations that it has lasted
 }
 
@@ -323,10 +324,15 @@ func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Inci
 }
 
 // due reports whether the incident has to be written into the replicated state again. A new peak counts only if it is at least twice the
-// written one: otherwise a growing attack would add a log entry in each step.
+// written one: otherwise a growing attack would add a log entry in each step. Smaller rises wait for peakIsStale.
 func (o *open) due() bool {
 	now, before := &o.record, o.written
 	return before == nil || now.Kind != before.Kind || (now.Ended == nil) != (before.Ended == nil) || now.Node != before.Node ||
 		now.Peak >= 2*before.Peak || now.Seen != before.Seen || len(now.Blocks) != len(before.Blocks) ||
 		now.Ceiling != before.Ceiling || o.reached > time.Duration(before.Sustained)*time.Second
+}
+
+// peakIsStale reports whether the replicated state, which all lists show, has had a lower peak than this node for too long.
+func (o *open) peakIsStale(now time.Time) bool {
+	return o.record.Peak > o.written.Peak && now.Sub(o.savedAt) >= peakInterval
 }

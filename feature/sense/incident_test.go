@@ -125,12 +125,12 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 		t.Errorf("after 42 s of mail: %s", got)
 	}
 	before := fleet.View().Index()
-	w.sends(t, 120, mail) // rises to 240 a minute; a new peak is only written if it is at least twice the written one, 164
-	if now := fleet.View().Index(); now != before {
-		t.Errorf("an incident that goes on was written %d times", now-before)
+	w.sends(t, 120, mail) // rises to 240 a minute within 20 s
+	if got, wrote := summary(fleet), fleet.View().Index()-before; got != "mail on n1, goes on, 240" || wrote > 3 {
+		t.Errorf("after a small rise and %d writes: %s", wrote, got)
 	}
-	w.sends(t, 1, count.Direction{Packets: 400, TCPNew: 200, MailNew: 200})
-	if got := summary(fleet); got != "mail on n1, goes on, 360" {
+	w.sends(t, 1, count.Direction{Packets: 1200, TCPNew: 600, MailNew: 600})
+	if got := summary(fleet); got != "mail on n1, goes on, 720" { // a peak that has doubled is written at once
 		t.Errorf("after it grew: %s", got)
 	}
 
@@ -140,12 +140,31 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 	delete(w.guests, "vm-1")
 	w.sends(t, 1, count.Direction{})
 	other.sends(t, 40, mail)
-	if got := summary(fleet); got != "mail on n2, goes on, 360" {
+	if got := summary(fleet); got != "mail on n2, goes on, 720" {
 		t.Errorf("after it moved: %s", got)
 	}
 	other.sends(t, 180, ordinary)
-	if got := summary(fleet); got != "mail on n2, 3m33.8s, 360" { // it goes on until a minute has fewer than 100 connections
+	if got := summary(fleet); got != "mail on n2, 3m33.8s, 720" { // it goes on until a minute has fewer than 100 connections
 		t.Errorf("after it ended: %s", got)
+	}
+}
+
+func TestSmallRisesOfAPeakSpareTheBudget(t *testing.T) {
+	fleet := apitest.New(t)
+	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
+	w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
+	w.guests["vm-1"] = []string{"tap0"}
+	mail := count.Direction{Packets: 40, TCPNew: 4, MailNew: 4}
+	w.sends(t, 42, mail)
+	before := summary(fleet)
+	w.detector.budget.left = 0
+	w.sends(t, 30, mail)
+	if got := summary(fleet); got != before {
+		t.Errorf("with a low budget, %q became %q", before, got)
+	}
+	w.sends(t, 15, mail)
+	if got := summary(fleet); got != "mail on n1, goes on, 240" {
+		t.Errorf("after the budget has recovered: %s", got)
 	}
 }
 

@@ -22,6 +22,10 @@ const (
 	maxWrites       = 30
 	writesPerMinute = 30
 	writeTimeout    = 5 * time.Second
+
+	// A peak that has risen a little is written once in peakInterval, and never takes the last reservedWrites of the budget.
+	peakInterval   = 10 * time.Second
+	reservedWrites = 20
 )
 
 // budget limits how often incidents are written.
@@ -41,7 +45,7 @@ func (b *budget) now(at time.Time) int {
 
 func (d *detector) wakeIfDue() {
 	for _, o := range d.open {
-		if o.due() {
+		if o.due() || o.peakIsStale(d.last) {
 			loop.Wake(d.wake)
 			return
 		}
@@ -65,20 +69,31 @@ type version struct {
 
 // write writes the incidents that have changed, as far as the budget allows, new ones first.
 func (d *detector) write(ctx context.Context) error {
-	var versions []version
+	var versions, peaks []version
 	d.readLogs(ctx)
 	d.mu.Lock()
 	view := d.node.View()
 	for _, o := range d.open {
-		if o.due() && !markedExpected(view, o.id) {
-			stored, _ := kindRecord.Object(view, o.id)
-			versions = append(versions, version{of: o, record: o.record.copied(), first: o.written == nil, stored: stored})
+		due := o.due()
+		if !due && !o.peakIsStale(d.last) || markedExpected(view, o.id) {
+			continue
+		}
+		stored, _ := kindRecord.Object(view, o.id)
+		v := version{of: o, record: o.record.copied(), first: o.written == nil, stored: stored}
+		if due {
+			versions = append(versions, v)
+		} else {
+			peaks = append(peaks, v)
 		}
 	}
 	slices.SortFunc(versions, func(a, b version) int {
 		return cmp.Or(firstIf(a.first, b.first), cmp.Compare(a.of.id, b.of.id))
 	})
-	versions = versions[:min(len(versions), d.budget.now(d.last))]
+	allowed := d.budget.now(d.last)
+	versions = versions[:min(len(versions), allowed)]
+	slices.SortFunc(peaks, func(a, b version) int { return a.of.savedAt.Compare(b.of.savedAt) })
+	spare := max(0, allowed-len(versions)-reservedWrites)
+	versions = append(versions, peaks[:min(len(peaks), spare)]...)
 	d.mu.Unlock()
 	res, err := d.propose(ctx, versions)
 	if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Code == fsm.CodeConflict {
@@ -96,7 +111,7 @@ func (d *detector) write(ctx context.Context) error {
 		if i < len(res.Items) && res.Items[i].Err != nil {
 			continue // the incident has changed, or the leader must delete old ones first
 		}
-		v.of.written = &v.record
+		v.of.written, v.of.savedAt = &v.record, d.last
 		key := [2]string{v.record.VM, v.record.Kind}
 		if v.record.Ended != nil && v.of.record.Ended != nil && d.open[key] == v.of {
 			delete(d.open, key)
