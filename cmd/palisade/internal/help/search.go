@@ -39,8 +39,12 @@ func unknown(root, parent *kong.Node, args []string, i int) error {
 		page = "palisade help --all"
 	}
 	text := fmt.Sprintf("%q is not a command (see %s)", args[i], page)
-	if parent != root || lines == nil { // the program's own list is long, and would bury a hint
+	if parent != root {
 		text += ". The commands are: " + subcommands(parent)
+	} else if lines == nil { // the overview would bury a hint
+		var overview strings.Builder
+		Overview(&overview)
+		text += "\n\n" + strings.TrimSpace(overview.String())
 	}
 	if lines != nil {
 		text += "\nYou may mean:\n  " + strings.Join(lines, "\n  ")
