@@ -22,6 +22,9 @@ const (
 	namesAnyBlock  = "any-block" // a block to read, which may be on more than what was typed
 	namesUnblocked = "unblocked" // a block that was just unblocked
 	namesExempt    = "exempt"    // a block on all VMs or one of its exceptions, or what is exempt
+	namesIncident  = "incident"
+	namesProposal  = "proposal" // an incident whose response waits for approval
+	namesResponse  = "response" // an incident whose response waits for approval, or is in force
 	namesVM        = "vm"
 	namesTarget    = "target" // a target of blocks, in a command with the flags of Sort
 )
@@ -32,6 +35,12 @@ func namesHelp(names string) string {
 		return " Or a VM, an account, an address or a list that has one block."
 	case namesExempt:
 		return " Or the VM, account or address that is exempt."
+	case namesIncident:
+		return " Or a VM that has one open incident."
+	case namesProposal:
+		return " Or a VM that has one waiting proposal."
+	case namesResponse:
+		return " Or a VM that has one open response."
 	case namesVM:
 		return " An address stands for the VM that has it."
 	}
@@ -60,6 +69,8 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 			word, err = resolveBlock(ctx, g, api, word, names == namesAnyBlock)
 		case namesExempt:
 			word, err = resolveExempt(ctx, api, word)
+		case namesIncident, namesProposal, namesResponse:
+			word, err = resolveIncident(ctx, api, word, names)
 		case namesVM:
 			word, err = resolveVM(ctx, api, word, verify)
 		case namesUnblocked:

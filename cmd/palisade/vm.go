@@ -102,6 +102,9 @@ func (c *VMShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cli
 	if err := printVM(t, &v); err != nil {
 		return err
 	}
+	if err := printIncidentsOf(ctx, t, api, v.ID); err != nil {
+		return err
+	}
 	return printExemptionsOf(ctx, t, api, client.ExemptionFilter{Subject: client.Target{VM: v.ID}}, "exempt    ")
 }
 

@@ -228,7 +228,7 @@ func (l *ListedAnswer) row() []string {
 }
 
 type acceptCmd struct {
-	Incident string `arg:"" help:"Id of the incident, as in: palisade response ls"`
+	Incident string `arg:"" names:"proposal" help:"Id of the incident, as in palisade response ls."`
 }
 
 func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -244,7 +244,7 @@ func (c *startCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type declineCmd struct {
-	Incident string `arg:"" help:"Id of the incident, as in: palisade response ls"`
+	Incident string `arg:"" names:"response" help:"Id of the incident, as in palisade response ls."`
 }
 
 func (c *declineCmd) Run(ctx context.Context, t feature.Terminal) error {

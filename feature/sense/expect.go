@@ -175,7 +175,7 @@ func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops
 }
 
 type expectCmd struct {
-	ID   string  `arg:"" help:"As in: palisade incident ls"`
+	ID   string  `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 	Rate *uint64 `placeholder:"VALUE" help:"Expect traffic up to this value, in the unit of the incident's peak. By default twice the peak."`
 	To   string  `sets:"destination" placeholder:"PREFIX" help:"Expect only traffic with this address or prefix."`
 	For  string  `sets:"duration" placeholder:"DURATION" help:"For how long, for example 30d. By default without an end, and for operators as long as they may grant."`

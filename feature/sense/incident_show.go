@@ -23,7 +23,7 @@ import (
 )
 
 type incidentShowCmd struct {
-	ID string `arg:"" help:"As in: palisade incident ls"`
+	ID string `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 }
 
 func (c *incidentShowCmd) Run(ctx context.Context, t feature.Terminal) error {
@@ -31,7 +31,7 @@ func (c *incidentShowCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type incidentExportCmd struct {
-	ID string `arg:"" help:"As in: palisade incident ls"`
+	ID string `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 	To string `arg:"" optional:"" placeholder:"FOLDER" help:"A folder that does not exist yet; incident-ID if it is missing."`
 }
 

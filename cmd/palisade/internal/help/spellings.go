@@ -121,7 +121,7 @@ func childFor(n *kong.Node, word string) *kong.Node {
 	tries := []string{word}
 	for _, same := range [][]string{
 		{"add", "create", "new"}, {"rm", "remove", "delete", "del"}, {"ls", "list"}, {"show", "get", "info"},
-		{"channels", "channel"}, {"rules", "alerts"}, {"logs", "log"}, // the words of the web page
+		{"channels", "channel"}, {"rules", "alerts"}, {"logs", "log"}, {"accept", "approve"}, // the words of the web page
 	} {
 		if slices.Contains(same, word) && n.Parent != nil {
 			tries = append(tries, same...)
@@ -152,6 +152,9 @@ func hints() map[string]string {
 		leave = "to remove a node permanently: palisade node drain NODE, then palisade node retire NODE"
 		block = "to cut off a VM or an address: palisade block TARGET"
 		logs  = "for this node's log: journalctl -u palisade. For who changed what: palisade audit ls"
+
+		accept  = "to approve what a policy proposes: palisade response accept VM. To list the proposals: palisade response ls"
+		decline = "to decline what a policy proposes: palisade response decline VM. For a false alarm: palisade incident expect VM"
 	)
 	return map[string]string{
 		"palisade log": logs, "palisade logs": logs, "palisade history": "for who changed what: palisade audit ls --search TEXT",
@@ -163,5 +166,7 @@ func hints() map[string]string {
 		"palisade node add": add, "palisade node create": add, "palisade node join": add,
 		"palisade node rm": leave, "palisade node remove": leave, "palisade node delete": leave,
 		"palisade ban": block, "palisade suspend": block, "palisade blacklist": block, "palisade deny": block,
+		"palisade incident approve": accept, "palisade incident accept": accept,
+		"palisade incident decline": decline, "palisade incident reject": decline,
 	}
 }

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/feature/sense"
+	"github.com/palisade/palisade/httpapi/client"
+)
+
+// incidentID matches the beginning of all ids of incidents. Such a word never means a VM, because customers choose the names of VMs.
+var incidentID = regexp.MustCompile(`^\d{8}-\d{6}-`)
+
+// incidentLine is an incident, or the response to one, in a few words.
+type incidentLine struct{ id, text string }
+
+// resolveIncident returns the id of the only open incident of the VM that a word names. For namesProposal and namesResponse, it chooses
+// among the VM's responses instead. A word that names no VM stays as it is.
+func resolveIncident(ctx context.Context, api *client.Client, word, names string) (string, error) {
+	if incidentID.MatchString(word) {
+		return word, nil
+	}
+	vms, err := vmsNamed(ctx, api, word)
+	switch {
+	case err != nil:
+		return "", err
+	case len(vms) == 0:
+		return word, nil
+	case len(vms) > 1:
+		return "", usagef("%s can mean the VMs %s; give the id", cell(word), cell(some(vms, 10)))
+	}
+	var found []incidentLine
+	noun, list := "open incident", "palisade incident ls "+vms[0]
+	switch names {
+	case namesProposal:
+		noun, list = "waiting proposal", "palisade response ls"
+		found, err = responsesOf(ctx, api, vms[0], "proposed")
+	case namesResponse:
+		noun, list = "open response", "palisade response ls"
+		found, err = responsesOf(ctx, api, vms[0], "proposed", "acting")
+	default:
+		found, err = openIncidents(ctx, api, vms[0])
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case len(found) == 0:
+		return "", notFoundf("%s has no %s; for earlier ones: %s", word, noun, list)
+	case len(found) == 1:
+		return found[0].id, nil
+	}
+	var lines strings.Builder
+	for _, l := range found {
+		fmt.Fprintf(&lines, "\n  %s  %s", cell(l.id), cell(l.text))
+	}
+	return "", usagef("%s has %d %ss; give the id of one:%s", cell(word), len(found), noun, lines.String())
+}
+
+func openIncidents(ctx context.Context, api *client.Client, vm string) (lines []incidentLine, err error) {
+	var all sense.Incidents
+	err = api.Get(ctx, "/v1/incidents", url.Values{"vm": {vm}}, &all) // lists the open ones first
+	for _, i := range all.Items {
+		if i.Ended == nil {
+			lines = append(lines, incidentLine{i.ID, incident.KindOf(i.Kind).Name + ", since " + local(i.Began)})
+		}
+	}
+	return lines, err
+}
+
+// responsesOf returns the responses to a VM's incidents that are in one of the states.
+func responsesOf(ctx context.Context, api *client.Client, vm string, states ...string) (lines []incidentLine, err error) {
+	var all answer.Answers
+	err = api.Get(ctx, "/v1/answers", url.Values{"vm": {vm}}, &all)
+	for _, a := range all.Items {
+		if !slices.Contains(states, a.State) {
+			continue
+		}
+		var steps []string
+		for i := range a.Steps {
+			steps = append(steps, a.Steps[i].String())
+		}
+		text := fmt.Sprintf("%s (%s, policy %s)", strings.Join(steps, "; "), incident.KindOf(a.Kind).Name, a.Policy)
+		lines = append(lines, incidentLine{a.Incident, strings.TrimSpace(text)})
+	}
+	return lines, err
+}
+
+// printIncidentsOf prints the lines of "vm show" about open incidents and waiting proposals, unless the caller may not read them.
+func printIncidentsOf(ctx context.Context, t feature.Terminal, api *client.Client, vm string) error {
+	if t.JSON() {
+		return nil
+	}
+	incidents, err := openIncidents(ctx, api, vm)
+	if err != nil && !isAbsent(err) {
+		return err
+	}
+	for _, l := range incidents {
+		printf(t, "  incident   %s; see palisade incident show %s\n", cell(l.text), cell(l.id))
+	}
+	proposals, err := responsesOf(ctx, api, vm, "proposed")
+	if err != nil && !isAbsent(err) {
+		return err
+	}
+	for _, l := range proposals {
+		printf(t, "  proposal   %s; to approve it: palisade response accept %s\n", cell(l.text), cell(l.id))
+	}
+	return nil
+}
