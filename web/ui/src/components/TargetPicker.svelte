@@ -10,8 +10,10 @@
   import Icon from './Icon.svelte';
   import Name from './Name.svelte';
   import SearchNote from './SearchNote.svelte';
-  let { target = $bindable(), label = '', title, hint, onseveral }: {
+  let { target = $bindable(), typed = $bindable(), label = '', title, hint, onseveral }: {
     target: Target | undefined; label?: string | undefined; title?: string; hint?: string; onseveral?: ((p: Pasted) => void) | undefined;
+    /** The text in the field, while nothing is chosen. */
+    typed?: string;
   } = $props();
   let q = $state(untrack(() => (target ? '' : label)));
   let hits = $state.raw<Hit[]>([]);
@@ -25,6 +27,7 @@
 
   $effect(() => {
     const text = q.trim();
+    typed = text;
     hits = []; // Enter must not choose a hit of the previous text
     note = undefined;
     if (!text) {
