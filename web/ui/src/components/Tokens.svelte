@@ -16,6 +16,7 @@
   import ListPanel from './ListPanel.svelte';
   import Name from './Name.svelte';
   import RotateToken from './RotateToken.svelte';
+  import SaveCA from './SaveCA.svelte';
   import ScopeField from './ScopeField.svelte';
   import TimeField from './TimeField.svelte';
   import Time from './Time.svelte';
@@ -100,7 +101,7 @@
 {/if}
 {#if secret && !making && !rotating}
   <Dialog title={t().access.secretTitle} onclose={() => (secret = '')}>
-    <div class="stack"><p>{t().access.secretOnce}</p><Copy text={secret} label={t().access.secretTitle} /></div>
+    <div class="stack"><p>{t().access.secretOnce}</p><Copy text={secret} label={t().access.secretTitle} /><SaveCA /></div>
     {#snippet footer()}<button type="button" class="btn main" onclick={() => (secret = '')}>{t().common.close}</button>{/snippet}
   </Dialog>
 {/if}

@@ -2,6 +2,8 @@
 import { language, type Lang } from '../lib/i18n.svelte';
 
 const en = {
+  saveCA: 'Download palisade-ca.pem',
+  aboutCA: 'Billing modules and other programs verify the nodes’ certificates with this file.',
   rotate: 'Rotate',
   rotateTitle: (name: string) => `Give ${name} a new secret?`,
   rotateMore: 'The token keeps its name, its role and its blocks.',
@@ -20,6 +22,8 @@ const en = {
 };
 
 const ru: typeof en = {
+  saveCA: 'Скачать palisade-ca.pem',
+  aboutCA: 'По этому файлу модули биллинга и другие программы проверяют сертификаты узлов.',
   rotate: 'Сменить секрет',
   rotateTitle: (name) => `Выдать токену ${name} новый секрет?`,
   rotateMore: 'Имя, роль и блокировки токена сохранятся.',

@@ -3,6 +3,7 @@
   import More from '../../components/More.svelte';
   import Problem from '../../components/Problem.svelte';
   import ProblemList from '../../components/ProblemList.svelte';
+  import SaveCA from '../../components/SaveCA.svelte';
   import SearchField from '../../components/SearchField.svelte';
   import { Live } from '../../lib/live.svelte';
   import { Paged } from '../../lib/paged.svelte';
@@ -48,6 +49,7 @@
   <div class="title"><h1>{texts.title}</h1></div>
   <ProblemList view="/billing" />
   <Syncs onchange={reload} />
+  <SaveCA />
   {#if conflicts.error}<Problem error={conflicts.error} again={reload} />{/if}
   {#if conflicts.value?.length}
     <section class="panel" data-conflicts={conflicts.value.length}>

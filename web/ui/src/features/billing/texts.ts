@@ -8,7 +8,7 @@ const en = {
   overdue: 'Overdue',
   ok: 'OK',
   noSyncs: 'No billing system has reported yet',
-  noSyncsAbout: 'Create a token with the role billing under Settings, and enter it in your billing system’s module.',
+  noSyncsAbout: 'Create a token with the role billing under Settings. Your billing system’s module needs it, and the file below.',
   forget: {
     button: 'Forget',
     about: 'This deletes its schedule, its problems and all its services with their bindings to VMs. Its blocks and its token stay.',
@@ -57,7 +57,7 @@ const ru: typeof en = {
   overdue: 'Нет отчёта в срок',
   ok: 'В порядке',
   noSyncs: 'Отчётов от биллинга ещё нет',
-  noSyncsAbout: 'Создайте в настройках токен с ролью billing и укажите его в модуле биллинга.',
+  noSyncsAbout: 'Создайте в настройках токен с ролью billing. Модулю биллинга нужны этот токен и файл ниже.',
   forget: {
     button: 'Забыть',
     about: 'Будут удалены расписание, проблемы и все услуги с привязками к машинам. Блокировки и токен останутся.',
