@@ -82,8 +82,12 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	accepts.Store(true)
 	b.click("Set up notifications")
 	b.write("#f-address", "noc@example.net")
-	b.write("#f-url", "smtp://"+net.JoinHostPort(l.OutsideAddresses()[0].String(), "2525")+kb.Enter)
-	b.until("the test mail fails", says("body", "was not sent"))
+	b.write("#mail-host", l.OutsideAddresses()[0].String())
+	b.write("#mail-port", "2525")
+	b.write("#mail-user", "alerts@example.net")
+	b.write("#mail-password", "a/b?c#d%e@f: "+kb.Enter)
+	b.until("the dialog says that the test mail has failed", says("dialog [role=alert]", "was not sent"))
+	b.checkLayout("mail-form")
 	wait.Until(b.t, "the server and the recipient are not kept", func() (gone bool) {
 		b.js(`fetch('/v1/notify').then((r) => r.json()).then((n) => !n.gateways.length && !n.recipients.length)`, &gone)
 		return gone
@@ -97,8 +101,6 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	b.click("Close")
 	b.click("Protect a network")
 	b.write("#block-target", "198.51.100.0/24")
-	b.until("the network is offered", says("#target-0[aria-selected=true]", "198.51.100.0/24"))
-	b.press(kb.Enter)
 	b.click("Add protection")
 	b.click("Add your network")
 	b.write("#network-prefix", "203.0.113.0/24"+kb.Enter)
@@ -126,6 +128,10 @@ func (b *tab) suspendCustomer(l *rig.Rig) {
 func (b *tab) rebindService(l *rig.Rig) {
 	b.click("Bills")
 	b.click("Billing systems")
+	want, err := l.Palisade(b.t.Context(), "keys", "ca", "show", "--pem")
+	if got := b.saved("Download palisade-ca.pem"); err != nil || strings.TrimSpace(got) != strings.TrimSpace(want) {
+		b.t.Errorf("the CA's file is %q, want %q: %v", got, want, err)
+	}
 	b.replace("#billing-limit", "250"+kb.Enter)
 	b.until("the limit is saved", says("body", "Settings saved")+" && "+hasValue("#billing-limit", "250"))
 	b.reportServices(`['17', '18'].map(id => ({id, state: 'active', vm: ` + quote(id(b.t, l, "guest2")) + `}))`)

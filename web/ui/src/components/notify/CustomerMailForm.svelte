@@ -10,6 +10,8 @@
   import type { Setup } from '../../lib/types';
   import Ask from '../Ask.svelte';
   import { customerMailTexts } from './customerMailTexts';
+  import { noMailServer } from './mailServer';
+  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
   type Settings = components['schemas']['CustomerMail'];
   let { settings, onclose }: { settings?: Settings; onclose: () => void } = $props();
   const blank = { from: '', name: '', reply_to: '', signature: '', channel: '', unpaid: false };
@@ -17,7 +19,7 @@
   const form = $state({ ...original });
   const setup = new Live((signal) => get<Setup>('/v1/notify', undefined, { signal }), { since: () => fleet.rev.objects });
   const channels = $derived(setup.value?.gateways.filter((g) => g.url.startsWith('smtp')).map((g) => g.id) ?? []);
-  let server = $state('');
+  let server = $state(noMailServer());
   const x = $derived(customerMailTexts());
   async function save(key: string) {
     const edited = { ...form, from: form.from.trim(), reply_to: form.reply_to.trim() };
@@ -27,7 +29,7 @@
       await send(
         'PUT',
         path('notify', 'gateways', freeName(setup.value, 'mail')),
-        { url: server.trim(), from: edited.from },
+        { url: checkedURL(server), from: edited.from },
         { create: true },
       );
     }
@@ -66,18 +68,7 @@
     ></textarea>
   </div>
   {#if setup.value && !channels.length}
-    <div class="field">
-      <label for="cm-server">{x.server}</label>
-      <input
-        id="cm-server"
-        type="text"
-        class="mono"
-        maxlength="500"
-        placeholder="smtp://USER:PASSWORD@HOST"
-        autocomplete="off"
-        bind:value={server}
-      />
-    </div>
+    <MailServerFields bind:server />
   {:else if channels.length > 1 || settings?.channel}
     <div class="field">
       <label for="cm-channel">{x.channel}</label>

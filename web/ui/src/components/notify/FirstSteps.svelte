@@ -1,7 +1,7 @@
 <script lang="ts">
   // Sets up e-mails about incidents and problems in three steps.
   import { untrack } from 'svelte';
-  import { path, send } from '../../lib/api';
+  import { FormError, path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { freeName } from '../../lib/notify';
   import { visible } from '../../lib/text';
@@ -9,13 +9,15 @@
   import { ui } from '../../lib/ui.svelte';
   import Do from '../Do.svelte';
   import AddChat from './AddChat.svelte';
+  import { noMailServer } from './mailServer';
+  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
   import Problem from '../Problem.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient
   let added = $state(''); // the channel of the first try, which a second one corrects
   const server = $derived(setup.gateways.some((g) => g.id !== added && g.url.startsWith('smtp')));
   let address = $state('');
-  let url = $state('');
+  let mail = $state(noMailServer());
   let busy = $state(false);
   let error = $state.raw<unknown>(null);
   const x = $derived(t().notify.first);
@@ -27,20 +29,21 @@
     const created: string[] = [];
     try {
       // A mail channel needs a sender. Most servers accept only the address that logs in.
-      const from = /\/\/([^:@/]+@[^:@/]+):.*@/.exec(url.replace('%40', '@'))?.[1] ?? address.trim();
+      const from = (mail.user.includes('@') ? mail.user : address).trim();
       if (!server) {
         const channel = added || freeName(setup, 'mail');
-        await send('PUT', path('notify', 'gateways', channel), { url: url.trim(), from }, { create: !added });
+        await send('PUT', path('notify', 'gateways', channel), { url: checkedURL(mail), from }, { create: !added });
         added = channel;
         created.push(path('notify', 'gateways', channel));
       }
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
       created.unshift(path('notify', 'recipients', id));
       const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
-      ui.say(outcome.sent ? t().notify.tested(address, visible(outcome.answer, 120)) : t().notify.notTested(address, visible(outcome.answer, 200)), outcome.sent ? 'ok' : 'bad');
-      if (outcome.sent) created.length = 0;
+      if (!outcome.sent) throw new FormError(t().notify.notTested(address, visible(outcome.answer, 400)));
+      ui.say(t().notify.tested(address, visible(outcome.answer, 120)));
+      created.length = 0;
       // The rule settles the checklist, so it waits until mail gets through.
-      if (outcome.sent) await send('PUT', path('notify', 'rules', freeName(setup, 'alerts')), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
+      await send('PUT', path('notify', 'rules', freeName(setup, 'alerts')), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
     } catch (e) {
       error = e;
     }
@@ -55,8 +58,8 @@
   <header><h2>{x.title}</h2><AddChat {setup} {again} /></header>
   <form class="body stack" id="first-steps" onsubmit={(e) => void go(e)}>
     <div class="field"><label for="f-address">1. {x.whom}</label><input id="f-address" type="text" inputmode="email" maxlength="255" placeholder="noc@example.com" bind:value={address} /></div>
-    {#if !server}<div class="field"><label for="f-url">2. {x.server}</label><input id="f-url" type="text" class="mono" maxlength="500" placeholder="smtp://USER:PASSWORD@HOST" autocomplete="off" bind:value={url} /></div>{/if}
-    <div class="row"><span class="grow">{server ? 2 : 3}. {x.test}</span><Do look="main" scope="admin" {busy} why={address.trim() && (server || url.trim()) ? '' : x.missing} form="first-steps">{x.go}</Do></div>
+    {#if !server}<p>2. {x.server}</p><MailServerFields bind:server={mail} />{/if}
     {#if error}<Problem {error} />{/if}
+    <div class="row"><span class="grow">{server ? 2 : 3}. {x.test}</span><Do look="main" scope="admin" {busy} why={address.trim() && (server || mail.host.trim()) ? '' : x.missing} form="first-steps">{x.go}</Do></div>
   </form>
 </section>

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The gateways that deliver e-mail and SMS.
-  import { path, send } from '../../lib/api';
+  import { FormError, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { Gateway } from '../../lib/notify';
   import { visible } from '../../lib/text';
@@ -10,27 +10,41 @@
   import Icon from '../Icon.svelte';
   import Name from '../Name.svelte';
   import { gatewayTexts } from './gatewayTexts';
+  import { mailServerOf, noMailServer } from './mailServer';
+  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
   let { items, revisions, again }: { items: Gateway[]; revisions: Record<string, number>; again: () => void } = $props();
   let form = $state<Gateway | null>(null);
   let known = $state(false);
   let revision = 0; // from when the form was opened, so that saving does not overwrite a later change
   let gone = $state.raw<Gateway | null>(null);
-  const web = $derived(/^https?:/.test(form?.url ?? ''));
-  const mail = $derived(/^smtp/.test(form?.url.trim() ?? ''));
+  let asFields = $state(true);
+  let server = $state(noMailServer());
+  const web = $derived(!asFields && /^https?:/.test(form?.url ?? ''));
+  const mail = $derived(asFields || /^smtp/.test(form?.url.trim() ?? ''));
   const texts = $derived(gatewayTexts());
   function edit(g?: Gateway) {
     known = !!g;
     revision = g ? (revisions[`gateways/${g.id}`] ?? 0) : 0;
     form = g ? { ...g } : { id: '', url: '', from: '' };
+    const stored = mailServerOf(form.url);
+    asFields = !g || !!stored;
+    server = stored ?? noMailServer();
+  }
+  /** The API keeps a hidden password only if the URL comes back exactly as it was shown. */
+  function urlOfFields(shown: string): string {
+    const stored = mailServerOf(shown);
+    if (JSON.stringify(stored) === JSON.stringify(server)) return shown;
+    if (stored?.password && stored.password === server.password) throw new FormError(texts.passwordAgain);
+    return checkedURL(server);
   }
   async function save(key: string) {
     if (!form) return;
-    const body: Record<string, string | number | boolean> = { url: form.url.trim() };
+    const body: Record<string, string | number | boolean> = { url: asFields ? urlOfFields(form.url) : form.url.trim() };
     if (form.from?.trim()) body['from'] = form.from.trim();
     if (web && form.body?.trim()) body['body'] = form.body.trim();
     if (web && form.bearer?.trim()) body['bearer'] = form.bearer.trim();
     if (web && form.expect?.trim()) body['expect'] = form.expect.trim();
-    if (form.plain && /^smpp:/i.test(form.url.trim())) body['plain'] = true;
+    if (form.plain && /^smpp:/i.test(String(body['url']))) body['plain'] = true;
     if (mail && form.oauth?.trim()) body['oauth'] = form.oauth.trim();
     if ((mail || web) && form.max_connections) body['max_connections'] = form.max_connections;
     await send('PUT', path('notify', 'gateways', form.id.trim()), body, { key, revision, create: !known });
@@ -60,8 +74,14 @@
 {#if form}
   <Ask title={known ? visible(form.id, 40) : t().notify.addGateway} word={t().common.save} run={save} onclose={() => (form = null)}>
     {#if !known}<div class="field"><label for="g-id">{t().access.name}</label><input id="g-id" type="text" maxlength="64" autocomplete="off" placeholder="mail" bind:value={form.id} /><span class="hint">{t().notify.idHint}</span></div>{/if}
-    <div class="field"><label for="g-url">URL</label><input id="g-url" type="text" class="mono" maxlength="2000" autocomplete="off" spellcheck="false" placeholder="smtp://alerts@example.com:PASSWORD@mail.example.com" bind:value={form.url} /><span class="hint">{t().notify.urlHint}</span></div>
-    <ul class="small muted">{#each t().notify.urls as [url, what] (url)}<li><code>{url}</code> {what}</li>{/each}</ul>
+    <div class="seg" role="radiogroup" aria-label={t().notify.channel}>
+      <label><input id="g-as-fields" type="radio" name="g-type" value={true} bind:group={asFields} /><span>{texts.host}</span></label>
+      <label><input id="g-as-url" type="radio" name="g-type" value={false} bind:group={asFields} /><span>{texts.otherURL}</span></label>
+    </div>
+    {#if asFields}<MailServerFields bind:server />{:else}
+      <div class="field"><label for="g-url">URL</label><input id="g-url" type="text" class="mono" maxlength="2000" autocomplete="off" spellcheck="false" bind:value={form.url} /><span class="hint">{t().notify.urlHint}</span></div>
+      <ul class="small muted">{#each t().notify.urls as [url, what] (url)}<li><code>{url}</code> {what}</li>{/each}</ul>
+    {/if}
     <div class="field"><label for="g-from">{t().notify.sender}</label><input id="g-from" type="text" maxlength="255" autocomplete="off" placeholder="palisade@example.com" bind:value={form.from} /></div>
     {#if mail}
       <div class="field">

@@ -1,0 +1,64 @@
+<script lang="ts" module>
+  import { FormError } from '../../lib/api';
+  import { gatewayTexts } from './gatewayTexts';
+  import { invalidField, mailPorts, mailURL, type MailServer } from './mailServer';
+
+  /** Returns the URL of a server, or throws an error that names the field to correct. */
+  export function checkedURL(server: MailServer): string {
+    const field = invalidField(server);
+    if (field) throw new FormError(gatewayTexts().invalid[field]);
+    return mailURL(server);
+  }
+</script>
+
+<script lang="ts">
+  // The fields of a mail server, for every form that sets one up.
+  let { server = $bindable() }: { server: MailServer } = $props();
+  const texts = $derived(gatewayTexts());
+</script>
+
+<div class="line">
+  <div class="field wide">
+    <label for="mail-host">{texts.host}</label>
+    <input id="mail-host" type="text" placeholder="mail.example.com" autocomplete="off" spellcheck="false" bind:value={server.host} />
+  </div>
+  <div class="field">
+    <label for="mail-scheme">{texts.encryption}</label>
+    <select id="mail-scheme" bind:value={server.scheme}>
+      {#each Object.entries(texts.schemes) as [scheme, name] (scheme)}<option value={scheme}>{name}</option>{/each}
+    </select>
+  </div>
+  <div class="field narrow">
+    <label for="mail-port">{texts.port}</label>
+    <input id="mail-port" type="text" inputmode="numeric" placeholder={String(mailPorts[server.scheme])} bind:value={server.port} />
+  </div>
+</div>
+{#if server.scheme === 'smtp+plain'}<p class="small muted">{texts.plainHint}</p>{/if}
+<div class="line">
+  <div class="field wide">
+    <label for="mail-user">{texts.user}</label>
+    <input id="mail-user" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={server.user} />
+  </div>
+  <div class="field wide">
+    <label for="mail-password">{texts.password}</label>
+    <input id="mail-password" type="password" autocomplete="new-password" bind:value={server.password} />
+  </div>
+</div>
+
+<style>
+  .line {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 12px;
+  }
+  .field {
+    flex: 1 1 130px;
+    min-width: 0;
+  }
+  .wide {
+    flex: 3 1 190px;
+  }
+  .narrow {
+    flex: 0 1 80px;
+  }
+</style>
