@@ -236,7 +236,7 @@ func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type startCmd struct {
-	Incident string `arg:"" help:"Id of the incident, as in: palisade incident ls"`
+	Incident string `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 }
 
 func (c *startCmd) Run(ctx context.Context, t feature.Terminal) error {
