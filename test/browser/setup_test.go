@@ -2,7 +2,6 @@ package browser
 
 import (
 	"encoding/base64"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
