@@ -58,7 +58,7 @@
   <header><h2>{x.title}</h2><AddChat {setup} {again} /></header>
   <form class="body stack" id="first-steps" onsubmit={(e) => void go(e)}>
     <div class="field"><label for="f-address">1. {x.whom}</label><input id="f-address" type="text" inputmode="email" maxlength="255" placeholder="noc@example.com" bind:value={address} /></div>
-    {#if !server}<p>2. {x.server}</p><MailServerFields bind:server={mail} />{/if}
+    {#if !server}<p>2. {x.server}</p><MailServerFields id="f" bind:server={mail} />{/if}
     {#if error}<Problem {error} />{/if}
     <div class="row"><span class="grow">{server ? 2 : 3}. {x.test}</span><Do look="main" scope="admin" {busy} why={address.trim() && (server || mail.host.trim()) ? '' : x.missing} form="first-steps">{x.go}</Do></div>
   </form>
