@@ -94,3 +94,17 @@ func (b *tab) blockCountry(l *rig.Rig, feeds string) {
 		b.t.Errorf("the country has no block of new connections: %+v, %v", list, err)
 	}
 }
+
+// chooseNewOnly previews both kinds of block on the list whose page is open, and then looks at the block that the list has.
+func (b *tab) chooseNewOnly() {
+	b.clickOn("main .title .btn.main")
+	b.until("a full block warns of the replies", says("dialog [data-warning]", "replies are dropped"))
+	b.clickOn("#b-new-only")
+	b.until("the warning is gone", says("[data-summary]", "only new connections")+
+		` && document.querySelector('[data-preview=ready]') && !document.querySelector('dialog [data-warning], dialog [data-refused=invalid]')`)
+	b.checkLayout("new-only")
+	b.click("Cancel")
+	b.click("Blocks")
+	b.until("the list of blocks names the option", says("main table", "only new connections"))
+	b.checkLayout("new-only-blocks")
+}

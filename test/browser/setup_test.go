@@ -45,6 +45,7 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	feeds := serveFeeds(t, l)
 	b.blockFeed(l, feeds)
 	b.blockCountry(l, feeds)
+	b.chooseNewOnly()
 	b.suspendCustomer(l)
 	b.rebindService(l)
 

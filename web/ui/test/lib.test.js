@@ -142,6 +142,9 @@ test('the option to spare private traffic reaches requests, recipes and steps', 
   assert.ok(requestOf(form, {}).public_only);
   for (const change of [{ kind: 'drop' }, { target: { prefix: '192.0.2.7' } }]) assert.ok(!requestOf({ ...form, ...change }, {}).public_only);
   assert.ok(ownRecipe(recipeOf('mail', form)).fill.publicOnly);
+  const newOnly = requestOf({ ...form, kind: 'drop', target: { list: 'feed' }, newOnly: true }, {});
+  assert.deepEqual([newOnly.new_only, newOnly.direction], [true, 'out']);
+  assert.ok(!requestOf({ ...form, newOnly: true }, {}).new_only);
   const step = { kind: 'abused', public_only: true };
   assert.deepEqual(stepOf(formOf(step), true), step);
 });

@@ -14,7 +14,7 @@
     const length = minutes > 0 ? (minutes % 1440 ? (minutes % 60 ? `${minutes}m` : `${minutes / 60}h`) : `${minutes / 1440}d`) : '';
     ui.openBlock(b.target, nameOf(b), {
       kind: b.kind, direction: b.direction, reason: b.reason, note: b.note ?? '', ports: (b.ports ?? []).map(portText).join(', '), redirectTo: b.redirect_to ?? '', end: length,
-      publicNote: b.public_note ?? '', mailCustomer: b.mail_customer ?? '', publicOnly: !!b.public_only, ...ratesOf(b),
+      publicNote: b.public_note ?? '', mailCustomer: b.mail_customer ?? '', publicOnly: !!b.public_only, newOnly: !!b.new_only, ...ratesOf(b),
     });
   }
 </script>

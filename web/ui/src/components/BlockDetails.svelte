@@ -1,6 +1,6 @@
 <script lang="ts">
   // The fields of the block dialog that recipes fill in: kind, reason and direction.
-  import { canSparePrivate, canUpstream, reasons, type BlockForm } from '../lib/blockForm';
+  import { canSparePrivate, canUpstream, isNewOnly, reasons, type BlockForm } from '../lib/blockForm';
   import { t } from '../lib/i18n.svelte';
   import { kinds, type Direction } from '../lib/types';
   import { fleet } from '../lib/state.svelte';
@@ -32,7 +32,7 @@
 {:else if f.kind === 'redirect' && !billing}
   <div class="field"><label for="b-redirect">{t().block.redirectTo}</label><input id="b-redirect" type="text" class="mono" placeholder={t().block.ownPage} bind:value={f.redirectTo} maxlength="64" /></div>
 {/if}
-{#if f.kind !== 'gate'}<fieldset class="field">
+{#if f.kind !== 'gate' && !isNewOnly(f)}<fieldset class="field">
   <legend class="label">{t().block.direction}</legend>
   <div class="seg">
     {#each directions as d (d)}<label><input type="radio" name="direction" value={d} bind:group={f.direction} /><span>{(f.target?.prefix || list ? t().directionsOfAddress : t().directions)[d]}</span></label>{/each}

@@ -227,6 +227,12 @@
           {#if pasted}{#if warned}<p class="notice warn" data-warned={warned}><Icon name="warn" /><strong>{t().block.severalWarned(warned)}</strong></p>{/if}
           {:else}<Warnings block={preview?.would.block} impact={preview?.impact} target={f.target} />{/if}
         </div>
+        {#if isList}
+          <div class="field">
+            <label class="check"><input id="b-new-only" type="checkbox" bind:checked={f.newOnly} />{t().block.newOnly}</label>
+            <span class="hint">{t().block.newOnlyHint}</span>
+          </div>
+        {/if}
         <Recipes bind:form={f} {billing} {stranger} />
         <BlockTimes bind:form={f} times={typed} />
         {#if offersWhileHeld}<label class="check"><input id="b-while-held" type="checkbox" bind:checked={whileHeld} />{t().block.whileHeld}</label>{/if}

@@ -25,6 +25,7 @@ export interface BlockForm {
   force: boolean;
   upstream: boolean;
   publicOnly: boolean;
+  newOnly: boolean;
 }
 
 export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'manual'];
@@ -32,7 +33,7 @@ export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'ma
 export function emptyForm(target: Target | undefined, reason: string): BlockForm {
   return {
     target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '', redirectTo: '', reason, note: '', publicNote: '',
-    start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false, mailCustomer: '',
+    start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false, newOnly: false, mailCustomer: '',
   };
 }
 
@@ -42,6 +43,9 @@ export const canUpstream = (f: BlockForm) =>
 
 /** Whether the block can spare private traffic. */
 export const canSparePrivate = (f: BlockForm) => (f.kind === 'ports' || f.kind === 'limit') && !f.target?.prefix;
+
+/** Whether the block stops only new connections, which only a block on a list can. */
+export const isNewOnly = (f: BlockForm) => f.newOnly && !!f.target?.list;
 
 type Times = Pick<BlockRequest, 'starts_at' | 'ends_at' | 'duration'>;
 
@@ -85,6 +89,7 @@ export function requestOf(f: BlockForm, times: Times | null): BlockRequest | nul
   if (f.kind === 'redirect' && f.redirectTo.trim()) r.redirect_to = f.redirectTo.trim();
   if (f.confirmWithin) r.confirm_within = f.confirmWithin;
   if (f.publicOnly && canSparePrivate(f)) r.public_only = true;
+  if (isNewOnly(f)) Object.assign(r, { new_only: true, direction: 'out' });
   if (f.mailCustomer) r.mail_customer = f.mailCustomer;
   if (f.force) r.force = true;
   if (f.upstream && canUpstream(f)) r.upstream = true;
@@ -97,7 +102,8 @@ export function summaryOf(f: BlockForm): string {
   const units = { mbit: x.bits[2], kbit: x.bits[1], pps: x.pps };
   const what = { ports: f.ports, limit: `${f.rate} ${units[f.rateUnit]}`, gate: f.gateRate && `${f.gateRate} ${x.pps}`, drop: '', reject: '', redirect: '' }[f.kind] ?? '';
   return [
-    [t().kinds[f.kind], what].filter(Boolean).join(' '), (f.target?.prefix || f.target?.list ? t().directionsOfAddress : t().directions)[f.direction],
+    [t().kinds[f.kind], what].filter(Boolean).join(' '),
+    isNewOnly(f) ? t().blocks.newOnly : (f.target?.prefix || f.target?.list ? t().directionsOfAddress : t().directions)[f.direction],
     ...(f.publicOnly && canSparePrivate(f) ? [t().quota.publicOnly] : []),
     t().reasons[f.reason] ?? f.reason,
   ].join(' · ');

@@ -34,7 +34,7 @@ export const ofBlocks: Columns<Block> = {
   reason: (b) => b.reason,
   kind: (b) => b.kind,
   what: does,
-  direction: (b) => b.direction,
+  direction: (b) => (b.new_only ? 'new-only' : b.direction),
   starts: (b) => b.since ?? b.starts_at,
   ends: (b) => b.lifted_at ?? b.ends_at,
   by: (b) => b.actor,

@@ -14,7 +14,8 @@ function placeOf(e: Effect): string {
 function effectText(e: Effect): string {
   const texts = t().effects;
   let text = texts.closed[e.direction];
-  if (e.kind === 'gate') text = texts.gate;
+  if (e.new_only) text = texts.newOutgoing;
+  else if (e.kind === 'gate') text = texts.gate;
   else if (e.rate) text = rateText(e.rate);
   else if (e.ports?.length) text = texts.ports(e.ports.every(isMail) ? texts.mail : e.ports.map(portText).join(', '), e.direction);
   if (e.public_only) text += ` (${t().quota.publicOnly})`;
@@ -23,10 +24,15 @@ function effectText(e: Effect): string {
 }
 
 /** Describes the effect of a block on its target: cut off, mail closed, 10 Mbit/s. */
-export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate' | 'public_only'>): string {
+export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate' | 'public_only' | 'new_only'>): string {
+  if (b.new_only) return t().effects.newOnly;
   if (b.kind === 'redirect' || (b.direction === 'both' && (b.kind === 'drop' || b.kind === 'reject'))) return t().restriction.full;
   return effectText({ kind: b.kind, direction: b.direction, public_only: !!b.public_only, ...(b.ports ? { ports: b.ports } : {}), ...(b.rate ? { rate: b.rate } : {}) });
 }
+
+/** Says which packets a block applies to, for example "both ways". */
+export const directionOf = (b: { direction: string; new_only?: boolean }): string =>
+  b.new_only ? t().blocks.newOnly : (t().directions[b.direction] ?? b.direction);
 
 /** Describes all effects on a VM that is partly blocked, in the page's language. */
 export function stopped(r: Restriction): string[] {
@@ -43,7 +49,8 @@ export function severalText(made: Block[]): string {
 export function clauseOf(e: Effect): string {
   const x = t().clauses;
   let text = x.closed[e.direction];
-  if (e.kind === 'gate' || e.kind === 'redirect') text = x[e.kind];
+  if (e.new_only) text = x.newOutgoing;
+  else if (e.kind === 'gate' || e.kind === 'redirect') text = x[e.kind];
   else if (e.rate) text = x.limit(rateText(e.rate), e.direction);
   else if (e.ports?.length) text = e.ports.every(isMail) ? x.mail[e.direction] : x.ports(e.ports.map(portText).join(', '), e.direction);
   if (e.public_only) text += ` (${t().quota.publicOnly})`;

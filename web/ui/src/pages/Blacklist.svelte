@@ -24,7 +24,7 @@
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { watchRenewals } from '../lib/renewals';
-  import { isAutomatic } from '../lib/restriction';
+  import { directionOf, isAutomatic } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
   import { does, looksLikePrefix, num, oneLine } from '../lib/text';
@@ -147,7 +147,7 @@
                         <span class="small muted" title={t().blocks.actor}><Icon name="user" /> <Name text={who(b.actor)} max={22} /></span>
                       </span>
                     </td>
-                    <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.public_only}{' '}<span class="badge">{t().quota.publicOnly}</span>{/if}{#if b.direction !== 'both'}{' '}<span class="badge">{t().directions[b.direction]}</span>{/if}</span></td>
+                    <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small">{does(b)}</span>{#if b.public_only}{' '}<span class="badge">{t().quota.publicOnly}</span>{/if}{#if b.direction !== 'both'}{' '}<span class="badge">{directionOf(b)}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>

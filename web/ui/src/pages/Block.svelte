@@ -23,7 +23,7 @@
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { watchRenewals } from '../lib/renewals';
-  import { summaryOf } from '../lib/restriction';
+  import { directionOf, summaryOf } from '../lib/restriction';
   import { fleet } from '../lib/state.svelte';
   import { bytes, does, nameOf, num, visible } from '../lib/text';
   import { resume } from '../lib/undo';
@@ -64,7 +64,7 @@
           <dt>{t().vms.id}</dt><dd class="mono">{b.id}</dd>
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
-          <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {t().directions[b.direction]}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
+          <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {directionOf(b)}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={b.note} max={4096} lines /></dd>{/if}
           {#if b.public_note}<dt>{t().block.publicNote}</dt><dd><Name text={b.public_note} max={4096} lines /></dd>{/if}

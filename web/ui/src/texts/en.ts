@@ -148,6 +148,7 @@ export const en = {
   restriction: { none: 'not blocked', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'unknown', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
   effects: {
     mail: 'mail', more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, of: (where: string, text: string) => `${where} ${text}`,
+    newOnly: 'new connections from it blocked', newOutgoing: 'new outgoing connections closed',
     closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', ports: (what: string, way: 'both' | 'in' | 'out') => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${what} closed`,
   },
   notCutOff: { cutOff: 'is NOT cut off yet:', restricted: 'is NOT restricted yet:', why: (node: string, why: string) => `it runs on ${node}; ${why}` },
@@ -203,6 +204,8 @@ export const en = {
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
     several: (on: number, of: number) => `${on} of ${of} selected`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, planSeveral: (n: number) => `Schedule ${n} ${plural(n, 'block', 'blocks')}`, severalPlanned: (n: number) => `${n} will be blocked.`, severalDone: (n: number) => `${n} ${plural(n, 'is', 'are')} blocked.`, severalNot: (n: number) => `${n} can’t be blocked:`,
     sparePrivate: 'Exclude private traffic',
+    newOnly: 'Stop only new connections',
+    newOnlyHint: 'Listed addresses can’t connect to your VMs, but your VMs can still connect to them. UDP to ports from 1024 still gets in.',
     whileHeld: 'Only while this customer has the address', holder: 'Only for', reassigned: 'the address went to another customer',
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer’s page: why, and what to do',
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'Impact', impactEmpty: 'Select a target to preview the affected VMs and nodes.',
@@ -230,6 +233,7 @@ export const en = {
   },
   confirm: { left: (s: string) => `Reverts automatically in ${s}.`, over: 'Expired.', more: 'This block is wide. Check that all is well, then confirm it to keep it.', ended: 'Nobody confirmed it in time, so it ended by itself.', go: 'Confirm', done: 'Block confirmed.' },
   blocks: {
+    newOnly: 'only new connections',
     views: 'Views', tabs: { active: 'Active', pending: 'Scheduled', lifted: 'Unblocked', ended: 'Ended', all: 'All' }, id: 'Block', target: 'Target', targetFilter: 'Name, address, MAC, account, note or id', state: 'Status', reason: 'Reason', anyReason: 'Any reason', kind: 'Type', anyKind: 'Any type',
     actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', what: 'Block', unconfirmed: 'ends', none: 'No matching blocks', empty: 'Nothing is blocked', emptyOther: 'No results',
     emptyMore: 'Press b, or Block above: type a part of a name or address, check the impact, and confirm.',
@@ -465,6 +469,7 @@ export const en = {
   },
   clauses: {
     closed: { both: 'all traffic is blocked', in: 'incoming traffic is blocked', out: 'outgoing traffic is blocked' },
+    newOutgoing: 'new outgoing connections are blocked',
     mail: { both: 'mail is closed', in: 'incoming mail is closed', out: 'outgoing mail is closed' },
     ports: (ports: string, way: Direction) => `${traffic[way]} to ${ports} is blocked`,
     limit: (rate: string, way: Direction) => `${traffic[way]} is slowed to ${rate}`,
