@@ -124,6 +124,27 @@ func TestAListThatIsHeldStays(t *testing.T) {
 	log.refused(t, DeleteList{Name: "feed"}, CodeNotFound, "name")
 }
 
+func TestANewOnlyBlockCutsNobodyOff(t *testing.T) {
+	s := NewStore()
+	log := newLog(s)
+	address, feed := prefix("192.0.2.9/32"), Target{List: "feed"}
+	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{address}})
+	log.upload(t, "feed", "192.0.2.0/24")
+	log.refused(t, AddBlock{Target: Target{VM: "v1"}, NewOnly: true}, CodeInvalid, "new_only")
+	log.refused(t, AddBlock{Target: feed, NewOnly: true, Direction: Both}, CodeInvalid, "direction")
+	op, before := AddBlock{Target: feed, NewOnly: true}, s.View()
+	if b := log.ok(t, op).Block; !b.NewOnly || b.Direction != Out || FormatOf(op) != 17 {
+		t.Errorf("format %d: %+v", FormatOf(op), b)
+	}
+	if v := s.View(); v.CutOffBy(address.Addr()) != nil || v.NewlyStops(before, address.Addr()) == nil {
+		t.Error("nodes can connect to the address, and an administrator can't connect from it")
+	}
+	log.ok(t, AddBlock{Target: feed, Direction: In})
+	if r, _, _ := s.View().RestrictionOf(Target{VM: "v1"}, nil); r.Level != Restricted {
+		t.Errorf("with a block of the other direction, the level is %s", r.Level)
+	}
+}
+
 func TestUploadsAreForgotten(t *testing.T) {
 	log := newLog(NewStore())
 	for i := range MaxUploads {

@@ -190,6 +190,19 @@ func TestALimitOfPublicTrafficDoesNotReplaceOneOfAllTraffic(t *testing.T) {
 	}
 }
 
+func TestABlockOfNewConnectionsIsCarriedOverAndReplacesNoOther(t *testing.T) {
+	with := func(newOnly bool) *fsm.View {
+		return newLog(t, fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"},
+			fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out, NewOnly: newOnly}).view()
+	}
+	for _, newOnly := range []bool{false, true} {
+		losses := Losses(with(newOnly), with(!newOnly))
+		if len(losses) != 1 || losses[0].ops[0].(fsm.AddBlock).NewOnly != newOnly {
+			t.Errorf("new only %t: losses %+v", newOnly, losses)
+		}
+	}
+}
+
 func TestKernelLosses(t *testing.T) {
 	local := enforce.Local{Node: "n1"}
 	now, backup := newLog(t, base()...), newLog(t, base()...)

@@ -112,7 +112,8 @@ func keys[K interface {
 }
 
 // TestBlocksStandBeforeTheNetworkDoes starts a machine again, with an empty kernel, without its agent and without the fleet. The saved
-// ruleset blocks from the first packet on, and lets other guests pass. The agent then keeps the rules that are in force.
+// ruleset blocks from the first packet on, and lets other guests pass, also to a server whose new connections a list stops. The agent then
+// keeps the rules that are in force.
 func TestBlocksStandBeforeTheNetworkDoes(t *testing.T) {
 	l := sharedLab(t)
 	const node = "node-1"
@@ -130,6 +131,9 @@ func TestBlocksStandBeforeTheNetworkDoes(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("198.18.%d.%d", i/250, i%250+1))
 	}
 	putList(t, l.Clients["node-2"], lines...)
+	mirrors := l.startMirrors(t, neighbour)
+	l.blockMirrors(t, "node-2", mirrors)
+	l.expectOneWay(t, mirrors)
 	l.blockList(t, "node-2", "")
 
 	f := l.Flows(t)
@@ -161,6 +165,7 @@ func TestBlocksStandBeforeTheNetworkDoes(t *testing.T) {
 	unblocked = append(f.UDP(neighbour, fleet.Outside), f.UDP(neighbour, "guest2")...)
 	f.Passing(unblocked)
 	f.Silent(victims, since)
+	l.expectOneWay(t, mirrors)
 
 	before := len(l.log(t, node))
 	l.start(t, node)

@@ -33,8 +33,17 @@ func TestExplainNamesTheBlockThatDropsReplies(t *testing.T) {
 	l.says(t, node, "the replies: block "+block.ID, "explain", "--src", packet.Src, "--dst", packet.Dst)
 	l.expectVerdicts(t, node, packet, "pass/drop/drop")
 
-	// A closed port stops connections in one direction only, because replies go to the client's port.
+	// If the list stops only new connections, those to the listed address work.
 	l.Lift(t, node, block.ID)
+	newOnly, err := l.Clients[node].AddBlock(t.Context(), client.BlockRequest{Target: block.Target, NewOnly: true}, rig.InForce())
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.expectVerdicts(t, node, packet, "pass/pass/drop")
+	l.says(t, node, "drop new-only", "explain", "--src", packet.Dst, "--dst", packet.Src, "--port", "22")
+	l.Lift(t, node, newOnly.Block.ID)
+
+	// A closed port stops connections in one direction only, because replies go to the client's port.
 	closed, err := l.Clients[node].AddBlock(t.Context(), client.BlockRequest{
 		Target: client.Target{Prefix: packet.Dst}, Kind: "ports", Direction: "out", Ports: []client.Port{{Protocol: "tcp", From: 443, To: 443}},
 	}, rig.InForce())

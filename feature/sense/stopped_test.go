@@ -46,6 +46,20 @@ func TestOnlyABlockOfItsOwnTrafficStopsAnIncident(t *testing.T) {
 	}
 }
 
+func TestANewOnlyBlockStopsNoFlood(t *testing.T) {
+	fleet := apitest.New(t)
+	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
+	fleet.Apply(fsm.BeginList{Upload: "u", Name: "feed"})
+	fleet.Apply(fsm.AddListChunk{Upload: "u", Prefixes: []byte{32, 192, 0, 2, 7}})
+	fleet.Apply(fsm.CommitList{Upload: "u"})
+	fleet.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, NewOnly: true})
+	r, vms, _ := fleet.View().RestrictionOf(fsm.Target{VM: "vm-1"}, nil)
+	if r.Level != fsm.Restricted || stops(&r, "udp_flood_out", func() *incident.Summary { return nil }) ||
+		len(onAllAddresses(fleet.View(), vms[0])) > 0 {
+		t.Errorf("the flood counts as stopped, or the level is wrong: %s", r.Level)
+	}
+}
+
 func TestOnlyTheVictimOfAnAttackIsGated(t *testing.T) {
 	vm := fsm.Target{VM: "vm-1"}
 	for _, block := range []fsm.Kind{fsm.Limit, fsm.Gate} {

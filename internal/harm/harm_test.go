@@ -22,6 +22,8 @@ func TestWhenHarmIsGone(t *testing.T) {
 	exempt := func(t fsm.Target) fsm.Op {
 		return fsm.GrantExemption{Subject: t, From: fsm.Cause{Reason: "unpaid"}, Duration: time.Hour}
 	}
+	feed := fsm.Target{List: "feed"}
+	newOnly := []fsm.Op{fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"}, fsm.AddBlock{Target: feed, NewOnly: true}}
 	missing := func(kind fsm.Kind, start time.Time) harm.Harm {
 		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid", Kind: kind, StartsAt: start}}
 	}
@@ -58,6 +60,8 @@ func TestWhenHarmIsGone(t *testing.T) {
 		"added on the account": {missing(fsm.Ports, time.Time{}), []fsm.Op{unpaid}, true},
 		"added":                {missing(fsm.Ports, time.Time{}), []fsm.Op{limit}, true},
 		"added, but weaker":    {missing(fsm.Drop, time.Time{}), []fsm.Op{limit}, false},
+		"only new connections": {harm.Harm{Target: feed, Missing: &harm.Missing{Reason: "manual", Kind: fsm.Drop}}, newOnly, false},
+		"as it was":            {harm.Harm{Target: feed, Missing: &harm.Missing{Reason: "manual", Kind: fsm.Drop, NewOnly: true}}, newOnly, true},
 		"other reason":         {missing(fsm.Drop, time.Time{}), []fsm.Op{fsm.AddBlock{Target: web, Reason: "legal"}}, false},
 		"added for later":      {missing(fsm.Drop, hours(1)), []fsm.Op{planned}, false},
 		"added for its time":   {missing(fsm.Drop, hours(2)), []fsm.Op{planned}, true},
@@ -156,7 +160,8 @@ func TestCommandsRepeatWhatIsMissing(t *testing.T) {
 		"--all-vms --reason r --kind ports --direction out --public-only --port tcp/25 --port udp/1-9 --port icmp": {
 			Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, StartsAt: now.Add(-time.Hour),
 			Ports: append(smtp, fsm.PortRange{Protocol: 17, First: 1, Last: 9}, fsm.PortRange{Protocol: 1})},
-		"--vm v --reason r --kind limit --rate 8000bit": {Target: fsm.Target{VM: "v"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}},
+		"--list l --reason r --direction out --new-only": {Target: fsm.Target{List: "l"}, Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true},
+		"--vm v --reason r --kind limit --rate 8000bit":  {Target: fsm.Target{VM: "v"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}},
 		"--list l --reason r --kind limit --rate 9pps --until 2030-01-01T00:00:00Z": {
 			Target: fsm.Target{List: "l"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}, ConfirmBy: now},
 		"--prefix 192.0.2.7 --reason r --kind redirect --redirect-to 192.0.2.1:80 --while-held": {

@@ -26,6 +26,7 @@ func TestEffectsAreInTheCustomersWords(t *testing.T) {
 		{limit(fsm.Rate{Bits: 2.5e9}), "de", "Der Datenverkehr wird auf 2,5 Gbit/s begrenzt."},
 		{limit(fsm.Rate{Bits: 10e6}), "ru", "Скорость трафика ограничена до 10 Мбит/с."},
 		{limit(fsm.Rate{Packets: 500}), "en", "Traffic is limited to 500 packets per second."},
+		{&fsm.Block{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}, "en", "New outgoing connections are blocked."},
 		{closing(fsm.Out, tcp(25)), "en", "Outgoing mail is blocked (TCP 25)."},
 		{closing(fsm.Out, tcp(25), tcp(465), tcp(587)), "de", "Der Versand von E-Mails ist gesperrt (TCP 25, 465, 587)."},
 		{closing(fsm.In, tcp(25)), "ru", "Входящая почта заблокирована (TCP 25)."},
@@ -64,5 +65,12 @@ func TestAHostersTextAboutPortsAlsoAppliesToMail(t *testing.T) {
 		if got := Effect(language.For(s.View(), tag), closing(fsm.Out, tcp(25))); got != want {
 			t.Errorf("%s: got %q, want %q", tag, got, want)
 		}
+	}
+}
+
+func TestANewOnlyBlockCoversNoOther(t *testing.T) {
+	newOnly := &fsm.Block{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}
+	if Covers(newOnly, closing(fsm.Out, tcp(25))) || !Covers(newOnly, newOnly) {
+		t.Error("it covers only blocks like itself")
 	}
 }
