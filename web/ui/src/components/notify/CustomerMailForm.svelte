@@ -11,7 +11,8 @@
   import Ask from '../Ask.svelte';
   import { customerMailTexts } from './customerMailTexts';
   import { noMailServer } from './mailServer';
-  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
+  import { checkedURL } from './checkedURL';
+  import MailServerFields from './MailServerFields.svelte';
   type Settings = components['schemas']['CustomerMail'];
   let { settings, onclose }: { settings?: Settings; onclose: () => void } = $props();
   const blank = { from: '', name: '', reply_to: '', signature: '', channel: '', unpaid: false };

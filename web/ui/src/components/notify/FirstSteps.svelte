@@ -10,7 +10,8 @@
   import Do from '../Do.svelte';
   import AddChat from './AddChat.svelte';
   import { noMailServer } from './mailServer';
-  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
+  import { checkedURL } from './checkedURL';
+  import MailServerFields from './MailServerFields.svelte';
   import Problem from '../Problem.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient

@@ -11,7 +11,8 @@
   import Name from '../Name.svelte';
   import { gatewayTexts } from './gatewayTexts';
   import { mailServerOf, noMailServer } from './mailServer';
-  import MailServerFields, { checkedURL } from './MailServerFields.svelte';
+  import { checkedURL } from './checkedURL';
+  import MailServerFields from './MailServerFields.svelte';
   let { items, revisions, again }: { items: Gateway[]; revisions: Record<string, number>; again: () => void } = $props();
   let form = $state<Gateway | null>(null);
   let known = $state(false);

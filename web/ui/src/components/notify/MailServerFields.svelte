@@ -1,18 +1,7 @@
-<script lang="ts" module>
-  import { FormError } from '../../lib/api';
-  import { gatewayTexts } from './gatewayTexts';
-  import { invalidField, mailPorts, mailURL, type MailServer } from './mailServer';
-
-  /** Returns the URL of a server, or throws an error that names the field to correct. */
-  export function checkedURL(server: MailServer): string {
-    const field = invalidField(server);
-    if (field) throw new FormError(gatewayTexts().invalid[field]);
-    return mailURL(server);
-  }
-</script>
-
 <script lang="ts">
   // The fields of a mail server, for every form that sets one up.
+  import { gatewayTexts } from './gatewayTexts';
+  import { mailPorts, type MailServer } from './mailServer';
   let { server = $bindable(), id = 'mail' }: { server: MailServer; /** Prefix of the fields' ids. */ id?: string } = $props();
   const texts = $derived(gatewayTexts());
 </script>
