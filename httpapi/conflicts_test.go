@@ -12,6 +12,7 @@ import (
 // TestAHandlerRunsAgainAfterAConflict has a handler that adds 1 to a number, while somebody else adds 100 between its read and its write.
 func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 	const always = 99
+	keyed := map[string]string{"Idempotency-Key": "k"}
 	single := func(op fsm.Op) fsm.Op { return op }
 	batch := func(atomic bool) func(fsm.Op) fsm.Op {
 		return func(op fsm.Op) fsm.Op {
@@ -28,8 +29,8 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 	}{
 		"no race":           {wrap: single, runs: 1, status: 204, want: 1},
 		"without a key":     {wrap: single, races: 2, runs: 3, status: 204, want: 201},
-		"with a key":        {header: map[string]string{"Idempotency-Key": "k"}, wrap: single, races: 2, runs: 3, status: 204, want: 201},
-		"an atomic batch":   {header: map[string]string{"Idempotency-Key": "k"}, wrap: batch(true), races: 1, runs: 2, status: 204, want: 101},
+		"with a key":        {header: keyed, wrap: single, races: 2, runs: 3, status: 204, want: 201},
+		"an atomic batch":   {header: keyed, wrap: batch(true), races: 1, runs: 2, status: 204, want: 101},
 		"a step":            {wrap: single, step: true, races: 1, runs: 2, status: 204, want: 101},
 		"a part was done":   {wrap: batch(false), races: 1, runs: 1, status: 412, want: 100},
 		"an earlier effect": {wrap: single, earlier: true, races: 1, runs: 1, status: 412, want: 100},
@@ -44,7 +45,7 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 				old, _ := strconv.Atoi(o.Data)
 				return fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: strconv.Itoa(old + n), IfRevision: o.Revision}
 			}
-			route := Handle(Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: ScopeAdmin, Status: http.StatusNoContent},
+			route := Handle(Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: ScopeAdmin, Status: 204},
 				func(ctx context.Context, f Fleet, in *WriteInput) (_ *struct{}, err error) {
 					if f.Answered(ctx, in.Key) {
 						return nil, nil

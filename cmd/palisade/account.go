@@ -131,7 +131,8 @@ func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client
 		if err := c.sendContact(ctx, api, true); err != nil {
 			return err
 		}
-		if err := retryOnConflict(c.write(), func(write client.Write) error { return c.setOthers(ctx, silentTerminal{t}, api, write) }); err != nil {
+		silently := func(write client.Write) error { return c.setOthers(ctx, silentTerminal{t}, api, write) }
+		if err := retryOnConflict(c.write(), silently); err != nil {
 			return err
 		}
 	}

@@ -50,7 +50,8 @@ func TestAWriteOfTheLeaderDoesNotRefuseAQuota(t *testing.T) {
 	} {
 		fleet.races = c.races
 		for range 2 { // the second request is a retry
-			r, w := httptest.NewRequestWithContext(t.Context(), c.method, path+"/vm:web"+c.path, strings.NewReader(c.body)), httptest.NewRecorder()
+			r := httptest.NewRequestWithContext(t.Context(), c.method, path+"/vm:web"+c.path, strings.NewReader(c.body))
+			w := httptest.NewRecorder()
 			r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
 			r.Header.Set("Content-Type", "application/json")
 			r.Header.Set("Idempotency-Key", fmt.Sprint("key", i))

@@ -154,7 +154,7 @@ func hints() map[string]string {
 		logs  = "for this node's log: journalctl -u palisade. For who changed what: palisade audit ls"
 
 		accept  = "to approve what a policy proposes: palisade response accept VM. To list the proposals: palisade response ls"
-		decline = "to decline what a policy proposes: palisade response decline VM. For a false alarm: palisade incident expect VM"
+		decline = "to decline a proposal: palisade response decline VM. For a false alarm: palisade incident expect VM"
 	)
 	return map[string]string{
 		"palisade log": logs, "palisade logs": logs, "palisade history": "for who changed what: palisade audit ls --search TEXT",
