@@ -1,6 +1,7 @@
 package customermail
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -74,6 +75,15 @@ func effectOf(b *fsm.Block) effect {
 
 func (e effect) block() *fsm.Block {
 	return &fsm.Block{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly, NewOnly: e.NewOnly}
+}
+
+// String is part of the ids of stored notices. If its result for an effect changed, customers would be mailed again after an upgrade.
+func (e effect) String() string {
+	text := fmt.Sprintf("{%v %v %v %v %v}", e.Kind, e.Direction, e.Rate, e.Ports, e.PublicOnly)
+	if e.NewOnly {
+		text += " new only"
+	}
+	return text
 }
 
 func (e effect) covers(other effect) bool { return customers.Covers(e.block(), other.block()) }
