@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
@@ -40,7 +41,19 @@ func (c *costs) addBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.blockList(ctx, "feed", list), c.ipset.loadIPSet(ctx, addresses, list))
+	if err := errors.Join(c.blockList(ctx, "feed", list), c.ipset.loadIPSet(ctx, addresses, list)); err != nil {
+		return err
+	}
+	return fleet.Until(ctx, time.Minute, 500*time.Millisecond, func() error { return c.ours.usesCoarseSets(ctx) })
+}
+
+// usesCoarseSets fails until the rules for a list have their final form, which the agent gives them after the list is in force.
+func (n *costNode) usesCoarseSets(ctx context.Context) error {
+	rules, err := n.Exec(ctx, costHost, "nft", "--terse", "list chain bridge palisade_lists prerouting")
+	if err == nil && bytes.Count(rules, []byte("@coarse_")) < 2 {
+		return fmt.Errorf("the rules lack a coarse set for IPv4 or IPv6:\n%s", rules)
+	}
+	return err
 }
 
 func (c *costs) closeMail(ctx context.Context) error {
