@@ -86,7 +86,7 @@ type explained struct {
 	rank    int          // place of its rule in the kernel; the first rule decides
 	only    guestAddress // set if the effect is only true of this guest
 
-	mayBeReply bool // only that lets it pass a block with NewOnly
+	mayBeReply bool // the block has NewOnly, and lets the packet pass as a possible reply
 }
 
 // guestAddress is an address as one guest has it.

@@ -44,7 +44,7 @@ func Replies(ipv6 bool) []Reply {
 // firstClientPort is the lowest port from which programs usually connect.
 const firstClientPort = 1024
 
-// passesAsReply reports whether a block with NewOnly lets a packet pass. A reply of unknown protocol or port is taken for a usual one.
+// passesAsReply reports whether a block with NewOnly lets a packet pass. A reply of unknown protocol or port is assumed to pass.
 func passesAsReply(p fsm.Packet) bool {
 	if p.Reply && p.DstPort == 0 && (p.Protocol == 0 || p.Protocol == protocolTCP || p.Protocol == protocolUDP) {
 		return true

@@ -63,7 +63,7 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
 	r := view.Restriction(vm)
 	for _, e := range r.Effects {
-		is := func(b *fsm.Block) bool { return b == e.Block && !b.NewOnly } // UDP to high ports passes those
+		is := func(b *fsm.Block) bool { return b == e.Block && !b.NewOnly } // NewOnly lets UDP to high ports pass
 		if r.Everywhere(fsm.Out, is) {
 			blocks = append(blocks, e.Block)
 		}

@@ -72,7 +72,7 @@ type Chain struct {
 	Look     nftrule.Match // of a chain that a base chain calls: the field that it looks up
 	Kind     nftset.Kind   // of such a chain: IPv4 or IPv6
 	hit      bool          // this chain counts and drops the packets that a lookup chain has found
-	replies  bool          // this chain returns the replies among them, if only sets of enforce.NewOnly have their source
+	replies  bool          // this chain lets found packets pass if they may be replies, and no full block has their source
 	depth    nftrule.Depth // where the IP header is
 	// tagged is the depth of the address in frames with more VLAN tags than the kernel removes. There is a chain for them.
 	tagged nftrule.Depth
