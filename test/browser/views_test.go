@@ -117,7 +117,8 @@ func TestSlowACaseStatesEachFactOnce(t *testing.T) {
 	b.login("operator")
 	b.visit("/reports")
 	b.click("Add a report")
-	b.write("#r-text", "Phishing from "+address(t, l, "guest2")+" at "+time.Now().UTC().Format(time.RFC3339))
+	// No test changes the owner of guest4. After a recent change, the report would be unclear.
+	b.write("#r-text", "Phishing from "+address(t, l, "guest4")+" at "+time.Now().UTC().Format(time.RFC3339))
 	b.js(`(document.querySelector('dialog[open] form').requestSubmit(), true)`, new(bool))
 	b.clickOn(`main dd a[href^="/incidents/"]`)
 	b.until("the case lists its report", `document.querySelector('[data-case]') && document.querySelector('[data-report]')`)
@@ -125,7 +126,7 @@ func TestSlowACaseStatesEachFactOnce(t *testing.T) {
 	b.js(`location.pathname`, &path)
 	t.Cleanup(func() { callAPI(t, l, "POST", "/v1"+path+"/close", nil) })
 	for _, fact := range []string{
-		`'guest2'`, `'Reported phishing'`, `'this kind of abuse'`,
+		`'guest4'`, `'Reported phishing'`, `'this kind of abuse'`,
 		`document.querySelector('[data-case] strong').innerText`, `document.querySelector('h1 [data-open]').innerText`,
 	} {
 		var count int
