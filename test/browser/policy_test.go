@@ -41,6 +41,10 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	b.visit("/")
 	b.until("the overview shows the proposal by itself", says("[data-need=proposal]", "guest4"))
 	b.shoot("proposal")
+	b.visit("/vms/" + vm)
+	b.until("the VM's page has the incident once, as its proposal", says("[data-need=proposal]", "guest4")+
+		` && document.querySelector('[data-headline]') && !document.querySelector('[data-active-incident=mail]')`)
+	b.visit("/")
 	b.job("to put a proposal in force", 2, func() {
 		b.click("Approve: guest4")
 		b.until("it asks first, and names the guest and the steps", says("dialog[open]", "guest4")+" && "+

@@ -13,6 +13,7 @@
   const blocks = $derived(countBlocks(fleet.status, false));
   const healthy = $derived(fleet.members.filter((n) => n.healthy).length);
   const running = $derived(vms.filter((v) => v.state === 'running' || v.state === 'migrating').length);
+  const runningText = $derived(running < vms.length ? texts.running(count(running)) : texts.allRunning);
   const figures = $derived([
     {
       nav: 'incidents',
@@ -27,7 +28,7 @@
       value: count(blocks.active),
       note: blocks.pending ? texts.scheduled(count(blocks.pending)) : texts.activeNow,
     },
-    { nav: 'vms', to: '/vms', value: count(fleet.status?.counts.vms ?? 0), note: vms.length ? texts.running(count(running)) : '' },
+    { nav: 'vms', to: '/vms', value: count(fleet.status?.counts.vms ?? 0), note: vms.length ? runningText : '' },
     {
       nav: 'nodes',
       to: '/nodes',

@@ -43,6 +43,8 @@
   const causes = $derived(d ? [...d.active, ...d.planned] : []);
   let maxLines = $state(6);
   const incidents = $derived('vm' in subject ? (alarm.byVM.get(subject.vm) ?? []) : alarm.open.filter((i) => i.owner === subject.account));
+  // A VM's page shows an incident with a proposal as that proposal.
+  const listed = $derived(banners ? incidents.filter((i) => 'account' in subject || !alarm.proposed.has(i.id)) : []);
   const blockLook = $derived(d ? lookOf(d, otherReasons) : '');
   // Being online is not good news during an incident, so the green tick is left out.
   const look = $derived(blockLook === 'ok' && incidents.length ? '' : blockLook);
@@ -52,7 +54,7 @@
   const withEffects = $derived(!!d && d.state !== 'uncertain' && d.state !== 'not_enforced' && (d.active.length > 1 || d.state === 'stopped'));
 </script>
 
-{#each banners ? incidents.slice(0, 3) : [] as i (i.id)}
+{#each listed.slice(0, 3) as i (i.id)}
   <div class="notice {severityOf([i])}" data-active-incident={i.kind}>
     <Icon name="siren" />
     <p class="incident grow">
@@ -63,7 +65,7 @@
     {#if !i.case && !alarm.proposed.has(i.id)}<Mitigate incident={i} />{/if}
   </div>
 {/each}
-{#if banners && incidents.length > 3}<a href="/incidents?state=open">{t().needs.more(incidents.length - 3)}</a>{/if}
+{#if listed.length > 3}<a href="/incidents?state=open">{t().needs.more(listed.length - 3)}</a>{/if}
 {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !d}<Loading />{/if}
 {#if d}
   <section class={causes.length ? 'panel' : 'summary'} data-verdict={d.state} aria-label={t().verdict.title}>

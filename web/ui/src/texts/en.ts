@@ -77,7 +77,7 @@ export const en = {
     finishAsk: 'After this, no node can go back to the earlier version.', after: 'Finish upgrades automatically after', afterHint: 'For example 7d, or never',
   },
   overview: {
-    problems: 'Problems', activeNow: 'active', healthy: 'healthy',
+    problems: 'Problems', activeNow: 'active', allRunning: 'running', healthy: 'healthy',
     scheduled: (n: string) => `active, ${n} scheduled`, running: (n: string) => `${n} running`,
   },
   map: {

@@ -79,7 +79,7 @@ export const ru: Texts = {
     finishAsk: 'После этого ни один узел нельзя будет вернуть к прежней версии.', after: 'Обновление завершается само через', afterHint: 'Например 7d или never',
   },
   overview: {
-    problems: 'Проблемы', activeNow: 'сейчас', healthy: 'в порядке',
+    problems: 'Проблемы', activeNow: 'сейчас', allRunning: 'в работе', healthy: 'в порядке',
     scheduled: (n) => `сейчас, в плане: ${n}`, running: (n) => `работают: ${n}`,
   },
   map: {
