@@ -38,7 +38,7 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	viewport := chromedp.EmulateViewport(1440, 680)
+	viewport := chromedp.EmulateViewport(1440, 1000)
 	if strings.HasSuffix(args[1], "-phone.png") {
 		viewport = chromedp.EmulateViewport(360, 800, chromedp.EmulateMobile)
 	}
