@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"strings"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"

@@ -114,7 +114,7 @@ const (
 func (c *nodeCondition) now(at time.Time) (problems map[string]fsm.Problem, known bool) {
 	problems = map[string]fsm.Problem{}
 	for _, p := range c.problems {
-		if p.Code != codePeersSilent && p.Code != codeNoQuorum {
+		if p.Code != codePeersSilent && p.Code != codeNoQuorum && !c.outdated(p.Code, at) {
 			problems[p.Code] = p
 		}
 	}
@@ -125,11 +125,17 @@ func (c *nodeCondition) now(at time.Time) (problems map[string]fsm.Problem, know
 	return problems, c.heard || silent
 }
 
+// outdated reports whether a code is that of a problem of the whole fleet, and the node has been silent for so long that the other nodes
+// would have found that problem. Otherwise a dead node would keep it open, and nobody would be told when it ends or comes back.
+func (c *nodeCondition) outdated(code string, at time.Time) bool {
+	return problemcodes.All()[code].Fleet && !c.silent.IsZero() && at.Sub(c.silent) >= provenAfter
+}
+
 // over reports whether a problem that the node no longer reports has really ended. That is unknown while the node does not answer, and for
 // some minutes after its agent has started. If an older build does not say when it started, the problem is taken to be over.
-func (c *nodeCondition) over(code string) bool {
+func (c *nodeCondition) over(code string, at time.Time) bool {
 	if !c.silent.IsZero() {
-		return false
+		return c.outdated(code, at)
 	}
 	return code == wire.ProblemSilent || c.load == nil || c.load.Running == 0 || c.load.Running >= provenAfter
 }
@@ -144,7 +150,7 @@ func (c condition) fleetProblemLasts(code string, began, ledSince, now time.Time
 		return true
 	}
 	for _, node := range c {
-		if slices.ContainsFunc(node.problems, func(p fsm.Problem) bool { return p.Code == code }) {
+		if !node.outdated(code, now) && slices.ContainsFunc(node.problems, func(p fsm.Problem) bool { return p.Code == code }) {
 			return true
 		}
 	}
@@ -189,7 +195,7 @@ func (c condition) problems(view *fsm.View, at, ledSince time.Time) (out []*Occu
 			if codes[code].Fleet && c.fleetProblemLasts(code, announced[code], ledSince, at) {
 				continue
 			}
-			if _, still := problems[code]; !still && answer.over(code) {
+			if _, still := problems[code]; !still && answer.over(code, at) {
 				out = append(out, &Occurrence{Type: problemOver, At: at.UTC(), Kind: code, Node: node, Starts: announced[code]})
 			}
 		}

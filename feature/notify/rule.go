@@ -28,7 +28,10 @@ func (r *Rule) matches(e *Occurrence) bool {
 	if e.customer && len(r.Owners) == 0 || e.staffOnly && len(r.Owners) > 0 {
 		return false
 	}
-	if len(r.Owners) > 0 && (e.Former || !slices.Contains(r.Owners, e.Owner)) || len(r.Nodes) > 0 && !slices.Contains(r.Nodes, e.Node) {
+	if len(r.Owners) > 0 && (e.Former || !slices.Contains(r.Owners, e.Owner)) {
+		return false
+	}
+	if len(r.Nodes) > 0 && !slices.Contains(r.Nodes, e.Node) && !e.isFleetProblem() { // that is announced once, for all nodes
 		return false
 	}
 	return len(r.By) == 0 || e.By == "" || slices.ContainsFunc([]string{e.By, e.creator}, func(caller string) bool {

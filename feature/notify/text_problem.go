@@ -38,9 +38,16 @@ func groupFor(groups []problemGroup, e *Occurrence) int {
 			return len(groups)
 		case g[0].Type == e.Type:
 			return i
+		case e.isFleetProblem(): // its lines name no node, so all its events keep their order
+			return len(groups)
 		}
 	}
 	return len(groups)
+}
+
+// isFleetProblem reports whether the event is the start or the end of a problem of the whole fleet.
+func (e *Occurrence) isFleetProblem() bool {
+	return (e.Type == problem || e.Type == problemOver) && problemcodes.All()[e.Kind].Fleet
 }
 
 func (g problemGroup) nodes() (ids []string) {
@@ -57,7 +64,7 @@ func (w words) problemHeadline(g problemGroup, zone *time.Location) string {
 		return w.fill(leaderless, map[string]string{"starts": stamp(e.Starts, zone), "ends": stamp(e.Ends, zone)})
 	}
 	key, where := e.Type, strings.Join(g.nodes(), ", ")
-	if problemcodes.All()[e.Kind].Fleet {
+	if e.isFleetProblem() {
 		key = "fleet " + key
 	}
 	if len(g) > namedNodes {
@@ -102,7 +109,7 @@ func (g problemGroup) otherNodes() string {
 	return out.String()
 }
 
-// draftProblems has each problem of a message once. The subject names the first one that begins, if there is any.
+// draftProblems writes one entry for each group of equal problems. The subject names the first problem that begins, if there is any.
 func (w words) draftProblems(m *Message, zone *time.Location) (d draft) {
 	groups := groupProblems(m.Events)
 	for _, g := range groups {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 func TestEqualProblemsAreOneLine(t *testing.T) {
@@ -16,7 +17,7 @@ func TestEqualProblemsAreOneLine(t *testing.T) {
 		return &Occurrence{Type: problem, Node: node, Kind: code, Text: text}
 	}
 	ends := func(node, code string) *Occurrence { return &Occurrence{Type: problemOver, Node: node, Kind: code} }
-	const watching, slow = "it watches. Enforce.", "a disk is slow"
+	const watching, slow, stopped = "it watches. Enforce.", "a disk is slow", "a billing sync has stopped"
 	for name, c := range map[string]struct {
 		events        []*Occurrence
 		subject, text string
@@ -41,6 +42,12 @@ func TestEqualProblemsAreOneLine(t *testing.T) {
 		"it comes back": {
 			[]*Occurrence{begins("a", "x", ""), ends("b", "x"), begins("b", "x", "")},
 			"problem on a: x (and 2 more)", "problem on a: x\nno longer a problem on b: x\nproblem on b: x",
+		},
+		"the fleet's comes back on another node": {
+			[]*Occurrence{begins("a", "sync_stopped", ""), ends("a", "sync_stopped"), begins("b", "sync_stopped", "")},
+			"problem in the fleet: " + stopped + " (and 2 more)",
+			"problem in the fleet: " + stopped + " (sync_stopped)\nno longer a problem in the fleet: " + stopped +
+				" (sync_stopped)\nproblem in the fleet: " + stopped + " (sync_stopped)",
 		},
 	} {
 		m := &Message{Topic: problem}
@@ -112,4 +119,44 @@ func TestAnElectionDoesNotRepeatAProblemOfTheFleet(t *testing.T) {
 	b.now = b.now.Add(provenAfter)
 	step(earlier+", problem n1", "n2")
 	step(earlier + ", " + earlier)
+}
+
+func TestADeadNodeDoesNotHideAProblemOfTheFleet(t *testing.T) {
+	b := newBed(t)
+	b.Admit("n2")
+	b.Apply(kindProblems.Put("n1", announcedProblems{"sync_stopped": b.now, "disk_full": b.now, wire.ProblemSilent: b.now}, nil))
+	stopped := []fsm.Problem{{Code: "sync_stopped"}}
+	dead := nodeCondition{heard: true, silent: b.now, problems: append([]fsm.Problem{{Code: "disk_full"}}, stopped...)}
+	// step checks the events after n1 has been silent for some time, and stores them as announced.
+	step := func(silence time.Duration, onN2 []fsm.Problem, want string) {
+		t.Helper()
+		nodes := condition{"n1": dead, "n2": {heard: true, problems: onN2}}
+		events, announced, got := nodes.problems(b.View(), b.now.Add(silence), time.Time{}), map[*Occurrence]bool{}, ""
+		for _, e := range events {
+			announced[e], got = true, got+e.Type+" "+e.Node+" "+e.Kind
+		}
+		if got != want {
+			t.Fatalf("after %s: got %q, want %q", silence, got, want)
+		}
+		for _, op := range nodes.remember(b.View(), events, announced) {
+			b.Apply(op)
+		}
+	}
+	step(provenAfter-time.Second, nil, "")
+	step(provenAfter, stopped, "")
+	step(provenAfter, nil, "problem_over n1 sync_stopped")
+	step(time.Hour, nil, "")
+	step(time.Hour, stopped, "problem n2 sync_stopped")
+}
+
+func TestARuleForOneNodeSelectsProblemsOfTheFleet(t *testing.T) {
+	rule := Rule{Events: []string{problem, problemOver, blockSet}, Nodes: []string{"n2"}}
+	for _, c := range []struct {
+		event, kind string
+		want        bool
+	}{{problem, "bypassed", true}, {problemOver, "bypassed", true}, {problem, "disk_full", false}, {blockSet, "bypassed", false}} {
+		if got := rule.matches(&Occurrence{Type: c.event, Kind: c.kind, Node: "n1"}); got != c.want {
+			t.Errorf("%s %s on another node: selected is %t", c.event, c.kind, got)
+		}
+	}
 }
