@@ -158,7 +158,7 @@ type ListedAnswer struct {
 	Owner  string        `json:"owner,omitempty" doc:"Owner of the VM when the incident began"`
 	GoesOn bool          `json:"goes_on" doc:"The incident has not ended"`
 	Steps  []StepRequest `json:"steps" nullable:"false" doc:"Steps of the policy as it is now"`
-	Lasts  string        `json:"lasts,omitempty" doc:"How long the policy's steps stay after the incident, unless that has come back within a day"`
+	Lasts  string        `json:"lasts,omitempty" doc:"How long the steps stay after the incident; longer if it recurs within a day"`
 }
 
 func (l *ListedAnswer) whom() string {

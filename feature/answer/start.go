@@ -60,8 +60,8 @@ func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*featur
 	return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
 }
 
-// suggest returns the answer to an incident that acts already, or else a proposal that is not stored. That is the one which waits, or one
-// of the fleet's policy, or one of the recommended policy. Modes and durations only restrain automatic answers, so they do not count here.
+// suggest returns an incident's answer if that is acting. Otherwise it returns a proposal, without storing it: the waiting one, or else one
+// from the fleet's policy, or else one from the recommended policy. A policy's mode and min_duration only restrain automatic answers.
 func suggest(view *fsm.View, id string) (Answer, error) {
 	found, known := shared.Incidents.Get(view, id)
 	if !known {
