@@ -53,7 +53,7 @@
       <Do onclick={() => (act = 'import')}><Icon name="upload" />{texts.replaceGo}</Do>
       <Do scope="admin" onclick={() => (act = 'source')}><Icon name="globe" />{texts.source}</Do>
       <Do why={l.blocks.length ? texts.removeHeld : ''} onclick={() => (act = 'remove')}><Icon name="trash" />{t().common.delete}</Do>
-      <Do look="main" onclick={() => l && ui.openBlock({ list: l.name }, l.name, listBlock)}><Icon name="ban" />{t().block.open}</Do>
+      <Do look="main" onclick={() => l && ui.openBlock({ list: l.name }, l.name, { ...listBlock, newOnly: !!l.source })}><Icon name="ban" />{t().block.open}</Do>
     </div>
     <div class="cols">
       <section class="panel">

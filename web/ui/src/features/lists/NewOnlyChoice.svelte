@@ -1,12 +1,11 @@
 <script lang="ts">
   // Chooses whether a new feed's block stops only new connections.
-  import { own } from '../../lib/i18n.svelte';
+  import { own, t } from '../../lib/i18n.svelte';
   import { en } from './en';
   let { checked = $bindable() }: { checked: boolean } = $props();
-  const texts = $derived(own(en).feed);
 </script>
 
 <div>
-  <label class="check"><input type="checkbox" bind:checked />{texts.newOnly}</label>
-  <p class="small muted">{checked ? texts.newOnlyHint : texts.fullHint}</p>
+  <label class="check"><input type="checkbox" bind:checked />{t().block.newOnly}</label>
+  <p class="small muted">{checked ? t().block.newOnlyHint : own(en).feed.fullHint}</p>
 </div>

@@ -11,8 +11,6 @@ export const en = {
     waiting: 'Waiting for the first load …',
     block: 'Block traffic from these addresses, however many there are',
     blockHint: 'The block has the reason “attack”.',
-    newOnly: 'Stop only new connections',
-    newOnlyHint: 'Listed addresses can’t connect to your VMs, but your VMs can still connect to them.',
     fullHint: 'Your VMs can’t connect to these addresses either: downloads, DNS and mail to them fail.',
     blockLater: 'The feed may list your own VMs. Block it from its page, which shows who is affected.',
     blockFailed: 'The feed is saved, but adding its block has failed. Try again.',
