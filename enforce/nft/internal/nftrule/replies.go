@@ -4,7 +4,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/internal/replies"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 )
@@ -47,10 +47,10 @@ type transport struct {
 	offset uint32
 }
 
-// replies returns a test for each of enforce.Replies.
+// replies returns a test for each of replies.Kinds.
 func (t transport) replies(k nftset.Kind) (tests [][]expr.Any) {
 	const flags, ack, reset = 13, 0x10, 0x04
-	for _, r := range enforce.Replies(k == nftset.IPv6) {
+	for _, r := range replies.Kinds(k == nftset.IPv6) {
 		test := t.is(r.Protocol)
 		switch r.Protocol {
 		case unix.IPPROTO_ICMP, unix.IPPROTO_ICMPV6:
