@@ -522,6 +522,7 @@ export interface components {
             lifted_by?: string;
             /** @enum {string} */
             mail_customer?: "yes" | "no";
+            new_only?: boolean;
             not_cut_off?: components["schemas"]["NotCutOff"][];
             note: string;
             outlasted_by?: components["schemas"]["OtherBlock"][];
@@ -590,6 +591,7 @@ export interface components {
             kind?: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             /** @enum {string} */
             mail_customer?: "yes" | "no";
+            new_only?: boolean;
             note?: string;
             ports?: (string | components["schemas"]["Port"])[];
             public_note?: string;
@@ -886,6 +888,7 @@ export interface components {
             course?: components["schemas"]["Course"];
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            gated?: boolean;
             id: string;
             /** @enum {string} */
             kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
@@ -960,6 +963,7 @@ export interface components {
             /** @enum {string} */
             kind: "drop" | "reject" | "limit" | "ports" | "redirect" | "gate";
             more_addresses?: number;
+            new_only?: boolean;
             ports?: components["schemas"]["Port"][];
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
@@ -1136,6 +1140,7 @@ export interface components {
             decides?: boolean;
             direction: string;
             kind: string;
+            new_only?: boolean;
             reason: string;
             since: string;
             started?: boolean;
@@ -1682,6 +1687,7 @@ export interface components {
             ceiling: number;
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            gated?: boolean;
             id: string;
             /** @enum {string} */
             kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
@@ -1704,10 +1710,12 @@ export interface components {
             in_force?: components["schemas"]["StepInForce"][];
             incident: string;
             kind: string;
+            lasts?: string;
             name: string;
             on_trial?: boolean;
             owner?: string;
             policy: string;
+            recommended?: boolean;
             since: string;
             /** @enum {string} */
             state: "proposed" | "acting" | "over" | "stopped" | "refused" | "outdated";
