@@ -56,7 +56,7 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 					op := c.wrap(add(1))
 					runs++
 					if runs <= c.races {
-						fleet.Apply(add(100))
+						fleet.Apply(add(100)) //nolint:contextcheck // another writer, outside of this request
 					}
 					var res fsm.Result
 					if c.step {

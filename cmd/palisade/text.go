@@ -172,11 +172,12 @@ func what(b *client.Block) string {
 	if b.RedirectTo != "" {
 		words = append(words, "to "+b.RedirectTo)
 	}
-	if b.NewOnly {
+	switch {
+	case b.NewOnly:
 		words = append(words, "new-only")
-	} else if b.Direction != "both" {
+	case b.Direction != "both":
 		words = append(words, b.Direction)
-	} else if len(b.Ports) > 0 { // closing port 25 against spam also stops incoming mail, which few expect
+	case len(b.Ports) > 0: // closing port 25 against spam also stops incoming mail, which few expect
 		words = append(words, "in+out")
 	}
 	return strings.Join(words, " ")

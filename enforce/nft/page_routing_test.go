@@ -76,18 +76,20 @@ func TestThePagesRulesRouteAsOneThatNamesItsPort(t *testing.T) {
 		as("redirect_in", guests...), as("page_8081", guests...), as("here", mac("52:54:00:00:00:02"))), nil)
 	n.RunInput(statelessNAT, "nft", "-f", "-")
 	frames := replay.Frames(t, rand.New(rand.NewPCG(1, 0)), 3000)
-	replayAll := func() (left []string, taken string) {
+	replayAll := func() ([]string, string) {
+		var left []string
+		var taken strings.Builder
 		for _, netfilter := range []bool{false, true} {
 			for _, filter := range []string{"rp_filter=0", "rp_filter=1"} {
 				n.Netfilter(netfilter)
 				n.Run("sysctl", "-qw", "net.ipv4.conf.all.src_valid_mark=1", "net.ipv4.conf.all."+filter)
-				n.Run("nft", "table inet taken { chain in { type filter hook input priority 0; tcp dport 8081 counter; counter; }; }")
+				n.Run("nft", "table inet taken { chain in { type filter hook input priority 0; tcp dport 8081 counter; meta length > 0 counter; }; }")
 				left = append(left, n.Replay(frames)...)
-				taken += n.Run("nft", "list table inet taken")
+				taken.WriteString(n.Run("nft", "list table inet taken"))
 				n.Run("nft", "delete table inet taken")
 			}
 		}
-		return left, taken
+		return left, taken.String()
 	}
 
 	var listeners []net.Listener

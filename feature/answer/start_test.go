@@ -3,6 +3,7 @@ package answer
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,11 +26,11 @@ func (f *fleet) suggested(id string) string {
 	if f.call("look", http.MethodGet, "/v1/answers/"+id+"/suggestion", "", &out) != http.StatusOK {
 		return string(out.Code)
 	}
-	text := fmt.Sprintf("%s %s %s:", out.State, out.Policy, out.Lasts)
+	words := []string{fmt.Sprintf("%s %s %s:", out.State, out.Policy, out.Lasts)}
 	for i := range out.Steps {
-		text += " " + out.Steps[i].Kind
+		words = append(words, out.Steps[i].Kind)
 	}
-	return text
+	return strings.Join(words, " ")
 }
 
 func (f *fleet) start(id string) {

@@ -27,7 +27,7 @@ func (b *busyLeader) Propose(ctx context.Context, c fsm.Command) (fsm.Result, er
 	if put, ok := c.Op.(fsm.PutObject); ok && b.races > 0 {
 		b.races--
 		stored, _ := b.View().Object(put.Kind, put.ID)
-		b.Apply(fsm.PutObject{Kind: put.Kind, ID: put.ID, Data: stored.Data + " "})
+		b.Apply(fsm.PutObject{Kind: put.Kind, ID: put.ID, Data: stored.Data + " "}) //nolint:contextcheck // the leader's own write
 	}
 	return b.Fleet.Propose(ctx, c)
 }

@@ -21,6 +21,7 @@ type Code struct {
 	English, Russian string
 }
 
+//nolint:gochecknoglobals // never changed after the first call
 var parsed = sync.OnceValue(func() map[string]Code {
 	codes := map[string]Code{}
 	_, rows, _ := strings.Cut(table, "\n")
