@@ -98,6 +98,8 @@ func (b *tab) blockCountry(l *rig.Rig, feeds string) {
 // chooseNewOnly previews both kinds of block on the list whose page is open, and then looks at the block that the list has.
 func (b *tab) chooseNewOnly() {
 	b.clickOn("main .title .btn.main")
+	b.until("a feed is offered with new-only", `document.querySelector('#b-new-only')?.checked`)
+	b.clickOn("#b-new-only")
 	b.until("a full block warns of the replies", says("dialog [data-warning]", "replies are dropped"))
 	b.clickOn("#b-new-only")
 	b.until("the warning is gone", says("[data-summary]", "only new connections")+
