@@ -73,7 +73,7 @@ func (p *pager) probe(ctx context.Context) {
 	p.report(err)
 }
 
-// retry tries again to open the port, with its routing rules, and closes it until the enforcer asks for it.
+// retry checks whether the port and its routing rules can be set up by now. It closes the port again: the enforcer opens it when needed.
 func (p *pager) retry(ctx context.Context) {
 	p.portMu.Lock()
 	defer p.portMu.Unlock()

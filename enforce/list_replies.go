@@ -7,7 +7,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// NewOnly is the direction of the elements of a block with fsm.Block.NewOnly: packets from them are dropped, except for replies.
+// NewOnly takes the place of a direction in the list elements of a new-only block (see fsm.Block.NewOnly). Packets from these addresses
+// are dropped, unless they look like replies.
 const NewOnly fsm.Direction = "new"
 
 // listDirection returns the direction of the elements of a block on a list.
@@ -18,7 +19,7 @@ func listDirection(b *fsm.Block) fsm.Direction {
 	return b.Direction
 }
 
-// passesAsReply reports whether a block with NewOnly lets a packet pass. A reply of unknown protocol or port is assumed to pass.
+// passesAsReply reports whether a new-only block lets a packet pass. A reply of unknown protocol or port is assumed to pass.
 func passesAsReply(p fsm.Packet) bool {
 	if p.Reply && p.DstPort == 0 && (p.Protocol == 0 || p.Protocol == protocolTCP || p.Protocol == protocolUDP) {
 		return true

@@ -112,8 +112,8 @@ func keys[K interface {
 }
 
 // TestBlocksStandBeforeTheNetworkDoes starts a machine again, with an empty kernel, without its agent and without the fleet. The saved
-// ruleset blocks from the first packet on, and lets other guests pass, also to a server whose new connections a list stops. The agent then
-// keeps the rules that are in force.
+// ruleset blocks from the first packet on. Other guests stay online, and can still use a server that is under a new-only block. The agent
+// then keeps the rules that are in force.
 func TestBlocksStandBeforeTheNetworkDoes(t *testing.T) {
 	l := sharedLab(t)
 	const node = "node-1"

@@ -33,7 +33,7 @@ func TestExplainNamesTheBlockThatDropsReplies(t *testing.T) {
 	l.says(t, node, "the replies: block "+block.ID, "explain", "--src", packet.Src, "--dst", packet.Dst)
 	l.expectVerdicts(t, node, packet, "pass/drop/drop")
 
-	// If the list stops only new connections, those to the listed address work.
+	// With a new-only block, the guest can still connect to the listed address.
 	l.Lift(t, node, block.ID)
 	newOnly, err := l.Clients[node].AddBlock(t.Context(), client.BlockRequest{Target: block.Target, NewOnly: true}, rig.InForce())
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// mirror is a server outside the fleet with a resolver and a download, and a guest that uses it. Both have one IP version.
+// mirror pairs a server outside the fleet, which serves DNS and a download, with a guest that uses it over either IPv4 or IPv6.
 type mirror struct {
 	server, guest probe.End
 	ssh           *net.TCPListener // of the guest
@@ -28,11 +28,11 @@ type mirror struct {
 
 const mirrorSize = 1 << 20
 
-// startMirrors starts a mirror for each IP version, and makes the guest listen on the port of SSH. It has a web server already.
+// startMirrors starts one mirror for IPv4 and one for IPv6. It also opens port 22 on the guest, which already runs a web server.
 func (l *lab) startMirrors(t *testing.T, guest string) []*mirror {
 	t.Helper()
 	server4, server6 := l.Ends(t, fleet.Outside)
-	// The usual addresses of that machine are those of the gateway, which can't be blocked.
+	// The outside machine is also the fleet's gateway, whose addresses can't be blocked. So the servers get addresses of their own.
 	server4.Addr, server6.Addr = netip.MustParseAddr("198.51.100.53"), netip.MustParseAddr("2001:db8::53")
 	guest4, guest6 := l.Ends(t, guest)
 	all := []*mirror{{server: server4, guest: guest4}, {server: server6, guest: guest6}}
@@ -80,8 +80,8 @@ func (m *mirror) ServeDNS(w dns.ResponseWriter, question *dns.Msg) {
 	_ = w.WriteMsg(answer)
 }
 
-// use makes the guest look up the server's address, and download from it.
-func (m *mirror) use() error {
+// download makes the guest look up the server's address, and download from it.
+func (m *mirror) download() error {
 	return fleet.Inside(m.guest.Netns, func() error {
 		resolver := dns.Client{UDPSize: 4096, Timeout: time.Second}
 		answer, _, err := resolver.Exchange(new(dns.Msg).SetQuestion("mirror.example.", dns.TypeTXT), hostPort(m.server.Addr, 53))
@@ -99,8 +99,8 @@ func (m *mirror) use() error {
 	})
 }
 
-// reached returns those of the guest's SSH and web ports to which the server can connect.
-func (m *mirror) reached() (ports []uint16) {
+// openPorts tries the guest's SSH and web ports from the server, and returns the ports that accept a connection.
+func (m *mirror) openPorts() (ports []uint16) {
 	for _, port := range []uint16{22, 80} {
 		_ = fleet.Inside(m.server.Netns, func() error {
 			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: m.server.Addr.AsSlice()}, Timeout: 250 * time.Millisecond}
@@ -120,7 +120,7 @@ func (l *lab) blockMirrors(t *testing.T, node string, mirrors []*mirror) {
 	t.Helper()
 	var lines []string
 	for _, m := range mirrors {
-		l.Eventually(t, "the server reaches the guest", func() error { return errorUnless(len(m.reached()) == 2, "it does not") })
+		l.Eventually(t, "the server reaches the guest", func() error { return errorUnless(len(m.openPorts()) == 2, "it does not") })
 		lines = append(lines, m.server.Addr.String())
 	}
 	api := l.Clients[node]
@@ -143,8 +143,8 @@ func (l *lab) blockMirrors(t *testing.T, node string, mirrors []*mirror) {
 func (l *lab) expectOneWay(t *testing.T, mirrors []*mirror) {
 	t.Helper()
 	for _, m := range mirrors {
-		l.Eventually(t, "the guest resolves a name and downloads", m.use)
-		if ports := m.reached(); len(ports) > 0 {
+		l.Eventually(t, "the guest resolves a name and downloads", m.download)
+		if ports := m.openPorts(); len(ports) > 0 {
 			t.Errorf("the listed server %s has reached the ports %v", m.server.Addr, ports)
 		}
 	}

@@ -15,10 +15,11 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// incidentID matches the beginning of all ids of incidents. Such a word never means a VM, because customers choose the names of VMs.
+// incidentID matches the prefix of an incident's id. An argument with this prefix is never looked up as a VM's name, so that a customer
+// can't redirect a command by naming a VM after an incident.
 var incidentID = regexp.MustCompile(`^\d{8}-\d{6}-`)
 
-// incidentLine is an incident, or the response to one, in a few words.
+// incidentLine is the id and a one-line summary of an incident, or of the response to one.
 type incidentLine struct{ id, text string }
 
 // resolveIncident returns the id of the only open incident of the VM that a word names. For namesProposal and namesResponse, it chooses

@@ -37,7 +37,7 @@ func randomElements(r *rand.Rand) []enforce.Element {
 	})
 }
 
-// randomList also has prefixes that no frame has, of so many lengths that the rules use coarse sets.
+// randomList returns a random list, padded with prefixes that match no frame. They have so many lengths that the rules use coarse sets.
 func randomList(r *rand.Rand) (list []netip.Prefix) {
 	for _, p := range []string{"45.1.1.1", "45.2.0.0/24", "45.3.0.0/22", "46.0.0.0/12", "2a00:2::/64", "2a00:3::/48", "2a01::/28"} {
 		list = append(list, prefix(p).Prefix)

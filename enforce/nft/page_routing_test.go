@@ -25,7 +25,7 @@ func TestThePageOnAStrictNode(t *testing.T) {
 	defer h.servePage()()
 	h.getThePage("on a strict node", h.Routed, h.Outside)
 
-	// The packets are routed by an address that no block names.
+	// After DNAT, the kernel routes the packets by an address that is not blocked. Visitors must still get the page.
 	h.Host.NS.RunInput(`table inet nat { chain to { type nat hook prerouting priority -100
 	ip daddr `+h.Routed.V4.String()+` dnat ip to `+h.Innocent.V4.String()+`
 	ip6 daddr `+h.Routed.V6.String()+` dnat ip6 to `+h.Innocent.V6.String()+`; }; }`, "nft", "-f", "-")
@@ -43,9 +43,9 @@ func (h *holds) getThePage(when string, of *endpoint, visitors ...*endpoint) {
 	}
 }
 
-// TestThePageMakesTheKernelReadNoPorts: a routing rule with a port slows all routed packets. The test begins with such rules, as
-// killed agents of earlier releases leave them.
-func TestThePageMakesTheKernelReadNoPorts(t *testing.T) {
+// TestPageRoutingRulesMatchNoPort checks that no routing rule matches a port, because such a rule slows down all routed packets. The test
+// starts with the rules that a killed agent of an earlier release leaves behind, which do match one.
+func TestPageRoutingRulesMatchNoPort(t *testing.T) {
 	h := newHolds(t)
 	for _, family := range []string{"-4", "-6"} {
 		h.Host.NS.RunInput(`rule add priority 10 fwmark 0x70616c02 dport 8079 table 0x70616c02
@@ -68,8 +68,9 @@ route add local default dev lo table 0x70616c02`, "ip", family, "-batch", "-")
 	}
 }
 
-// TestThePagesRulesRouteAsOneThatNamesItsPort compares which frames leave the node, and how many it takes for itself.
-func TestThePagesRulesRouteAsOneThatNamesItsPort(t *testing.T) {
+// TestPageRoutingIsTheSameWithoutAPortMatch replays random frames through the page's routing rules, and through a rule that also matches
+// the page's port. Both must forward the same frames, and deliver the same number locally.
+func TestPageRoutingIsTheSameWithoutAPortMatch(t *testing.T) {
 	n := replay.New(t)
 	guests := elements(prefix("10.7.0.0/24"), prefix("fd07::/64"), prefix("10.8.0.2"), prefix("fd08::2"))
 	apply(t, adopted(t, n.Namespace), 1, slices.Concat(as("bridge_525400000701", tap("vnet1"), tap("vnet2"), tap("eth0")),
@@ -83,7 +84,8 @@ func TestThePagesRulesRouteAsOneThatNamesItsPort(t *testing.T) {
 			for _, filter := range []string{"rp_filter=0", "rp_filter=1"} {
 				n.Netfilter(netfilter)
 				n.Run("sysctl", "-qw", "net.ipv4.conf.all.src_valid_mark=1", "net.ipv4.conf.all."+filter)
-				n.Run("nft", "table inet taken { chain in { type filter hook input priority 0; tcp dport 8081 counter; meta length > 0 counter; }; }")
+				n.Run("nft",
+					"table inet taken { chain in { type filter hook input priority 0; tcp dport 8081 counter; meta length > 0 counter; }; }")
 				left = append(left, n.Replay(frames)...)
 				taken.WriteString(n.Run("nft", "list table inet taken"))
 				n.Run("nft", "delete table inet taken")
@@ -102,7 +104,8 @@ func TestThePagesRulesRouteAsOneThatNamesItsPort(t *testing.T) {
 		noError(t, l.Close())
 	}
 	for _, family := range []string{"-4", "-6"} {
-		n.RunInput("rule add priority 10 fwmark 0x70616c02 dport 8081 table 7\nroute add local default dev lo table 7", "ip", family, "-batch", "-")
+		n.RunInput("rule add priority 10 fwmark 0x70616c02 dport 8081 table 7\nroute add local default dev lo table 7",
+			"ip", family, "-batch", "-")
 	}
 	want, wantTaken := replayAll()
 	replay.Compare(t, slices.Repeat(frames, 4), got, want)

@@ -12,9 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Listen opens the port of the page for each address family that this node has. Visitors' packets still have the address of the VM, so
-// Listen also adds routing rules that deliver them to this node. Closing a listener removes its rules. Listen needs CAP_NET_ADMIN, and
-// acts on the network namespace of the calling thread.
+// Listen opens the port of the page for each address family that this node has. Visitors' packets are still addressed to the VM, so it
+// also adds routing rules that deliver these packets locally. Closing a listener removes its rules.
+//
+// Listen needs CAP_NET_ADMIN, and acts on the network namespace of the calling thread.
 func Listen(ctx context.Context, port uint16) (listeners []net.Listener, err error) {
 	for _, family := range []int{unix.AF_INET, unix.AF_INET6} {
 		l, err := listenFor(ctx, family, port)

@@ -14,18 +14,19 @@ import (
 const (
 	// visitorMark is the packet mark that the rules of package nft give to visitors. It is also the number of their routing table.
 	visitorMark = 0x70616c02
-	// ownMark is the packet mark of the node's own visits.
+	// ownMark is the packet mark of requests that this node itself sends to a redirected address.
 	ownMark = 0x70616c04
-	// The priorities put the routing rules before those of VRFs and VPNs.
+	// The kernel tries routing rules from the lowest priority up. Ours must come before the rules that VRFs and VPNs add.
 	skipPriority, visitorPriority, ownPriority = 9, 10, 11
-	// repairEvery is how often the rules are added again: systemd-networkd deletes rules of others when it configures an interface.
+	// repairEvery is how often the rules are added again: systemd-networkd deletes foreign rules when it configures an interface.
 	repairEvery = 2 * time.Second
 )
 
-// rules returns the rules that send visitors to their routing table, in an order in which each is safe without the later ones.
+// rules returns the routing rules that send visitors' packets to the page's table. If they are added in this order and deleted in
+// reverse, no packet is misrouted in between.
 //
 // With src_valid_mark or tcp_fwmark_accept, the kernel also uses a visitor's mark to look up the way back. Such lookups come from "lo", and
-// must skip the table. The node's own visits come from "lo", too, so they have another mark.
+// must skip the table. The node's own requests come from "lo", too, so they have another mark.
 func rules(family int) []*netlink.Rule {
 	own, skip, visitors := markRule(family, ownPriority, ownMark), markRule(family, skipPriority, visitorMark),
 		markRule(family, visitorPriority, visitorMark)
@@ -40,8 +41,8 @@ func markRule(family, priority int, mark uint32) *netlink.Rule {
 	return rule
 }
 
-// deleteRules also deletes those that killed agents of earlier releases have left. These name a port as well, and the kernel deletes a
-// rule that has more fields than were given.
+// deleteRules deletes the page's routing rules, including any that a killed agent of an earlier release has left behind. Those also match
+// a port, but the kernel compares only the fields that a deletion specifies.
 func deleteRules(h *netlink.Handle, family int) {
 	for _, rule := range slices.Backward(rules(family)) {
 		for err := error(nil); err == nil; {

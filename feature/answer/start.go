@@ -60,8 +60,9 @@ func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*featur
 	return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
 }
 
-// suggest returns an incident's answer if that is acting. Otherwise it returns a proposal, without storing it: the waiting one, or else one
-// from the fleet's policy, or else one from the recommended policy. A policy's mode and min_duration only restrain automatic answers.
+// suggest returns the response that is in force for an incident. If there is none, it returns a proposal without storing it: the one that
+// awaits approval, or else one from the fleet's policy, or else one from the recommended policy. It ignores a policy's mode and
+// min_duration, which apply only to automatic responses.
 func suggest(view *fsm.View, id string) (Answer, error) {
 	found, known := shared.Incidents.Get(view, id)
 	if !known {

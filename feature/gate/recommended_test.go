@@ -52,7 +52,7 @@ func TestTheRecommendedResponseKeepsAVictimWorking(t *testing.T) {
 			b := newBed(t)
 			victim, client := b.Blocked, b.Innocent
 			victim.Echoes(t, 443)
-			b.Outside.ServesNames(t)
+			b.Outside.StartDNS(t)
 			reached := victim.CountForged(t)
 			defer b.Outside.FloodAs(t, kind.ID, victim.V4)()
 			wait.Until(t, "the flood reaches the victim", func() bool { return reached() > 0 })

@@ -125,8 +125,9 @@ func (c *nodeCondition) now(at time.Time) (problems map[string]fsm.Problem, know
 	return problems, c.heard || silent
 }
 
-// outdated reports whether a code is that of a problem of the whole fleet, and the node has been silent for so long that the other nodes
-// would have found that problem. Otherwise a dead node would keep it open, and nobody would be told when it ends or comes back.
+// outdated reports whether to ignore this node's last report of a fleet-wide problem. That is so once the node has been silent for long
+// enough that the other nodes would have found the problem, too. Otherwise a dead node would keep the problem open, and nobody would be
+// told when it ends or comes back.
 func (c *nodeCondition) outdated(code string, at time.Time) bool {
 	return problemcodes.All()[code].Fleet && !c.silent.IsZero() && at.Sub(c.silent) >= provenAfter
 }

@@ -44,11 +44,12 @@ func (c *costs) addBlocks(ctx context.Context) error {
 	if err := errors.Join(c.blockList(ctx, "feed", list), c.ipset.loadIPSet(ctx, addresses, list)); err != nil {
 		return err
 	}
-	return fleet.Until(ctx, time.Minute, 500*time.Millisecond, func() error { return c.ours.usesCoarseSets(ctx) })
+	return fleet.Until(ctx, time.Minute, 500*time.Millisecond, func() error { return c.ours.checkCoarseSets(ctx) })
 }
 
-// usesCoarseSets fails until the rules for a list have their final form, which the agent gives them after the list is in force.
-func (n *costNode) usesCoarseSets(ctx context.Context) error {
+// checkCoarseSets returns an error unless the list's rules use coarse sets for IPv4 and IPv6. The agent adds these sets only after the
+// list is in force, so an earlier measurement would time the slower rules.
+func (n *costNode) checkCoarseSets(ctx context.Context) error {
 	rules, err := n.Exec(ctx, costHost, "nft", "--terse", "list chain bridge palisade_lists prerouting")
 	if err == nil && bytes.Count(rules, []byte("@coarse_")) < 2 {
 		return fmt.Errorf("the rules lack a coarse set for IPv4 or IPv6:\n%s", rules)

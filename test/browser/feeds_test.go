@@ -95,7 +95,7 @@ func (b *tab) blockCountry(l *rig.Rig, feeds string) {
 	}
 }
 
-// chooseNewOnly previews both kinds of block on the list whose page is open, and then looks at the block that the list has.
+// chooseNewOnly previews a full block and a new-only block on the open list, and then checks how the list's existing block is shown.
 func (b *tab) chooseNewOnly() {
 	b.clickOn("main .title .btn.main")
 	b.until("a feed is offered with new-only", `document.querySelector('#b-new-only')?.checked`)
@@ -103,7 +103,8 @@ func (b *tab) chooseNewOnly() {
 	b.until("a full block warns of the replies", says("dialog [data-warning]", "replies are dropped"))
 	b.clickOn("#b-new-only")
 	b.until("the warning is gone", says("[data-summary]", "only new connections")+
-		` && document.querySelector('[data-preview=ready]') && !document.querySelector('dialog [data-warning], dialog [data-refused=invalid]')`)
+		` && document.querySelector('[data-preview=ready]')`+
+		` && !document.querySelector('dialog [data-warning], dialog [data-refused=invalid]')`)
 	b.checkLayout("new-only")
 	b.click("Cancel")
 	b.click("Blocks")

@@ -34,7 +34,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		})
 	}
 	client := endpoint(t, l, "guest2")
-	client.ServesNames(t)
+	client.StartDNS(t)
 	from, _ := l.Ends(t, fleet.Outside)
 	outside := &testnet.Endpoint{Name: fleet.Outside, NS: testnet.OpenNamespace(t, from.Netns)}
 	b := open(t, l, "node-1")

@@ -117,7 +117,7 @@ func TestSlowACaseStatesEachFactOnce(t *testing.T) {
 	b.login("operator")
 	b.visit("/reports")
 	b.click("Add a report")
-	// No test changes the owner of guest4. After a recent change, the report would be unclear.
+	// A report about a VM whose owner has just changed opens no case, so this one names guest4, whose owner no test changes.
 	b.write("#r-text", "Phishing from "+address(t, l, "guest4")+" at "+time.Now().UTC().Format(time.RFC3339))
 	b.js(`(document.querySelector('dialog[open] form').requestSubmit(), true)`, new(bool))
 	b.clickOn(`main dd a[href^="/incidents/"]`)

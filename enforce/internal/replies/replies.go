@@ -1,14 +1,14 @@
-// Package replies defines the packets that pass a list which stops only new connections. The kernel's rules and explain both use it.
+// Package replies defines the packets that pass a new-only block on a list. The kernel's rules and explain both use it.
 package replies
 
-// Kind is a kind of packet that may belong to an exchange that its receiver began. A TCP segment must also have ACK or RST.
+// Kind describes packets that may be replies. A TCP segment matches only if it also has the ACK or RST flag.
 type Kind struct {
 	Protocol    uint8
 	First, Last uint16 // destination ports of TCP and UDP, or types of ICMP
 	SourcePort  uint16 // of UDP; 0: any
 }
 
-// Kinds returns the packets that pass a block with fsm.Block.NewOnly, besides later fragments.
+// Kinds returns the kinds of packet that a new-only block lets pass. Non-first fragments pass as well, because they carry no ports.
 func Kinds(ipv6 bool) []Kind {
 	const icmp, ipInIP, tcp, udp, ipv6InIP, gre, esp, icmpv6 = 1, 4, 6, 17, 41, 47, 50, 58
 	const ntp, ike = 123, 500
@@ -19,10 +19,12 @@ func Kinds(ipv6 bool) []Kind {
 		{Protocol: udp, First: ike, Last: ike, SourcePort: ike},
 		{Protocol: gre}, {Protocol: esp}, {Protocol: ipInIP}, {Protocol: ipv6InIP},
 	}
-	if ipv6 { // errors, echo reply, and neighbour discovery, without which no VM could reach a listed address on its own link
+	if ipv6 {
+		// ICMPv6 types: errors (1 to 4), echo reply (129) and neighbour discovery (135, 136). Without neighbour discovery, no VM
+		// could reach a listed address on its own link.
 		return append(all, Kind{icmpv6, 1, 4, 0}, Kind{icmpv6, 129, 129, 0}, Kind{icmpv6, 135, 136, 0})
 	}
-	// Echo reply, destination unreachable, time exceeded and parameter problem.
+	// ICMP types: echo reply (0), destination unreachable (3), time exceeded (11) and parameter problem (12).
 	return append(all, Kind{icmp, 0, 0, 0}, Kind{icmp, 3, 3, 0}, Kind{icmp, 11, 12, 0})
 }
 

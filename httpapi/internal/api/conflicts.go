@@ -9,7 +9,7 @@ import (
 // Many handlers read an object, change it, and write it on condition that it still has the revision that they have read. The leader writes
 // the same objects in the background. A caller who has set no condition must not see that race, so the handler runs again.
 
-// maxAttempts is how often a handler runs for one request.
+// maxAttempts is the largest number of times that a handler runs for one request.
 const maxAttempts = 5
 
 // isConflict reports whether a command has changed nothing, because an object had another revision than it expected.
@@ -24,17 +24,17 @@ func isConflict(res fsm.Result) bool {
 	return conflict
 }
 
-// noteConflict lets the request's handler run again if its command has met a conflict.
+// noteConflict records that a command failed with a revision conflict, so that retryConflicts runs the handler again.
 func noteConflict(ctx context.Context, res fsm.Result) {
 	if a, ok := ctx.Value(requestAuditKey{}).(*requestAudit); ok && isConflict(res) {
 		a.conflict.Store(true)
 	}
 }
 
-// noteEffect notes that a command of the request may have changed something. The handler then never runs again.
-func noteEffect(ctx context.Context) {
+// preventRetry records that the request may have changed the state already. Running its handler again could apply that change twice.
+func preventRetry(ctx context.Context) {
 	if a, ok := ctx.Value(requestAuditKey{}).(*requestAudit); ok {
-		a.effect.Store(true)
+		a.mayHaveWritten.Store(true)
 	}
 }
 
@@ -46,7 +46,7 @@ func retryConflicts[In, Out any](ctx context.Context, in *In, handler func(conte
 	}
 	for attempt := 1; ; attempt++ {
 		out, err := handler(ctx, new(*in)) // handlers fill in defaults
-		if !a.conflict.Swap(false) || a.effect.Load() || attempt == maxAttempts {
+		if !a.conflict.Swap(false) || a.mayHaveWritten.Load() || attempt == maxAttempts {
 			return out, err
 		}
 		if _, noQuorum := a.shared.StrongView(ctx); noQuorum != nil { // waits until this node has the other write

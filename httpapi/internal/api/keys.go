@@ -30,7 +30,7 @@ func successors(key string) string {
 // PresentKey returns the key under which a request with the caller's key is proposed now: the key itself, or its latest successor. A
 // request with several commands adds a suffix, part, to the key of each; otherwise part is empty.
 //
-// A conflict (see isConflict) has changed nothing, so its key expires at once, and the next attempt of the request can have another op.
+// A command that failed with a conflict (see isConflict) has changed nothing. Its key expires at once, so a retry can send another op.
 func PresentKey(v *fsm.View, now time.Time, actor, key, part string) string {
 	latest := key
 	result, _ := v.Remembered(actor, key+part)

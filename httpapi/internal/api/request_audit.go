@@ -38,7 +38,7 @@ type requestAudit struct {
 	committed atomic.Bool // a command of the request is in the raft log
 	announced atomic.Bool // Fleet.Record has written a record
 
-	conflict, effect atomic.Bool // see retryConflicts
+	conflict, mayHaveWritten atomic.Bool // see retryConflicts
 }
 
 type requestAuditKey struct{}

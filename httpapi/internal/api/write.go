@@ -111,7 +111,7 @@ func (s *Shared) Send(ctx context.Context, key string, op fsm.Op) (fsm.Result, e
 		noteCommitted(ctx)
 	}
 	if !isConflict(res) {
-		noteEffect(ctx)
+		preventRetry(ctx)
 	}
 	if err != nil || !KeyReused(res) || reflect.DeepEqual(c.Op, op) {
 		return res, err

@@ -14,8 +14,8 @@ import (
 // dnsQuestion asks for the IPv4 address of example.com.
 const dnsQuestion = "\x07example\x03com\x00\x00\x01\x00\x01"
 
-// ServesNames starts a DNS server that answers the queries of Resolves with the endpoint's IPv4 address.
-func (e *Endpoint) ServesNames(t *testing.T) {
+// StartDNS starts a DNS server on the endpoint, which answers with the endpoint's IPv4 address. Use Resolves to query it.
+func (e *Endpoint) StartDNS(t *testing.T) {
 	t.Helper()
 	var c *net.UDPConn
 	e.NS.Do(func() (err error) {

@@ -96,7 +96,7 @@ func detachXDP(l netlink.Link) error {
 	return netlink.LinkSetXdpFdWithFlags(l, -1, unix.XDP_FLAGS_SKB_MODE)
 }
 
-// deleteRules deletes the routing rules that have all fields of a pattern.
+// deleteRules deletes the routing rules that match all the fields that are set in pattern.
 func deleteRules(pattern *netlink.Rule) error {
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
 		pattern.Family = family

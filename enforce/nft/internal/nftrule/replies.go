@@ -47,7 +47,7 @@ type transport struct {
 	offset uint32
 }
 
-// replies returns a test for each of replies.Kinds.
+// replies returns the match expressions for each kind of packet in replies.Kinds.
 func (t transport) replies(k nftset.Kind) (tests [][]expr.Any) {
 	const flags, ack, reset = 13, 0x10, 0x04
 	for _, r := range replies.Kinds(k == nftset.IPv6) {

@@ -32,7 +32,7 @@ const (
 	MarkVisitor = 0x70616c02
 	// MarkOwnVisit is the mark of a request that this node itself sends to a redirected address, until the request is routed anew.
 	MarkOwnVisit = 0x70616c03
-	// MarkOwnVisitRouted is the mark by which routing then delivers that request to the page.
+	// MarkOwnVisitRouted replaces MarkOwnVisit on such a request. A routing rule matches it, and delivers the request to the page.
 	MarkOwnVisitRouted = 0x70616c04
 )
 
