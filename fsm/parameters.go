@@ -47,7 +47,7 @@ func checkParameters(b *Block, ports []PortRange, format uint32) ([]PortRange, *
 	case b.Target.List != "" && b.Kind != Drop:
 		return nil, &Error{CodeInvalid, "kind", "a list can only have blocks of kind drop; other kinds are for a VM, a prefix or an account"}
 	case b.NewOnly && b.Target.List == "":
-		return nil, &Error{CodeInvalid, "new_only", "belongs to a block on a list"}
+		return nil, &Error{CodeInvalid, "new_only", "belongs to a block on a list; leave it out for any other target"}
 	case b.NewOnly && b.Direction != Out:
 		return nil, &Error{CodeInvalid, "direction", "with new_only, only packets from listed addresses are dropped: give out, or no direction"}
 	case b.PublicOnly && format < publicPortsFormat && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
