@@ -2,9 +2,9 @@ package httpapi
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,17 +33,23 @@ func TestExplainAsksEveryNode(t *testing.T) {
 	}}
 	f.Peers["n2"].Explains = &fsm.Explanation{Verdict: fsm.VerdictPass, Guards: []string{"g"}}
 	f.Peers["n3"].Down = true // and n4 has a version that can't explain
+	asked := map[fsm.Packet]bool{}
+	f.Peers["n2"].OnAsk = func(q fsm.Query) {
+		if packet := apitest.Asked(fsm.AskExplain, q); packet != nil {
+			asked[*packet] = true
+		}
+	}
 	s := newServer(t, f)
 	e := explained(t, s, "src=198.51.100.1&dst=192.0.2.7&port=443&sport=1234")
-	want := fsm.Packet{Src: netip.MustParseAddr("198.51.100.1"), Dst: netip.MustParseAddr("192.0.2.7"), Protocol: 6,
-		SrcPort: 1234, DstPort: 443}
-	packets := []fsm.Packet{ // the request and the reply in both directions, which are asked at the same time
-		want, {Src: want.Dst, Dst: want.Src, Protocol: 6, SrcPort: 443, DstPort: 1234},
-		{Src: want.Dst, Dst: want.Src, Protocol: 6, SrcPort: 1234, DstPort: 443},
-		{Src: want.Src, Dst: want.Dst, Protocol: 6, SrcPort: 443, DstPort: 1234},
+	client, server := netip.MustParseAddr("198.51.100.1"), netip.MustParseAddr("192.0.2.7")
+	want := map[fsm.Packet]bool{ // the request and its reply, and the same connection opened from the other end
+		{Src: client, Dst: server, Protocol: 6, SrcPort: 1234, DstPort: 443}:              true,
+		{Src: server, Dst: client, Protocol: 6, SrcPort: 443, DstPort: 1234, Reply: true}: true,
+		{Src: server, Dst: client, Protocol: 6, SrcPort: 1234, DstPort: 443}:              true,
+		{Src: client, Dst: server, Protocol: 6, SrcPort: 443, DstPort: 1234, Reply: true}: true,
 	}
-	if got := apitest.Asked(fsm.AskExplain, f.Peers["n2"].LastAsk); got == nil || !slices.Contains(packets, *got) {
-		t.Errorf("asked for %+v, want %+v", got, want)
+	if !maps.Equal(asked, want) {
+		t.Errorf("asked for %+v, want %+v", asked, want)
 	}
 	if len(e.Nodes) != 2 || e.Nodes[0].Node != "n1" || e.Nodes[0].Verdict != "drop" || e.Nodes[1].Verdict != "pass" ||
 		e.Nodes[1].Guards[0] != "g" {

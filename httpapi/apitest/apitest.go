@@ -66,6 +66,7 @@ type Member struct {
 	Answers  map[string]fsm.Answerer // to questions of features, by topic
 	Asked    int                     // calls so far
 	LastAsk  fsm.Query
+	OnAsk    func(fsm.Query) // if not nil, it gets every query, one at a time
 }
 
 // Tokens returns the secrets of the tokens that every Fleet has, by name. Its first log entry creates them.
@@ -178,6 +179,9 @@ func (f *Fleet) Ask(ctx context.Context, node string, q fsm.Query) (fsm.Report, 
 		}
 		m.Asked++
 		m.LastAsk = q
+		if m.OnAsk != nil {
+			m.OnAsk(q)
+		}
 		r, ready, err := f.answer(ctx, m, q)
 		slow := m.Slow
 		f.mu.Unlock()
