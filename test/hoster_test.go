@@ -192,9 +192,14 @@ func stoppedVMHasAPage(t *testing.T, l *lab) {
 			[]string{address})...) // it fails if nobody answers
 		return string(out)
 	}
-	if out := answers(g.Addresses[0], "-w10"); strings.Count(out, "reply from") != 1 || !strings.Contains(out, "52:54:0") {
-		t.Errorf("exactly one node must answer, with the VM's MAC address:\n%s", out)
-	}
+	// One probe may go unanswered. arping waits only a second after its last probe, whatever -w says, and a node ignores a probe that
+	// closely follows an ARP request of the sender's own kernel.
+	l.Eventually(t, "exactly one node answers, with the VM's MAC address", func() error {
+		if out := answers(g.Addresses[0]); strings.Count(out, "reply from") != 1 || !strings.Contains(out, "52:54:0") {
+			return errors.New(out)
+		}
+		return nil
+	})
 	if out := answers(g.Addresses[0], "-D") + answers(fleet.FailoverAddress); strings.Contains(out, "reply from") {
 		t.Errorf("a node answers a test whether the address is free, or for an address that another VM has:\n%s", out)
 	}
