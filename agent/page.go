@@ -166,7 +166,7 @@ func (p *pager) serve(ctx context.Context) error {
 			Redirected: func(a netip.Addr) bool { _, ok := p.lookup(a); return ok && !p.dormant() },
 		})
 	})
-	standing.Go(func() { p.watch(ctx, vrfs) })
+	standing.Go(func() { p.watch(ctx, listeners, vrfs) })
 	if err = server.Serve(ctx, append(slices.Clone(listeners), vrfs)...); ctx.Err() != nil {
 		err = nil // the port was closed on purpose
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"time"
 
@@ -16,18 +17,33 @@ import (
 const pageWatchInterval = 2 * time.Second
 
 // watch keeps the page open in all VRFs, and records why visitors can't reach it, until ctx ends.
-func (p *pager) watch(ctx context.Context, vrfs *pagenet.VRFListener) {
+func (p *pager) watch(ctx context.Context, listeners []net.Listener, vrfs *pagenet.VRFListener) {
 	defer p.stopWatching(ctx)
 	for {
 		problem := p.unanswered(ctx)
 		if err := vrfs.Update(ctx, p.links.All()); err != nil {
 			problem = err.Error()
 		}
+		if err := routingError(listeners); err != nil {
+			problem = "visitors may not reach the suspension page, because its routes can't be restored: " + err.Error()
+		}
 		p.unreachable.Store(problem)
 		if !loop.SleepUntilTick(ctx, pageWatchInterval) {
 			return
 		}
 	}
+}
+
+// routingError returns the first error that the listeners of page.Listen have had in repairing their routes.
+func routingError(listeners []net.Listener) error {
+	for _, l := range listeners {
+		if routed, ok := l.(interface{ RoutingError() error }); ok {
+			if err := routed.RoutingError(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // stopWatching also works after ctx has ended.

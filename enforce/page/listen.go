@@ -13,7 +13,8 @@ import (
 )
 
 // Listen opens the port of the page for each address family that this node has. Visitors' packets are still addressed to the VM, so it
-// also adds routing rules that deliver these packets locally. Closing a listener removes its rules.
+// also adds routing rules that deliver these packets locally. Closing a listener removes its rules. Each listener has a method
+// RoutingError() error, which reports whether its rules can still be repaired.
 //
 // Listen needs CAP_NET_ADMIN, and acts on the network namespace of the calling thread.
 func Listen(ctx context.Context, port uint16) (listeners []net.Listener, err error) {
@@ -41,10 +42,26 @@ func Listen(ctx context.Context, port uint16) (listeners []net.Listener, err err
 type routedListener struct {
 	net.Listener
 	unroute func()
+
+	mu        sync.Mutex
+	repairErr error
+}
+
+// RoutingError returns the error of the last attempt to repair the routing rules.
+func (l *routedListener) RoutingError() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.repairErr
+}
+
+func (l *routedListener) recordRepair(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.repairErr = err
 }
 
 // Close implements net.Listener.
-func (l routedListener) Close() error {
+func (l *routedListener) Close() error {
 	l.unroute()
 	return l.Listener.Close()
 }
@@ -67,12 +84,14 @@ func listenFor(ctx context.Context, family int, port uint16) (net.Listener, erro
 		_ = l.Close()
 		return nil, fmt.Errorf("share port %d with listeners in VRFs: %w", port, err)
 	}
-	unroute, err := route(family)
+	routed := &routedListener{Listener: l}
+	unroute, err := route(family, routed.recordRepair)
 	if err != nil {
 		_ = l.Close()
 		return nil, fmt.Errorf("route visitors to port %d: %w", port, err)
 	}
-	return routedListener{l, sync.OnceFunc(unroute)}, nil
+	routed.unroute = sync.OnceFunc(unroute)
+	return routed, nil
 }
 
 // sharePort lets the caller open the port again in each VRF. The option is set after the bind, so that the bind still fails if another

@@ -52,8 +52,8 @@ func deleteRules(h *netlink.Handle, family int) {
 }
 
 // route makes the kernel deliver all visitors' packets to this node. If an agent is killed, its rules stay until the next page is opened,
-// and match only visitors.
-func route(family int) (unroute func(), err error) {
+// and match only visitors. Until unroute is called, it keeps repairing the rules, and passes the result of each attempt to repaired.
+func route(family int, repaired func(error)) (unroute func(), err error) {
 	h, err := netlink.NewHandle(unix.NETLINK_ROUTE) // stays in this namespace, whichever thread removes the rules
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func route(family int) (unroute func(), err error) {
 			case <-stop:
 				return
 			case <-time.After(repairEvery):
-				_ = add() // until it works again, visitors get no page, and the VM stays blocked
+				repaired(add()) // while that fails, visitors may get no page, but the VM stays blocked
 			}
 		}
 	})
