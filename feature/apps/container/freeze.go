@@ -69,6 +69,13 @@ func startWatchdog(mount *os.File, limit time.Duration) (stop func(), _ error) {
 	return stop, nil
 }
 
+func freeze(mount *os.File) error {
+	if err := unix.IoctlSetInt(int(mount.Fd()), ioctlFreeze, 0); err != nil {
+		return fmt.Errorf("freeze the volume: %w", err)
+	}
+	return nil
+}
+
 // thaw fails if the file system is not frozen.
 func thaw(mount *os.File) error { return unix.IoctlSetInt(int(mount.Fd()), ioctlThaw, 0) }
 
@@ -84,6 +91,15 @@ func (d disk) openMount() (*os.File, error) {
 		return nil, errors.Join(errors.New("the volume is not mounted"), err, mount.Close())
 	}
 	return mount, nil
+}
+
+// freeze freezes a disk until it is unmounted. It starts no watchdog, so no app may use the disk.
+func (d disk) freeze() error {
+	mount, err := d.openMount()
+	if err != nil {
+		return err
+	}
+	return errors.Join(freeze(mount), mount.Close())
 }
 
 // thaw ends a freeze whose watchdog was killed too.
@@ -111,8 +127,8 @@ func (d disk) frozen(ctx context.Context, limit time.Duration, f func(context.Co
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := unix.IoctlSetInt(int(mount.Fd()), ioctlFreeze, 0); err != nil {
-		return fmt.Errorf("freeze the volume: %w", err)
+	if err := freeze(mount); err != nil {
+		return err
 	}
 	err = f(ctx)
 	if thaw(mount) != nil {

@@ -104,12 +104,19 @@ func (v Volume) Usage() (use hostapi.VolumeUse, mounted bool) {
 	return use, true
 }
 
+// readOnlyDisk is the mode of a volume's file that is mounted read-only.
+const readOnlyDisk os.FileMode = 0o400
+
 // mounted calls f while the disk of a volume is mounted, and afterwards writes everything to the machine's disk.
 func (d disk) mounted(ctx context.Context, f func(folder string) error) error {
 	if err := errors.Join(d.unmount(), os.MkdirAll(d.folder(), 0o711)); err != nil {
 		return err
 	}
-	mount := exec.CommandContext(ctx, "mount", "-o", "loop,nodev,nosuid,noinit_itable", d.file(), d.folder())
+	options := "loop,nodev,nosuid,noinit_itable"
+	if info, err := os.Stat(d.file()); err == nil && info.Mode() == readOnlyDisk {
+		options += ",ro,noload" // the freeze before the copy has emptied the journal
+	}
+	mount := exec.CommandContext(ctx, "mount", "-o", options, d.file(), d.folder())
 	if out, err := mount.CombinedOutput(); err != nil {
 		return fmt.Errorf("mount the app's volume: %s", strings.TrimSpace(string(out)))
 	}

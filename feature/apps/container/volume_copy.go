@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,13 +27,16 @@ func (v Volume) RoomForSnapshot() error {
 	return nil
 }
 
-// Snapshot returns a local copy of the volume, which stays until RemoveSnapshot. The caller must hold the lock, but needs none to use
-// the copy.
+// Snapshot returns a read-only local copy of the volume, which stays until RemoveSnapshot. The caller must hold the lock, but needs none
+// to use the copy.
 func (v Volume) Snapshot(ctx context.Context) (Volume, error) {
-	if err := v.Use(ctx, func(string) error { return nil }); err != nil { // flushes what a crashed process has left mounted
-		return "", err
-	}
-	return v.snapshot(), v.clone(ctx, v.snapshot().disk())
+	return v.snapshot(), v.Use(ctx, func(string) error {
+		// An unmount is not enough: the journal keeps its changes while any process still has a file of the volume open.
+		if err := v.disk().freeze(); err != nil {
+			return err
+		}
+		return v.clone(ctx, v.snapshot().disk())
+	})
 }
 
 // LiveSnapshot is Snapshot for a volume that a container uses, and needs no lock. The app's writes wait meanwhile, but no longer than
@@ -79,53 +81,59 @@ func (v Volume) Grow(ctx context.Context, size int64) error {
 	})
 }
 
-// clone copies the file system of the volume.
+// CheckCopyTool returns an error if this machine lacks the program that makes snapshots.
+func CheckCopyTool() error {
+	if _, err := exec.LookPath("e2image"); err != nil {
+		return errors.New("the app host needs the program e2image: install the package e2fsprogs")
+	}
+	return nil
+}
+
+// clone copies the file system of the volume, which must be frozen: e2image does not see changes that are only in the journal.
 func (v Volume) clone(ctx context.Context, to disk) error {
 	if err := errors.Join(to.unmount(), os.RemoveAll(to.dir), os.MkdirAll(to.dir, 0o711)); err != nil {
 		return err
 	}
-	in, err := os.Open(v.disk().file())
+	from := v.disk().file()
+	if reflink(from, to.file()) != nil {
+		if err := copyUsedBlocks(ctx, from, to.file()); err != nil {
+			return err
+		}
+	}
+	// e2image leaves out the blocks of files that are deleted but still open. In a writable mount, the kernel would try to free them, and
+	// report a damaged file system.
+	return os.Chmod(to.file(), readOnlyDisk)
+}
+
+// reflink makes a copy that shares the blocks of the original. Only some file systems can do that, such as XFS and Btrfs.
+func reflink(from, to string) error {
+	in, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	out, err := os.OpenFile(to.file(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) == nil { // XFS and Btrfs share the blocks
-		return out.Close()
-	}
-	return errors.Join(copySparse(ctx, out, in), out.Close())
+	return errors.Join(unix.IoctlFileClone(int(out.Fd()), int(in.Fd())), out.Close())
 }
 
-// copySparse copies only the parts of a file that were ever written.
-func copySparse(ctx context.Context, out, in *os.File) error {
-	info, err := in.Stat()
-	if err != nil {
+// copyUsedBlocks copies an ext4 file system into a sparse file.
+func copyUsedBlocks(ctx context.Context, from, to string) error {
+	if err := os.RemoveAll(to); err != nil { // e2image skips blocks of zeros only in a file that it has created
 		return err
 	}
-	// Reserved blocks count as data once they are in the page cache, so reading ahead would make the whole file count.
-	_ = unix.Fadvise(int(in.Fd()), 0, 0, unix.FADV_RANDOM)
-	const chunk = 4 << 20
-	buffer := make([]byte, chunk)
-	for end := int64(0); ctx.Err() == nil; {
-		start, err := in.Seek(end, unix.SEEK_DATA)
-		if errors.Is(err, unix.ENXIO) {
-			return out.Truncate(info.Size())
-		}
-		if err != nil {
-			return err
-		}
-		if end, err = in.Seek(start, unix.SEEK_HOLE); err != nil {
-			return err
-		}
-		for ; start < end && ctx.Err() == nil; start += chunk {
-			from := io.NewSectionReader(in, start, min(end-start, chunk))
-			if _, err := io.CopyBuffer(io.NewOffsetWriter(out, start), from, buffer); err != nil {
-				return err
-			}
-		}
+	e2image, output := exec.CommandContext(ctx, "e2image", "-raf", from, to), &tail{}
+	e2image.Stderr = output
+	err := e2image.Run()
+	// If e2image can't read a block, it prints an error, writes other data in its place, and still exits with 0.
+	if _, reason, failed := strings.Cut(string(output.last), "e2image: "); failed {
+		reason, _, _ = strings.Cut(reason, "\n")
+		return fmt.Errorf("copy the volume with e2image: %s", reason)
 	}
-	return ctx.Err()
+	if err != nil {
+		return fmt.Errorf("copy the volume with e2image: %w", err)
+	}
+	return nil
 }

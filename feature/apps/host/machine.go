@@ -111,7 +111,7 @@ func tryTunnel() error {
 
 // tryBack tests whether containers work here: it runs this program in a small container with all limits.
 func tryBack(ctx context.Context, d dir) (err error) {
-	if err := tryTunnel(); err != nil {
+	if err := errors.Join(container.CheckCopyTool(), tryTunnel()); err != nil {
 		return err
 	}
 	const id = "palisade-test"

@@ -1,6 +1,17 @@
 package host
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestAMachineWithoutE2imageCannotJoinAsAnAppHost(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	if err := tryBack(t.Context(), dir(t.TempDir())); !strings.Contains(fmt.Sprint(err), "e2image: install the package e2fsprogs") {
+		t.Errorf("the test of the machine ends with %v", err)
+	}
+}
 
 func TestWrongSizesAreRefused(t *testing.T) {
 	for _, text := range []string{"", "G", "2", "-1GiB", "NaNG", "InfG", "2000000TiB"} {

@@ -1,9 +1,21 @@
 package host
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
 )
+
+func TestADailyCopyWithoutE2imageFailsBeforeItStopsTheApp(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	s, daily := &Service{dir: dir(t.TempDir())}, hostapi.Back{ID: "p1", Volume: &hostapi.Volume{Copy: "j1"}}
+	if err := s.saveVolume(t.Context(), daily, &volumeJob{}); !strings.Contains(fmt.Sprint(err), "install the package e2fsprogs") {
+		t.Errorf("the copy ends with %v", err)
+	}
+}
 
 func TestFreezingIsGivenUpUntilCopiesAreClearlyFastEnough(t *testing.T) {
 	dir := t.TempDir()

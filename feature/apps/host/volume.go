@@ -156,10 +156,10 @@ func (s *Service) loadVolume(ctx context.Context, b hostapi.Back, job *volumeJob
 func (s *Service) saveVolume(ctx context.Context, b hostapi.Back, job *volumeJob) error {
 	volume := container.Volume(s.dir.place(b.ID))
 	s.removeSnapshot(b.ID)
-	switch noRoom := volume.RoomForSnapshot(); {
-	case noRoom != nil && b.Volume.Copy != "":
-		return noRoom
-	case noRoom != nil, b.Volume.Hold, b.Ending:
+	switch noSnapshot := cmp.Or(container.CheckCopyTool(), volume.RoomForSnapshot()); {
+	case noSnapshot != nil && b.Volume.Copy != "":
+		return noSnapshot
+	case noSnapshot != nil, b.Volume.Hold, b.Ending:
 		return s.withAppStopped(ctx, b.ID, job, func() error { return s.sendVolume(ctx, job.id, volume) })
 	}
 	defer s.removeSnapshot(b.ID)
