@@ -43,6 +43,7 @@ type Options struct {
 	Address netip.Addr            // to which the container's host name resolves; by default one of its loopback
 	Names   map[string]netip.Addr // more host names that the app can resolve
 	Folders map[string]string     // folders of this machine that the app can write to, by their path in the container
+	Volume  Volume                // has the Folders, if they are on a volume. It is thawed while the app is being stopped
 	Output  func(s string)        // is called with each line that the app writes, by one goroutine at a time
 }
 
@@ -170,7 +171,7 @@ func describe(s *os.ProcessState) string {
 func (c *Container) Delete() error {
 	if c.init != nil {
 		_ = c.init.Kill()
-		<-c.done
+		c.awaitEnd()
 	}
 	if c.output != nil {
 		c.output.close()

@@ -1,8 +1,10 @@
 package container_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -211,6 +213,45 @@ func TestAnAppThatNobodyCanReachIsExplained(t *testing.T) {
 		}) {
 			t.Errorf("port %d: %q; output:\n%s", port, problem, r.output())
 		}
+	}
+}
+
+func TestAnAppSavesItsDataWhenItIsStoppedDuringAFreeze(t *testing.T) {
+	testenv.NeedRoot(t)
+	root := image(t)
+	v := container.Volume(filepath.Dir(root))
+	const app = `trap 'until [ -e /signals/frozen ]; do sleep 0.1; done; echo rows >/data/saved; exit 7' TERM
+		echo ready; while :; do sleep 0.1; done`
+	stopFrozen := func(folder string) error {
+		freeze := func() error {
+			return exec.CommandContext(t.Context(), "fsfreeze", "--freeze", filepath.Dir(folder)).Run()
+		}
+		signals := t.TempDir()
+		r := run(t, root, app, func(o *container.Options) {
+			o.Volume, o.Folders = v, map[string]string{"/data": folder, "/signals": signals}
+		})
+		wait.Until(t, "the app handles its signal", func() bool { return r.output() == "ready" })
+		if err := errors.Join(os.Chmod(signals, 0o755), freeze()); err != nil {
+			return err
+		}
+		go r.Stop(time.Hour)
+		// A freeze fails while the volume is frozen. So this one begins after the first has ended, in the middle of the stop.
+		wait.Until(t, "the volume is thawed", func() bool { return freeze() == nil })
+		if err := os.WriteFile(signals+"/frozen", nil, 0o644); err != nil {
+			return err
+		}
+		if reason := r.wait(t); r.ExitCode() != 7 {
+			return errors.New(reason)
+		}
+		_, err := os.Stat(folder + "/saved")
+		return err
+	}
+	t.Cleanup(func() { _ = v.Unmount() })
+	if err := errors.Join(v.Replace(t.Context(), 16<<20, func(string) error { return nil }), v.Use(t.Context(), func(folder string) error {
+		defer v.Thaw() // after a failure, the app could not be killed otherwise
+		return stopFrozen(folder)
+	})); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -102,7 +102,7 @@ func (d disk) freeze() error {
 	return errors.Join(freeze(mount), mount.Close())
 }
 
-// thaw ends a freeze whose watchdog was killed too.
+// thaw ends a freeze of the disk, whichever process has begun it.
 func (d disk) thaw() {
 	if mount, err := d.openMount(); err == nil {
 		_ = thaw(mount) // it is hardly ever frozen
@@ -132,7 +132,7 @@ func (d disk) frozen(ctx context.Context, limit time.Duration, f func(context.Co
 	}
 	err = f(ctx)
 	if thaw(mount) != nil {
-		return fmt.Errorf("the copy took more than %v, or the app has ended", limit)
+		return fmt.Errorf("the copy took more than %v, or the app was stopped", limit)
 	}
 	return err
 }

@@ -16,11 +16,21 @@ import (
 // tini, for example, neither catches nor blocks it while it waits in sigtimedwait.
 func (c *Container) Stop(grace time.Duration) {
 	_ = c.init.Signal(stopSignal(c.o.Stop)) // it may have ended
-	select {
-	case <-c.done:
-	case <-time.After(grace):
-		_ = c.init.Kill()
-		<-c.done
+	defer time.AfterFunc(grace, func() { _ = c.init.Kill() }).Stop()
+	c.awaitEnd()
+}
+
+// awaitEnd waits until the app has ended, and keeps its volume thawed meanwhile. On a frozen volume, an app can't save its data, and
+// SIGKILL does not end a process that waits to write. One thaw is not enough, because the service may begin a copy at any time.
+func (c *Container) awaitEnd() {
+	const thawEvery = 100 * time.Millisecond
+	for {
+		select {
+		case <-c.done:
+			return
+		case <-time.After(thawEvery):
+			c.o.Volume.Thaw()
+		}
 	}
 }
 

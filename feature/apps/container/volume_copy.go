@@ -53,9 +53,16 @@ func (v Volume) LiveSnapshot(ctx context.Context, limit time.Duration) (Volume, 
 	return v.snapshot(), err
 }
 
+// Thaw lets the app write again at once. A LiveSnapshot that is in progress then fails.
+func (v Volume) Thaw() {
+	if v != "" {
+		v.disk().thaw()
+	}
+}
+
 // RemoveSnapshot deletes the snapshot, if there is one, and thaws the volume if a crash has left it frozen.
 func (v Volume) RemoveSnapshot() error {
-	v.disk().thaw()
+	v.Thaw()
 	if err := v.snapshot().disk().unmount(); err != nil {
 		return err
 	}

@@ -24,7 +24,12 @@ func (s *Service) snapshot(ctx context.Context, b hostapi.Back, job *volumeJob) 
 	volume, triesFreeze := container.Volume(dir), b.Volume.Freeze && !tooSlowToFreeze(dir)
 	if triesFreeze {
 		began := time.Now()
-		if snapshot, err = volume.LiveSnapshot(ctx, freezeLimit); err == nil || ctx.Err() != nil {
+		snapshot, err = volume.LiveSnapshot(ctx, freezeLimit)
+		if err != nil && time.Since(began) < freezeLimit { // an update may have thawed the volume, and its new version should keep running
+			began = time.Now()
+			snapshot, err = volume.LiveSnapshot(ctx, freezeLimit)
+		}
+		if err == nil || ctx.Err() != nil {
 			return snapshot, err
 		}
 		s.Log.Warn("an app is stopped for the copy of its volume", "place", b.ID, "err", err)

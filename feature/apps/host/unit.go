@@ -127,6 +127,9 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 	}()
 	to, replace := json.NewEncoder(c), false
 	for {
+		if restartsWithVolume(u.running, orders.Back) {
+			container.Volume(u.dir).Thaw() // a process of release 0.9 or earlier does not thaw the volume when it stops the app
+		}
 		if u.killsEarly.Load() && restartsWithVolume(u.running, orders.Back) {
 			u.stopApp(ctx, u.running)
 			orders, replace = place.Orders{Stop: true}, true
