@@ -107,7 +107,7 @@ func (s *site) reboot() {
 	node.powerOff()
 	node.powerOn()
 	node.startVMs()
-	node.run(s.guide(place, 2, "node-3", node.name))
+	node.run(s.guide(place, 1, "node-3", node.name))
 }
 
 func (s *site) suspendNode() {
