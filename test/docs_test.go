@@ -138,21 +138,19 @@ func TestTheManualOnTheDemo(t *testing.T) {
 	if err := os.CopyFS(here, os.DirFS("../docs/api-examples")); err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	first := regexp.MustCompile("(?s)\nmake demo [^\n]*\n(export [^\n]*\n)(.*?)```").FindStringSubmatch(string(readme))
+	readme := read(t, "../README.md")
+	first := regexp.MustCompile("(?s)\nmake demo .*?```sh\n(export [^\n]*\n)(.*?)```").FindStringSubmatch(readme)
 	if first == nil {
 		t.Fatal("the README does not say what to do after make demo")
 	}
 	elsewhere := strings.NewReplacer("$PWD/bin", filepath.Dir(b.Palisade), "/var/tmp/palisade-demo", state,
 		"https://127.0.0.1:18441", up.Nodes[0].API, "raw.githubusercontent.com", "lists.example")
 	seen := len(blocksOf(t, api))
-	follow := func(page, commands, leaves string) {
+	follow := func(page, commands, leaves string) (output string) {
 		cmd := exec.CommandContext(t.Context(), "bash", "-eux", "-o", "pipefail", "-c", elsewhere.Replace(first[1]+commands))
 		cmd.Dir, cmd.Env = here, append(os.Environ(), "PALISADE_DEMO="+state)
-		if out, err := cmd.CombinedOutput(); err != nil {
+		out, err := cmd.CombinedOutput()
+		if err != nil {
 			t.Fatalf("%s: %v\n%s", page, err, out)
 		}
 		var blocks []string
@@ -162,8 +160,19 @@ func TestTheManualOnTheDemo(t *testing.T) {
 			return errorUnless(left == leaves, "it left "+left)
 		})
 		seen = len(blocks)
+		return string(out)
 	}
-	follow("README.md", strings.Replace(first[2], "# no answer", "&& exit 1", 1), "abuse drop lifted")
+	// The README opens with a command and its output. The numbers in it differ between runs, and so does the line with the nodes' times.
+	opening := regexp.MustCompile("```console\n\\$ (.*\n)(.*\n)").FindStringSubmatch(readme)
+	if opening == nil {
+		t.Fatal("the README does not open with a command and its output")
+	}
+	out := follow("README.md", opening[1]+"palisade unblock guest5 --reason abuse", "abuse ports lifted")
+	number := regexp.MustCompile(`\d+`)
+	if !strings.Contains(number.ReplaceAllString(out, "0"), number.ReplaceAllString(opening[2], "0")+"  in force on ") {
+		t.Errorf("the README shows\n%sbut the command prints\n%s", opening[2], out)
+	}
+	follow("README.md", strings.Replace(first[2], "# no answer", "&& exit 1", 1), "unpaid drop lifted")
 	helpers := read(t, "testdata/recipes.sh")
 	for _, r := range recipes {
 		follow(r.page+": "+r.heading, helpers+r.before+"\n"+commandsOf(t, "../docs/"+r.page, r.heading)+r.after, r.leaves)

@@ -31,7 +31,7 @@ func newSystem(t *testing.T) system {
 	if err != nil {
 		t.Fatal(err)
 	}
-	steps := regexp.MustCompile("(?s)## Try it.*?```sh\n(.*?)(make demo .*?)```").FindStringSubmatch(string(readme))
+	steps := regexp.MustCompile("(?s)## Try it.*?```sh\n(.*?)(make demo .*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(readme))
 	if steps == nil {
 		t.Fatal("the README has no commands around make demo")
 	}
@@ -39,7 +39,7 @@ func newSystem(t *testing.T) system {
 	// Downloads may pass a proxy that only this machine's certificates and settings know.
 	command.Must(t, "install", "-D", "/etc/ssl/certs/ca-certificates.crt", root+"/usr/local/share/ca-certificates/machine.crt")
 	proxy := "GOPROXY=" + strings.TrimSpace(command.Must(t, "go", "env", "GOPROXY"))
-	return system{root: root, proxy: proxy, install: steps[1], demo: steps[2]}
+	return system{root: root, proxy: proxy, install: steps[1], demo: steps[2] + steps[3]}
 }
 
 // as returns the command line that runs a script in the clone.
