@@ -11,13 +11,13 @@ import (
 // slowWorker never finishes the job that it has when it is asked to end.
 const slowWorker = `trap "echo finishing" TERM; echo working on $QUEUE; while :; do /bin/busybox sleep 999 & wait; done`
 
-// TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it.
+// TestSlowWorkersAndTasks runs a site's image as a worker, and commands beside it. Then it runs an app with two processes.
 //
 //test:long its fleet runs too long for CI
 func TestSlowWorkersAndTasks(t *testing.T) {
 	t.Parallel()
 	l := newAppsLab(t)
-	l.lend(t, "front", "one")
+	one := l.lend(t, "front", "one")[1]
 	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
 		"--before", "/bin/busybox echo prepared", "--stop-timeout", "2s", "--", "/bin/busybox", "sh", "-c", slowWorker); out != "" {
 		t.Errorf("a worker has the address %q", out)
@@ -54,4 +54,6 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 	awaitLog("the new copy starts after the old one has ended", "finishing.*was killed.*2s.*working on")
 	l.palisade(t, "app", "stop", "mailer")
 	awaitLog("the last lines of a stopped app arrive", "was killed.*finishing.*was killed")
+
+	runSecondProcess(t, l, one)
 }
