@@ -53,17 +53,6 @@ func newConfigFleet(t *testing.T) *configFleet {
 }
 
 func screenAll(parts []feature.Parts, op fsm.Op) (fsm.Op, *fsm.Error, error) {
-	if batch, ok := op.(fsm.Batch); ok {
-		screened := fsm.Batch{Atomic: batch.Atomic}
-		for _, item := range batch.Ops {
-			instead, refused, err := screenAll(parts, item)
-			if refused != nil || err != nil {
-				return nil, refused, err
-			}
-			screened.Ops = append(screened.Ops, instead)
-		}
-		return screened, nil, nil
-	}
 	for _, p := range parts {
 		if p.Screen != nil {
 			if instead, refused, err := p.Screen(op); instead != nil || refused != nil || err != nil {

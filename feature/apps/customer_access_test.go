@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -156,15 +157,19 @@ func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 
 func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
 	b := newBed(t)
-	quota := state.AppQuota{Apps: 9, CPU: 2, Memory: 9 << 30, Disk: 9 << 30}
+	quota := state.AppQuota{Apps: 9, CPU: 2.1, Memory: 9 << 30, Disk: 9 << 30}
 	b.admit("bob", quota)
 	image := b.admit("ann", quota)
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 200)
 	apps := state.ReadAll(b.View()).Apps
 	apps["shop"].Backs, apps["blog"].Backs = 3, 3
+	newApp := func(account string) *state.App {
+		limits := hostapi.Limits{CPU: 0.01, Memory: 6 << 20, Disk: 1 << 20}
+		return &state.App{ID: "new", Account: account, Fronts: 1, Backs: 1, Port: 80, Limits: limits}
+	}
 	for what, both := range map[string][]*state.App{
-		"cores": {apps["shop"], apps["blog"]}, "name": {{ID: "new", Account: "ann"}, {ID: "new", Account: "bob"}},
+		"cores": {apps["shop"], apps["blog"]}, "name": {newApp("ann"), newApp("bob")},
 	} {
 		before := b.View()
 		for i, a := range both {

@@ -360,12 +360,8 @@ func TestTheHistoryMakesRoomForItself(t *testing.T) {
 	}
 	b.sell("101", "buyer")
 	b.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-		for _, op := range op.(fsm.Batch).Ops { //nolint:forcetypeassert // the recorder writes nothing else
-			if put, ok := op.(fsm.PutObject); ok && put.Kind == tenancy.Object {
-				if refused := b.View().CheckRoom(put, limit); refused != nil {
-					return nil, refused, nil
-				}
-			}
+		if put, ok := op.(fsm.PutObject); ok && put.Kind == tenancy.Object {
+			return nil, b.View().CheckRoom(put, limit), nil
 		}
 		return nil, nil, nil
 	}

@@ -186,10 +186,9 @@ func TestAFailedBatchNamesItsCause(t *testing.T) {
 	f := newFixture(t, fsm.Format)
 	f.set("staff", `{"account":"41","name":"Foo"},{"account":"42","name":"Bar"}`, `"changed":2`)
 	f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { // as if a colleague had just changed the second profile
-		if batch, ok := op.(fsm.Batch); ok {
-			second := batch.Ops[1].(fsm.PutObject)
-			second.IfRevision--
-			batch.Ops[1] = second
+		if put, ok := op.(fsm.PutObject); ok && put.ID == shared.ProfileID("42") {
+			put.IfRevision--
+			return put, nil, nil
 		}
 		return op, nil, nil
 	}

@@ -119,13 +119,11 @@ func TestAnIncidentEndsWhileThereIsNoRoomForOthers(t *testing.T) {
 	refused := 0
 	fleet.Set(func() {
 		fleet.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-			for _, op := range op.(fsm.Batch).Ops {
-				if why := fleet.View().CheckRoom(op.(fsm.PutObject), 1); why != nil {
-					refused++
-					return nil, why, nil
-				}
+			why := fleet.View().CheckRoom(op.(fsm.PutObject), 1)
+			if why != nil {
+				refused++
 			}
-			return nil, nil, nil
+			return nil, why, nil
 		}
 	})
 	pass(10*60, map[string]detect.Moment{"vm-1": {Whole: true}, "vm-2": attacked})

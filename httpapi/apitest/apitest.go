@@ -137,7 +137,7 @@ func (f *Fleet) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) 
 		}
 	}
 	if f.Screen != nil {
-		instead, refused, err := f.Screen(c.Op)
+		instead, refused, err := f.screen(c.Op)
 		if err != nil || refused != nil {
 			return fsm.Result{Err: refused}, err
 		}
