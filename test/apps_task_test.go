@@ -19,6 +19,7 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 	l := newAppsLab(t)
 	one := l.lend(t, "front", "one")[1]
 	if out := l.palisade(t, "app", "run", siteNamed(t, "mailer"), "--worker", "--disk", "64MiB", "--cpu", "0.2", "--env", "QUEUE=mail",
+		"--file", "/etc/last="+localFile(t, "done\n"),
 		"--before", "/bin/busybox echo prepared", "--stop-timeout", "2s", "--", "/bin/busybox", "sh", "-c", slowWorker); out != "" {
 		t.Errorf("a worker has the address %q", out)
 	}
@@ -27,7 +28,8 @@ func TestSlowWorkersAndTasks(t *testing.T) {
 		t.Errorf("the worker has written %q", logs)
 	}
 
-	out, err := l.Palisade(t.Context(), "app", "task", "mailer", "--", "/bin/busybox", "sh", "-c", "echo $QUEUE; echo done; exit 42")
+	out, err := l.Palisade(t.Context(), "app", "task", "mailer", "--", "/bin/busybox", "sh", "-c",
+		"echo $QUEUE; /bin/busybox cat /etc/last; exit 42")
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 42 || out != "mail\ndone\n" {
 		t.Errorf("a task prints %q, and ends with %v", out, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -53,6 +54,16 @@ func (l *lab) lendWith(t *testing.T, flags []string, names ...string) (machines 
 	return machines
 }
 
+// localFile returns the name of a new file with this content.
+func localFile(t *testing.T, content string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
 // TestAnAppRunsOnMachinesOfOthers: a front and two machines behind routers join with the output of "host invite". "app run" returns an
 // address that answers until the account is blocked. Then the machines leave.
 //
@@ -66,8 +77,10 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	const config = "password=\xff\x00\r\n"
 	begin := time.Now()
-	address := strings.TrimSpace(palisade("app", "run", site, "--backs", "2", "--env", "GREETING=hello"))
+	address := strings.TrimSpace(palisade("app", "run", site, "--backs", "2", "--env", "GREETING=hello",
+		"--file", "/etc/shop.conf="+localFile(t, config)))
 	t.Logf("from app run to its address %s: %v", address, time.Since(begin))
 	visit := func() (string, error) {
 		out, err := l.Exec(t.Context(), fleet.Outside, "curl", "-sS", "--max-time", "5", address)
@@ -97,6 +110,10 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 		}
 		return nil
 	})
+
+	if got := palisade("app", "exec", "shop", "--", "/bin/busybox", "cat", "/etc/shop.conf"); got != config {
+		t.Errorf("the app's file has %q", got)
+	}
 
 	l.Eventually(t, "the metrics have the app", func() error {
 		const want = `palisade_app_copies_healthy{account="ann",app="shop"} 2`

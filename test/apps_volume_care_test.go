@@ -178,7 +178,8 @@ func volumeOnAnOldHost(t *testing.T, release string, beforeUpgrade func(dataApp)
 	a.check(l.StartHost(one))
 	a.sh("echo post >/data/index.html")
 	a.do("app volume copy db")
-	a.do(grow)
+	a.do(grow + " --file /data/conf=" + localFile(t, "secret"))
+	a.sh("grep -q secret /data/conf")
 	a.sh("grep -q 'NoNewPrivs:.0' /proc/1/status")                                   // so no process of 0.8 has started this container
 	a.sh("head -c 30000000 /dev/zero >/var/log/zeros; echo later >/data/index.html") // more than its disk, and than the old volume
 	a.serves("later")

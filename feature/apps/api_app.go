@@ -154,6 +154,9 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 	if err := s.changeVolume(ctx, v, a, b); err != nil {
 		return nil, err
 	}
+	if err := changeFiles(a, b); err != nil {
+		return nil, err
+	}
 	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
@@ -171,6 +174,8 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
 func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
 	switch {
+	case len(b.SetFiles) > 0:
+		return requireFormat(f.View(), state.FilesFormat)
 	case b.StopForCopy != nil && !*b.StopForCopy:
 		return requireFormat(f.View(), state.LiveDataFormat)
 	case len(b.Args) > 0, len(b.VolumeFolders) > 0, b.DailyCopy != nil && *b.DailyCopy:
@@ -241,9 +246,12 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 	}
 	var res fsm.Result
 	var err error
-	if f.Customer(ctx) != "" {
+	switch {
+	case f.Customer(ctx) != "":
 		res, err = s.proposeWithinQuota(ctx, f, in, a)
-	} else {
+	case len(a.NewParts) > 0:
+		res, err = proposeAll(ctx, f, in, append([]fsm.Op{state.Apps.Put(a.ID, *a, a.Stored)}, a.NewParts...))
+	default:
 		res, err = f.Propose(ctx, in, state.Apps.Put(a.ID, *a, a.Stored),
 			httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
 	}

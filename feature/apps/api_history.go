@@ -42,7 +42,7 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 			"%s would lose its volume; save that, and load it into a new app of the other account", a.ID)
 	}
 	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, state.NewTenure(), nil, nil, in.Body.Environment
-	a.Links, a.Before = nil, nil
+	a.Links, a.Before, a.Files = nil, nil, nil
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 
@@ -52,7 +52,7 @@ type rollbackInput struct {
 	Body apitypes.AppRollback
 }
 
-// rollBack gives an app the image, variables and limits of an earlier version. That is a new version, and is tried like any other.
+// rollBack gives an app the image, variables, files and limits of an earlier version. That is a new version, and is tried like any other.
 func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInput) (*putAppOutput, error) {
 	c, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {

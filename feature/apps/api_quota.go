@@ -49,7 +49,7 @@ func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in ht
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	return proposeAll(ctx, f, in, ops)
+	return proposeAll(ctx, f, in, append(ops, a.NewParts...))
 }
 
 func errNoQuota() error {

@@ -85,7 +85,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
-		Args: a.Args, VolumeFolders: a.Folders,
+		Args: a.Args, VolumeFolders: a.Folders, Files: a.FilePaths(),
 	}
 	out.ImageSource = a.ImageSource
 	serves, failed := false, ""

@@ -17,6 +17,7 @@ import (
 var sealsDirectly = []string{
 	"cluster/form.go", "cluster/gossip/keyring.go", "feature/secreturl.go", "feature/notify/secret_before.go",
 	"internal/sealed/keyring.go", "internal/sealed/kind.go", "internal/sealed/secrets.go",
+	"feature/apps/hostapi/file.go", // it uses a random key, which is sealed with the app's variables
 }
 
 func TestEverySealedKindIsDeclared(t *testing.T) {

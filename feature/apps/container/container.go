@@ -44,6 +44,7 @@ type Options struct {
 	Names   map[string]netip.Addr // more host names that the app can resolve
 	Folders map[string]string     // folders of this machine that the app can write to, by their path in the container
 	Volume  Volume                // has the Folders, if they are on a volume. It is thawed while the app is being stopped
+	Files   map[string][]byte     // contents of read-only files, by their path in the container
 	Output  func(s string)        // is called with each line that the app writes, by one goroutine at a time
 }
 
@@ -87,6 +88,11 @@ func Create(ctx context.Context, o Options) (_ *Container, err error) {
 	if err != nil {
 		return nil, err
 	}
+	files, err := c.stageFiles()
+	if err != nil {
+		return nil, err
+	}
+	s.Mounts = append(s.Mounts, files...) // last, because a file may be inside the volume
 	b, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
@@ -114,6 +120,7 @@ func Create(ctx context.Context, o Options) (_ *Container, err error) {
 		return nil, err
 	}
 	go c.wait()
+	_ = unix.Unmount(c.disk.staging(), unix.MNT_DETACH) // it fails if there are no files; Delete tries again
 	return c, nil
 }
 
@@ -177,6 +184,9 @@ func (c *Container) Delete() error {
 		c.output.close()
 	}
 	err := c.runtime.run(context.Background(), "delete", "--force", c.o.ID)
+	for path := range c.o.Files {
+		c.removeMountPoint(path)
+	}
 	return errors.Join(err, c.disk.unmount())
 }
 

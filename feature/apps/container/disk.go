@@ -134,7 +134,7 @@ func (d disk) format(ctx context.Context, size int64) error {
 // unmount also succeeds if nothing is mounted.
 func (d disk) unmount() error {
 	d.thaw() // or it would stay frozen, without a path by which to thaw it
-	for _, f := range []string{d.root(), d.folder()} {
+	for _, f := range []string{d.staging(), d.root(), d.folder()} {
 		if err := unix.Unmount(f, unix.MNT_DETACH); err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) {
 			return fmt.Errorf("unmount %s: %w", f, err)
 		}

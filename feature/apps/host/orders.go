@@ -66,9 +66,12 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		if err != nil {
 			return place.Orders{}, err
 		}
-		if b.Secrets, err = hostapi.Open(own, id, b.Environment); err != nil {
+		if b.Secrets, err = hostapi.Open(own, hostapi.EnvironmentID(id, len(b.ConfigFiles) > 0), b.Environment); err != nil {
 			return place.Orders{}, err
 		}
+	}
+	if b.Contents, err = hostapi.DecryptFiles(b.ConfigFiles, b.Secrets); err != nil {
+		return place.Orders{}, err
 	}
 	if !s.images.has(b.Image) {
 		s.state.fetching(id)

@@ -109,7 +109,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer c.Close()
-	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
+	gone, outdated, refusesFiles := make(chan struct{}), make(chan struct{}, 1), make(chan struct{}, 1)
 	go func() {
 		defer close(gone)
 		d := json.NewDecoder(c)
@@ -123,6 +123,9 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			if len(places) > 0 && places[0].Level < volumeLevel {
 				loop.Wake(outdated)
 			}
+			if len(places) > 0 && places[0].Level < hostapi.FilesLevel && places[0].State == hostapi.Paused {
+				loop.Wake(refusesFiles)
+			}
 		}
 	}()
 	to, replace := json.NewEncoder(c), false
@@ -134,7 +137,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			u.stopApp(ctx, u.running)
 			orders, replace = place.Orders{Stop: true}, true
 		}
-		if err := to.Encode(orders); err != nil {
+		if err := to.Encode(orders.ForAnyProcess()); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
 		}
 		u.running = orders.Back
@@ -149,6 +152,9 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		var tooOld <-chan struct{}
 		if u.needsVolumeLevel(orders.Back) {
 			tooOld = outdated
+		}
+		if orders.Back != nil && len(orders.Back.Contents) > 0 { // an older process first stops its app, see ForAnyProcess
+			tooOld = refusesFiles
 		}
 		select {
 		case <-gone:

@@ -67,6 +67,8 @@ type Back struct {
 	// Environment is the app's environment, encrypted by Seal for this host and this ID. Empty: the app has only the image's variables.
 	Environment []byte `json:"environment,omitempty"`
 	Limits      Limits `json:"limits"`
+	// ConfigFiles are mounted into the container. Environment then has their keys, and is sealed for EnvironmentID.
+	ConfigFiles []File `json:"config_files,omitempty"`
 	// Addresses of the container in its tunnel, with the prefix length of the network that it shares with its fronts: one for IPv4, and
 	// maybe one for IPv6.
 	Addresses []netip.Prefix `json:"addresses"`

@@ -25,7 +25,8 @@ const (
 //	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
 //	2: Folders of Back; Copy and a growing Size of Volume; Execs; Workers of Front
 //	3: Freeze of Volume; Input and User of Exec; every app gets its StopTimeout
-const Level = 3
+//	4: ConfigFiles of Back
+const Level = 4
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
 // trust what the report says.

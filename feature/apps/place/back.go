@@ -230,7 +230,7 @@ func (b *back) runContainer(ctx context.Context, want *Back, folders map[string]
 	}
 	o := container.Options{
 		ID: want.ID, Dir: b.box(), Image: want.Files, Limits: want.Limits, DNS: want.DNS.String(),
-		Address: want.Addresses[0].Addr(), Names: want.Names, Folders: folders, Volume: container.Volume(b.dir),
+		Address: want.Addresses[0].Addr(), Names: want.Names, Folders: folders, Volume: container.Volume(b.dir), Files: want.Contents,
 		Output: func(s string) { b.lines.add(s); b.changed() },
 		Program: container.Program{Args: want.Config.Args, Env: want.Config.Env, Dir: want.Config.Dir, User: want.Config.User,
 			Stop: want.Config.Stop},

@@ -4,6 +4,7 @@
 package place
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,11 +26,23 @@ import (
 type Orders struct {
 	Back   *Back   `json:"back,omitempty"`
 	Fronts []Front `json:"fronts,omitempty"`
+	// BackWithFiles replaces Back, see ForAnyProcess.
+	BackWithFiles *Back `json:"back_with_files,omitempty"`
 	// Certificates and Thumbprint are for the domains of all fronts.
 	Certificates []front.Certificate `json:"certificates,omitempty"`
 	Thumbprint   string              `json:"thumbprint,omitempty"`
 	// Stop: the unit ends, with all that it runs. Its folder stays.
 	Stop bool `json:"stop,omitempty"`
+}
+
+// ForAnyProcess returns the orders in the form in which they are sent. A process from before hostapi.FilesLevel would run an app without
+// its files. So Back tells such a process to stop the app, and the real orders are in BackWithFiles.
+func (o Orders) ForAnyProcess() Orders {
+	if o.Back != nil && len(o.Back.Contents) > 0 {
+		stopped := hostapi.Back{ID: o.Back.ID, Version: o.Back.Version, StopTimeout: o.Back.StopTimeout, Suspended: true}
+		o.Back, o.BackWithFiles = &Back{Back: stopped, Idle: "its process is being upgraded"}, o.Back
+	}
+	return o
 }
 
 // Back is an assignment with what the host adds to it.
@@ -42,6 +55,8 @@ type Back struct {
 	Config  image.Config      `json:"config"`
 	Idle    string            `json:"idle,omitempty"` // why the app may not run now. Then only the ID is needed
 	Upload  int64             `json:"upload"`         // bytes a second that the app may send; 0: no limit
+
+	Contents map[string][]byte `json:"contents,omitempty"` // the decrypted ConfigFiles, by their paths
 }
 
 // Front is an assignment with what the host adds to it.
@@ -180,6 +195,7 @@ func (u *unit) order(ctx context.Context, o Orders) {
 		u.stop()
 		return
 	}
+	o.Back = cmp.Or(o.BackWithFiles, o.Back)
 	if u.runner != nil {
 		u.runner.set(o)
 		return

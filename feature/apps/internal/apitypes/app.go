@@ -53,6 +53,9 @@ type AppRequest struct {
 	StopFirst      bool              `json:"stop_first,omitempty" doc:"End all replicas of the old version before the new one starts. The app is down meanwhile"`
 	StopTimeout    int               `json:"stop_timeout,omitempty" doc:"Seconds between the stop signal of a replica and its being killed; 30 by default"`
 
+	SetFiles   map[string][]byte `json:"set_files,omitempty" doc:"Read-only files to add or replace: contents in base64, by their paths in the container. They are stored encrypted. An app can have 16, with 64 KiB together"`
+	UnsetFiles []string          `json:"unset_files,omitempty" maxItems:"16" doc:"Paths of files to remove"`
+
 	Sticky *bool         `json:"sticky,omitempty" doc:"A cookie keeps each visitor with one replica; true by default"`
 	Link   []LinkRequest `json:"link,omitempty" maxItems:"128" doc:"Ports of VMs and workers that the app is to reach. Its other private connections stay"`
 	Unlink []string      `json:"unlink,omitempty" maxItems:"8" doc:"Names of private connections to remove"`

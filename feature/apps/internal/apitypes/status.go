@@ -33,6 +33,7 @@ type AppStatus struct {
 	Port      uint16               `json:"port" doc:"Where it listens in its container"`
 	Limits    hostapi.Limits       `json:"limits" doc:"Limits of each replica"`
 	Variables []string             `json:"variables,omitempty" doc:"Names of its environment variables"`
+	Files     []string             `json:"files,omitempty" doc:"Paths of its read-only files"`
 	Places    []AppPlace           `json:"places" nullable:"false"`
 	Usage     *hostapi.Usage       `json:"usage,omitempty" doc:"What it has used in this month (UTC). Only in the response of GET /v1/apps/{name}"`
 

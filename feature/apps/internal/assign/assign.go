@@ -60,6 +60,7 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 		Addresses: p.Prefixes(a), DNS: a.DNS(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
 		Suspended: c.Stopped[a.Account] != nil, Names: linkNames(a), Command: p.Command, Worker: a.Worker, Once: p.Once,
 	}
+	b.ConfigFiles = c.AssignedFiles(p)
 	assignVolume(c, a, p, &b)
 	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, healthOrigins(c, a, p), p.SickAlone
 	if b.Suspended {

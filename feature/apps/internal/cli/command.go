@@ -27,12 +27,12 @@ type appCmd struct {
 	Run      runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
 	Update   updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
 	Restart  restartCmd  `cmd:"" several:"" help:"Replace all replicas of an app by new ones, as an update does."`
-	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables and limits."`
-	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, output and earlier versions."`
+	Rollback rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables, files and limits."`
+	Transfer transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, files, output and earlier versions."`
 	Ls       appLsCmd    `cmd:"" aliases:"list" list:"" help:"List the apps."`
 	Show     showCmd     `cmd:"" several:"" help:"Show an app and where it runs."`
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
-	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables and private connections of an app. Ends with its exit code."`
+	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables, files and private connections of an app. Ends with its exit code."`
 	Exec     execCmd     `cmd:"" help:"Run a command in a live replica, and print its output when it has ended. Ends with its exit code."`
 	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
@@ -95,7 +95,8 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 			{"volume", volumeText(a)}, {"copy of the volume", copyText(a)},
 			{"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
-			{"variables", strings.Join(a.Variables, " ")}, {"this month", usageText(a.Usage)}, nil,
+			{"variables", strings.Join(a.Variables, " ")}, {"files", strings.Join(a.Files, " ")},
+			{"this month", usageText(a.Usage)}, nil,
 		}); err != nil {
 			return err
 		}

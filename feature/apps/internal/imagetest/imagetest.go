@@ -16,7 +16,7 @@ import (
 func Archive(t testing.TB, content string, entrypoint ...string) *bytes.Buffer {
 	t.Helper()
 	words, _ := json.Marshal(entrypoint) // strings can always be encoded
-	layer := pack(t, "index.html", content)
+	layer := pack(t, "www/index.html", content)
 	config := fmt.Sprintf(`{"architecture":"amd64","os":"linux","config":{"Cmd":["/serve"],"ExposedPorts":{"8080/tcp":{}},
 		"Volumes":{"/data/files":{},"/database":{}},"Entrypoint":%s},
 		"rootfs":{"type":"layers","diff_ids":["sha256:%x"]}}`,

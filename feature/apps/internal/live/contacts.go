@@ -43,6 +43,9 @@ func (c Contact) LacksVolumeCare() bool { return !c.Reported.IsZero() && c.Level
 // LacksLiveData reports whether the host is known to have a build that can't freeze a volume, or give an exec its input and user.
 func (c Contact) LacksLiveData() bool { return !c.Reported.IsZero() && c.Level < 3 }
 
+// LacksFiles reports whether the host is known to be too old to give an app its files.
+func (c Contact) LacksFiles() bool { return !c.Reported.IsZero() && c.Level < hostapi.FilesLevel }
+
 // Next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {
 	if places == nil {

@@ -87,7 +87,7 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		// One process runs all.
 		h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
 		return tooOld
-	case h.Role == state.Back && !p.knowsFolders(a, h.ID):
+	case h.Role == state.Back && !p.knowsFolders(a, h.ID), h.Role == state.Back && p.cannotMount(a.Files, h.ID):
 		return tooOld
 	}
 	for _, place := range p.OnHost[h.ID] {

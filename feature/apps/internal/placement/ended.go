@@ -51,7 +51,7 @@ func EndOps(p *live.Snapshot, a *state.App, in EndOptions) (ops []fsm.Op) {
 	}
 	if running && !in.FreeName {
 		ended := *a
-		ended.Ended, ended.Sealed, ended.Variables = p.Now, nil, nil
+		ended.Ended, ended.Sealed, ended.Variables, ended.Files = p.Now, nil, nil, nil
 		ops = append(ops, state.EndedApps.Put(a.ID, ended, nil))
 	}
 	if ended := p.Ended[a.ID]; in.FreeName && ended != nil {

@@ -116,7 +116,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 		return reconcile.Idle, ctx.Err() // this node has stopped leading, so reports may be missing
 	}
 	c := state.ReadAll(p.node.View())
-	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept)+len(c.Execs) == 0 {
+	if len(c.Hosts)+len(c.Apps)+len(c.Ended)+len(c.Kept)+len(c.Execs)+len(c.FileParts) == 0 {
 		p.set(map[string]string{})
 		p.last.Store(nil)
 		return reconcile.Idle, nil
@@ -130,7 +130,7 @@ func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, erro
 			if err != nil || len(e) == 0 {
 				return nil, err
 			}
-			return hostapi.Seal(h.Key, place, e)
+			return hostapi.Seal(h.Key, hostapi.EnvironmentID(place, len(a.Files) > 0), e)
 		},
 	}
 	next.run()

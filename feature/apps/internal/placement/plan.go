@@ -66,6 +66,7 @@ func (p *plan) run() {
 	p.forgetEnded()
 	p.forgetLinkKeys()
 	p.forgetTasks()
+	p.forgetFiles()
 	p.reconcileExecs()
 	for id := range p.Volumes {
 		if a := p.Apps[id]; a == nil || a.Volume.Path == "" {
@@ -209,6 +210,7 @@ func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 // setVersion gives a back what it needs of the app's present version.
 func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err error) {
 	place.Version, place.Image, place.Port, place.Limits, place.Health = a.Version, a.Image, a.Port, a.Limits, a.Health
+	place.Files = a.Files
 	if p.Contacts[h.ID].LacksLiveData() { // it would not start an app that may open more files than the host itself
 		place.Limits.Files = min(place.Limits.Files, 4096)
 	}

@@ -62,7 +62,8 @@ func (p *plan) sort(a *state.App, front bool, want int, needed []*state.Place) (
 		}
 		h := p.Hosts[place.Host]
 		hostStays := h != nil && h.State == state.Ready && !p.Lost(h.ID) && a.Trusts(h)
-		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.Outdated(a, place)
+		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.Outdated(a, place) &&
+			!p.cannotMount(place.Files, place.Host)
 		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
 		switch {
 		case givenUp || !place.Stop.IsZero():

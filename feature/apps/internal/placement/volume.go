@@ -165,6 +165,8 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	switch {
 	case len(place.Folders) > 0 && !p.knowsFolders(a, place.Host):
 		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know several folders")
+	case stays && p.cannotMount(place.Files, place.Host):
+		p.explain(a, "a volume on a host whose version of Palisade can't start an app with files; upgrade that host")
 	case stays && (v.Copies.Job != nil || p.Now.Sub(v.Copies.Last.At) < live.SilentAfter): // the app pauses for a copy
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, "no replica, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
@@ -211,6 +213,9 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 	}
 	why := p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
 	if !sameVolume && p.Contacts[h.ID].LacksVolumeCare() {
+		why = tooOld
+	}
+	if p.cannotMount(a.Files, h.ID) {
 		why = tooOld
 	}
 	if a.Arch != "" && h.Arch != a.Arch {

@@ -42,6 +42,11 @@ type App struct {
 	Set   map[string]string `json:"set,omitempty"`
 	Unset []string          `json:"unset,omitempty"`
 
+	Files []File `json:"files,omitempty"` // sorted by path; only with FilesFormat
+	// FileKeys has the keys of new files. Like Set, the leader moves them into Sealed.
+	FileKeys map[string]string `json:"file_keys,omitempty"`
+	NewParts []fsm.Op          `json:"-"` // store the contents of new files
+
 	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in apps from before health checks
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
 	// OriginsSince is the first version whose health check asks with the visitors' host name; 0: none. Versions from earlier builds have

@@ -132,6 +132,6 @@ func InUse(v *fsm.View) bool {
 func catalogKinds() []*objects.Info {
 	return []*objects.Info{
 		&Hosts.Info, &Apps.Info, &EndedApps.Info, &Places.Info, &Releases.Info, &Versions.Info, &Tasks.Info, &Volumes.Info, &LinkKeys.Info,
-		&WebSettings.Info, &Domains.Info, &Certificates.Info, &Execs.Info,
+		&WebSettings.Info, &Domains.Info, &Certificates.Info, &Execs.Info, &FileParts.Info,
 	}
 }

@@ -33,6 +33,7 @@ type Catalog struct {
 	Volumes    map[string]*Volume    // by app
 	Execs      map[string][]*Exec    // by place; only from ReadAll
 	TaskPlaces map[string][]*Place   // by app
+	FileParts  map[string][]byte     // by id; only from ReadAll
 
 	Ended        map[string]*App    // stopped apps, by name
 	Kept         map[string]*Volume // by place

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,7 +16,7 @@ import (
 )
 
 var sealEnvironment = sealed.Declare(sealed.Kind{
-	Name: "app environment", Title: "environment variables of apps", Advice: "Ask the owners to change all secrets in them",
+	Name: "app environment", Title: "variables and files of apps", Advice: "Ask the owners to change all secrets in them",
 	Find: sealed.In(Apps, func(a *App) []byte { return a.Sealed }),
 })
 
@@ -57,25 +58,34 @@ func looksEncoded(name, value string) bool {
 		name != strings.ToUpper(name) && name != strings.ToLower(name)
 }
 
-// Seal replaces the variables that a change of an app has in plain text by its sealed environment.
+// Seal replaces the variables and the keys of files that a change of an app has in plain text by its sealed environment.
 func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
-	e := a.Environment
-	if e == nil && len(a.Set)+len(a.Unset) == 0 {
+	if a.Environment == nil && len(a.Set)+len(a.Unset)+len(a.FileKeys) == 0 {
 		return nil, nil
 	}
-	if e == nil {
-		if e, err = a.OpenEnvironment(secrets); err != nil {
+	var stored map[string]string
+	if a.Environment == nil || len(a.Files) > len(a.FileKeys) { // a change that replaces everything must work even if the seal key is lost
+		if stored, err = a.OpenEnvironment(secrets); err != nil {
 			return nil, err
 		}
 	}
 	merged := map[string]string{}
-	maps.Copy(merged, e)
-	maps.DeleteFunc(merged, func(name, _ string) bool { return slices.Contains(a.Unset, name) })
+	if a.Environment == nil {
+		maps.Copy(merged, stored)
+	}
+	maps.Copy(merged, a.Environment)
+	maps.DeleteFunc(merged, func(name, _ string) bool {
+		return slices.Contains(a.Unset, name) || strings.HasPrefix(name, fileKeyPrefix)
+	})
 	maps.Copy(merged, a.Set)
 	if why := sizeFault(merged); why != "" {
 		return &fsm.Error{Code: fsm.CodeInvalid, Field: "environment", Detail: why}, nil
 	}
-	a.Variables, a.Sealed, a.Environment, a.Set, a.Unset = slices.Sorted(maps.Keys(merged)), nil, nil, nil, nil
+	a.Variables = slices.Sorted(maps.Keys(merged))
+	for _, f := range a.Files {
+		merged[f.keyName()] = cmp.Or(a.FileKeys[f.keyName()], stored[f.keyName()])
+	}
+	a.Sealed, a.Environment, a.Set, a.Unset, a.FileKeys = nil, nil, nil, nil, nil
 	if len(merged) == 0 {
 		return nil, nil
 	}
@@ -86,7 +96,7 @@ func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
 	return nil, err
 }
 
-// OpenEnvironment decrypts the environment of an app. Only voters have the key.
+// OpenEnvironment decrypts the variables of an app, and the keys of its files. Only voters have the key.
 func (a *App) OpenEnvironment(secrets feature.Secrets) (map[string]string, error) {
 	if len(a.Sealed) == 0 {
 		return nil, nil

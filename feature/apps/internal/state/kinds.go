@@ -35,6 +35,8 @@ var (
 	Versions = objects.Declare(objects.Spec[Release]{Name: "app_version", Limit: (KeptVersions + 1) * MaxApps})
 	// Tasks have the same ids as the places in which they run.
 	Tasks = objects.Declare(objects.Spec[AppTask]{Name: "app_task", Limit: (KeptTasks + 2) * MaxApps})
+	// FileParts have the ids of File.PartIDs.
+	FileParts = objects.Declare(objects.Spec[FilePart]{Name: "app_file", Limit: 4 * MaxApps})
 	// Execs have random ids.
 	Execs = objects.Declare(objects.Spec[Exec]{Name: "app_exec"})
 	// LinkKeys have the ids of LinkID.

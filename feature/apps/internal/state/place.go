@@ -42,6 +42,7 @@ type Place struct {
 	Once    bool     `json:"once,omitempty"`    // it is the place of an AppTask, and no copy
 	Volume  int64    `json:"volume,omitempty"`  // bytes
 	Folders []string `json:"folders,omitempty"` // see App
+	Files   []File   `json:"files,omitempty"`
 }
 
 // PlacePrefix returns how the ids of an app's places begin.

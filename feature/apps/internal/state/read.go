@@ -18,6 +18,7 @@ func ReadAll(v *fsm.View) *Catalog {
 	c.addHosts(Hosts.Objects(v))
 	c.addCertificates(Certificates.Objects(v))
 	c.readExecs(v)
+	c.readFileParts(v)
 	c.readLinks(v)
 	return c
 }

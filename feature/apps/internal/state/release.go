@@ -39,6 +39,7 @@ type Release struct {
 	At        time.Time      `json:"at,omitzero"` // when it was first known to work
 	Command   []string       `json:"command,omitempty"`
 	Args      []string       `json:"args,omitempty"`
+	Files     []File         `json:"files,omitempty"`
 
 	ImageSource string `json:"image_source,omitempty"`
 }
@@ -47,13 +48,13 @@ type Release struct {
 func (a *App) Release(at time.Time) Release {
 	return Release{
 		Version: a.Version, Image: a.Image, Arch: a.Arch, Port: a.Port, Limits: a.Limits, Sealed: a.Sealed, Variables: a.Variables,
-		Health: a.Health, At: at, Command: a.Command, Args: a.Args, ImageSource: a.ImageSource,
+		Health: a.Health, At: at, Command: a.Command, Args: a.Args, ImageSource: a.ImageSource, Files: a.Files,
 	}
 }
 
 // ReturnTo changes an app back to the version in a release.
 func (a *App) ReturnTo(r *Release) {
-	a.ImageSource = r.ImageSource
+	a.ImageSource, a.Files = r.ImageSource, r.Files
 	a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables = r.Version, r.Image, r.Arch, r.Port, r.Limits, r.Sealed, r.Variables
 	a.Health, a.Command, a.Args, a.StopFirst, a.Before = r.Health, r.Command, r.Args, false, nil
 }

@@ -230,6 +230,9 @@ export interface components {
             own_hosts?: boolean;
             port?: number;
             restart?: boolean;
+            set_files?: {
+                [key: string]: string;
+            };
             set_variables?: {
                 [key: string]: string;
             };
@@ -239,6 +242,7 @@ export interface components {
             stop_timeout?: number;
             timeout?: number;
             unlink?: string[] | null;
+            unset_files?: string[] | null;
             unset_variables?: string[] | null;
             volume?: components["schemas"]["VolumeSpec"];
             volume_folders?: string[] | null;
@@ -257,6 +261,7 @@ export interface components {
             domains?: components["schemas"]["AppDomain"][] | null;
             earlier_versions?: components["schemas"]["AppVersion"][] | null;
             failed?: components["schemas"]["FailedVersion"];
+            files?: string[] | null;
             fronts: number;
             health: string;
             image: string;
@@ -409,6 +414,7 @@ export interface components {
             addresses: string[] | null;
             app: string;
             command?: string[] | null;
+            config_files?: components["schemas"]["File"][] | null;
             dns: string;
             ending?: boolean;
             environment?: string;
@@ -1183,6 +1189,11 @@ export interface components {
             location: string;
             message: string;
             value?: unknown;
+        };
+        File: {
+            content: string;
+            id: string;
+            path: string;
         };
         FixedClaim: {
             account: string;
@@ -3876,6 +3887,7 @@ export type Explanation = components["schemas"]["Explanation"];
 export type Facts = components["schemas"]["Facts"];
 export type FailedVersion = components["schemas"]["FailedVersion"];
 export type FieldError = components["schemas"]["FieldError"];
+export type File = components["schemas"]["File"];
 export type FixedClaim = components["schemas"]["FixedClaim"];
 export type FixedList = components["schemas"]["FixedList"];
 export type Fleet = components["schemas"]["Fleet"];

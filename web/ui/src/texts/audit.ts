@@ -110,6 +110,7 @@ export const kinds: Record<string, Text> = {
   app_created: ['record of new apps', 'записи о новых приложениях'],
   app_domain: ['app domain', 'домена приложения'],
   app_ended: ['record of a stopped app', 'записи об остановленном приложении'],
+  app_file: ['encrypted app file', 'зашифрованного файла приложения'],
   app_host: ['app host', 'хоста приложений'],
   app_host_key: ['app host key', 'ключа хоста приложений'],
   app_link_key: ['private connection key', 'ключа частного подключения'],

@@ -89,6 +89,7 @@
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
           {#if a.variables?.length}<dt>{texts.variables}</dt><dd class="mono"><Name text={a.variables.join(' ')} max={400} /></dd>{/if}
+          {#if a.files?.length}<dt>{texts.files}</dt><dd class="mono"><Name text={a.files.join(' ')} max={400} /></dd>{/if}
           <dt>{texts.image}</dt><dd class="mono small"><Name text={a.image_source ?? a.image} max={a.image_source ? 70 : 26} /></dd>
         </dl>
       </section>

@@ -15,6 +15,7 @@
   const groups = $derived(
     [
       { label: words.secrets, names: app.variables ?? [] },
+      { label: texts.files, names: app.files ?? [] },
       { label: texts.links, names: app.links?.map((link) => link.name) ?? [] },
       { label: texts.domains, names: app.domains?.map((domain) => domain.name) ?? [] },
     ].filter((group) => group.names.length),

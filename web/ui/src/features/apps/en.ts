@@ -12,7 +12,7 @@ export const en = {
   empty: 'No apps yet', emptyMore: 'A container image, saved with "docker save", runs here on machines that others lend. It needs an entry host and an app host first.',
   run: 'Run an app', hosts: 'Hosts', noHosts: 'No hosts yet', noHostsMore: 'An entry host has a public address and leads visitors to the app hosts. An app host runs apps, and can be behind any router. Invite one of each.',
 
-  about: 'App', port: 'Port in the container', version: 'Version', each: 'Resources per replica', variables: 'Variables', image: 'Image', way: 'Traffic flow', visitors: 'Visitors', network: 'Network', fronts: 'Entry hosts', backs: 'App hosts',
+  about: 'App', port: 'Port in the container', version: 'Version', each: 'Resources per replica', variables: 'Variables', files: 'Files', image: 'Image', way: 'Traffic flow', visitors: 'Visitors', network: 'Network', fronts: 'Entry hosts', backs: 'App hosts',
   old: 'earlier version', noPlaces: 'It has no host yet.', where: 'Placement', host: 'Host', memory: 'Memory', cpuTime: 'CPU time', sent: 'Sent', seconds: 's', cores: (n: string) => `${n} ${/^1$| 1$/.test(n) ? 'core' : 'cores'}`, disk: (s: string) => `${s} of disk`, ram: (s: string) => `${s} of memory`,
   month: 'This month', used: (cores: string, memory: string, sent: string) => `${cores} core-hours, ${memory} GiB-hours of memory, ${sent} sent`,
   versions: 'Versions', present: 'current', backTo: (version: number) => `Roll back to version ${version}`,
@@ -72,7 +72,7 @@ export const en = {
   update: 'New version', updateTitle: (n: string) => `New version of ${n}`, updateMore: 'It starts beside the old one, which ends once the new one has been healthy for 15 seconds. What the app has written to its disk is lost.',
   file: 'Image: an archive of "docker save" or "podman save"', accountHint: 'A block on this account stops the app.', env: 'Variables, one NAME=VALUE on each line, as in a .env file', envKept: 'Other variables stay as they are.',
   badLine: (n: number) => `Line ${n}: write NAME=VALUE, and close each quote. Put a value with $ in single quotes.`,
-  rollback: 'Roll back', rollbackMore: 'The app gets the image, variables and limits of that version again.',
+  rollback: 'Roll back', rollbackMore: 'The app gets the image, variables, files and limits of that version again.',
   health: 'Health check', healthHint: 'A path that answers with a status below 400 while the app is well.',
   healths: { auto: 'that of the image, or any status below 500', port: 'the port is open' } as Record<string, string>,
   more: 'More settings', tag: 'Image, if the archive has several', portHint: 'Left empty: the port that the image exposes.', mebibytes: 'Memory of each replica, MiB', coresOfEach: 'Cores of each replica',

@@ -1,0 +1,51 @@
+package apps
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi"
+)
+
+// changeFiles applies the fields SetFiles and UnsetFiles of a request to an app. Call it after the variables and the volume are applied.
+func changeFiles(a *state.App, b *AppRequest) error {
+	present := a.FilePaths()
+	for _, path := range b.UnsetFiles {
+		if _, set := b.SetFiles[path]; set || !slices.Contains(present, path) {
+			return httpapi.RefuseField("body.unset_files", nil, "has a path that is also set, or is not one of the app's files: %s",
+				strings.Join(present, ", "))
+		}
+		a.UnsetFile(path)
+	}
+	sizes := map[string]int{}
+	for _, f := range a.Files {
+		sizes[f.Path] = f.Size
+	}
+	for path, content := range b.SetFiles {
+		sizes[path] = len(content)
+	}
+	if why := state.FilesFault(sizes); why != "" {
+		return httpapi.RefuseField("body.set_files", nil, "%s", why)
+	}
+	for path := range sizes {
+		_, isNew := b.SetFiles[path]
+		switch {
+		case !slices.ContainsFunc(a.AllFolders(), func(folder string) bool { return strings.HasPrefix(folder+"/", path+"/") }):
+		case isNew:
+			return httpapi.RefuseField("body.set_files", nil, "has %q, which is a folder because of the app's volume", path)
+		case b.Volume != nil:
+			return refuseVolumeOnFile(path, "one of the app's files")
+		}
+	}
+	for path, content := range b.SetFiles {
+		if err := a.SetFile(path, content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func refuseVolumeOnFile(path, what string) error {
+	return httpapi.RefuseField("body.volume", nil, "needs a folder, but %q is %s. To give the app a file, use --file PATH=LOCAL", path, what)
+}

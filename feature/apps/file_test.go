@@ -1,0 +1,149 @@
+package apps
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+type files = map[string][]byte
+
+// wantFiles checks the files and the variables that the next replica of the app shop would get.
+func (b *bed) wantFiles(what string, want files, variables ...string) {
+	b.t.Helper()
+	c, environment := state.ReadAll(b.View()), b.shopVariables()
+	got, err := hostapi.DecryptFiles(c.AssignedFiles(&state.Place{Files: c.Apps["shop"].Files}), environment)
+	if err != nil || !maps.EqualFunc(got, want, bytes.Equal) || !slices.Equal(slices.Sorted(maps.Keys(environment)), variables) {
+		b.t.Errorf("%s: the files are %.40q (%v), and the variables %v", what, got, err, environment)
+	}
+	status := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
+	if !slices.Equal(status.Files, slices.Sorted(maps.Keys(want))) || !slices.Equal(status.Variables, variables) {
+		b.t.Errorf("%s: the API lists %q and %q", what, status.Files, status.Variables)
+	}
+}
+
+func TestFilesAreVersionedLikeVariables(t *testing.T) {
+	b := newBed(t)
+	b.start(b.catalogs.Run)
+	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front.tell()
+	back.tell()
+	b.runShop()
+	large := make([]byte, state.MaxFileBytes)
+	_, _ = rand.Read(large) // it never fails
+	first := files{"/etc/large": large, "/etc/empty": {}}
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetFiles: first}, 200)
+	b.plan1(front, back)
+	assigned := back.want.Backs[0]
+	if _, err := back.open(assigned.ID, assigned.Environment); err == nil {
+		t.Error("a host that does not know files can decrypt the environment, and would start the app without them")
+	}
+	environment, err := back.open(hostapi.EnvironmentID(assigned.ID, true), assigned.Environment)
+	if got, _ := hostapi.DecryptFiles(assigned.ConfigFiles, environment); err != nil || !maps.EqualFunc(got, first, bytes.Equal) {
+		t.Errorf("the host gets %.40q (%v)", got, err)
+	}
+	b.plan1() // the version becomes the release
+
+	second := files{"/etc/large": []byte("hunter2 is the password"), "/etc/empty": {}}
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetFiles: files{"/etc/large": second["/etc/large"]}}, 200)
+	b.wantFiles("after one file was replaced", second, "PASSWORD")
+	for _, key := range b.shopVariables() {
+		for o := range b.View().Objects(state.Apps.Name()) {
+			if strings.Contains(o.Data, key) {
+				t.Errorf("the app is stored with a secret: %s", o.Data)
+			}
+		}
+	}
+	for o := range b.View().Objects(state.FileParts.Name()) {
+		if part, _ := state.FileParts.Decode(o); bytes.Contains(part.Data, []byte("hunter2")) {
+			t.Error("a file is stored in plain text")
+		}
+	}
+	b.Apply(b.rotation)
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Environment: map[string]string{"TZ": "UTC"}}, 200)
+	b.wantFiles("after a rotation, and with other variables", second, "TZ")
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Memory: 64 << 20}, 200)
+	b.wantFiles("after another change", second, "TZ")
+	before := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Version
+	if after := call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{UnsetFiles: []string{"/etc/large"}}, 200).Version; after <= before {
+		t.Errorf("the version is still %d after a file was removed", after)
+	}
+	b.wantFiles("after a file was removed", files{"/etc/empty": {}}, "TZ")
+	b.plan1()
+	call[any](b, "POST", "/v1/apps/shop/rollback", apitypes.AppRollback{}, 200)
+	b.wantFiles("after a rollback", first, "PASSWORD")
+	call[any](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
+	b.wantFiles("after a transfer", nil)
+	if b.plan1(); state.FileParts.Count(b.View()) > 0 {
+		t.Error("the files of the earlier account are still stored")
+	}
+}
+
+func TestACustomerGivesANewAppAFile(t *testing.T) {
+	b := newBed(t)
+	digest := b.admit("ann", state.AppQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 10 << 30})
+	want := files{"/www/index.html": []byte("mine")}
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: digest, SetFiles: want}, 200)
+	b.wantFiles("a new app", want)
+}
+
+func TestWrongFilesAreRefused(t *testing.T) {
+	b := newBed(t)
+	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
+	secret, many := []byte("hunter2"), files{}
+	for i := range 16 {
+		many[fmt.Sprint("/", i)] = secret
+	}
+	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest, SetFiles: files{"/conf": secret}}, 200)
+	call[any](b, "PUT", "/v1/apps/db", AppRequest{Image: digest, Volume: &state.VolumeSpec{Path: "/var/data"}}, 200)
+	at := func(path string) AppRequest { return AppRequest{SetFiles: files{path: secret}} }
+	before := b.View().Index()
+	for _, c := range []struct {
+		app     string
+		request AppRequest
+		want    string
+	}{
+		{"shop", at("conf"), "not the full path"},
+		{"shop", at("/srv/"), "not the full path"},
+		{"shop", at("/"), "not the full path"},
+		{"shop", at("/etc"), "not the full path"},
+		{"shop", at("/" + strings.Repeat("a", 200)), "longer than 200"},
+		{"shop", at("/a\nb"), "control character"},
+		{"shop", at("/a\xff"), "UTF-8"},
+		{"shop", at("/proc/version"), "kernel"},
+		{"shop", at("/etc/hosts"), "written by Palisade"},
+		{"shop", at("/conf/more"), "both as a file and"},
+		{"shop", AppRequest{SetFiles: many}, "at most 16"},
+		{"shop", AppRequest{SetFiles: files{"/more": make([]byte, state.MaxFileBytes)}}, "64 KiB"},
+		{"shop", AppRequest{UnsetFiles: []string{"/cnof"}}, "app's files: /conf"},
+		{"shop", AppRequest{UnsetFiles: []string{"/conf"}, SetFiles: files{"/conf": secret}}, "also set"},
+		{"shop", AppRequest{Volume: &state.VolumeSpec{Path: "/conf"}}, "--file"},
+		{"db", at("/var/data"), "the app's volume"},
+		{"db", at("/var"), "the app's volume"},
+	} {
+		answer := fmt.Sprint(call[map[string]any](b, "PUT", "/v1/apps/"+c.app, c.request, 422))
+		if !strings.Contains(answer, c.want) || strings.Contains(answer, base64.RawStdEncoding.EncodeToString(secret)) {
+			t.Errorf("the answer is %s, want %q", answer, c.want)
+		}
+	}
+	if b.View().Index() != before {
+		t.Error("a request that was refused has written something")
+	}
+	call[any](b, "PUT", "/v1/apps/db", at("/var/data/conf"), 200)
+	err := new(service).checkUpgrade(t.Context(), upgradingFleet(t, state.FilesFormat-1), new(at("/conf")))
+	if code(err) != wire.CodeUpgrade {
+		t.Errorf("before the upgrade is final, the error is %v", err)
+	}
+}
