@@ -105,6 +105,9 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkMountPoints(ctx, a); err != nil {
+		return nil, err
+	}
 	out, err := s.storeApp(ctx, f, in.WriteInput, a)
 	if err == nil {
 		out.Body.SkippedEntrypoint = skipped

@@ -206,6 +206,16 @@ func (i *Store) Describe(ctx context.Context, digest string) (hostapi.Image, ima
 	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
 }
 
+// Lookup returns what an image has at some paths. Like Open, it may fetch the file first.
+func (i *Store) Lookup(ctx context.Context, digest string, paths []string) (map[string]image.Kind, error) {
+	file, err := i.Open(ctx, digest)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return image.Lookup(ctx, file, paths)
+}
+
 // Clean deletes images that no app uses, and what an interrupted upload has left.
 func (i *Store) Clean(used map[string]bool, now time.Time) error {
 	entries, err := os.ReadDir(i.dir)

@@ -81,6 +81,9 @@ func (v Volume) Seed(image, path string) error {
 		return err
 	}
 	defer func() { _ = top.Close() }()
+	if info, err := top.Stat("." + path); err == nil && !info.IsDir() {
+		return fmt.Errorf("a volume needs a folder, but %s is a file in the image. To give the app a file, use --file PATH=LOCAL", path)
+	}
 	root, err := top.OpenRoot("." + path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

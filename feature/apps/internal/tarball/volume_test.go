@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/internal/testutil/testenv"
@@ -50,5 +51,15 @@ func TestAFolderIsNeverReachedThroughALink(t *testing.T) {
 		if v.Pack(io.Discard) == nil {
 			t.Errorf("with the link %s, an archive is made that can't be loaded", name)
 		}
+	}
+}
+
+func TestAFileOfTheImageCannotBeAVolume(t *testing.T) {
+	image := t.TempDir()
+	if err := os.WriteFile(filepath.Join(image, "conf"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := (Volume{First: t.TempDir()}).Seed(image, "/conf"); err == nil || !strings.Contains(err.Error(), "--file") {
+		t.Errorf("the error is %v", err)
 	}
 }

@@ -1,0 +1,49 @@
+package apps
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/httpapi"
+)
+
+// checkMountPoints refuses a new volume folder at which the image has a file, and a new file at which it has a folder. It reads the whole
+// image, so it skips the paths that the app has already.
+func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
+	before, _ := state.Apps.Decode(a.Stored)
+	mounts := map[string]image.Kind{}
+	for _, folder := range a.AllFolders() {
+		if !slices.Contains(before.AllFolders(), folder) {
+			mounts[folder] = image.Folder
+		}
+	}
+	for _, path := range a.FilePaths() {
+		if !slices.Contains(before.FilePaths(), path) {
+			mounts[path] = image.File
+		}
+	}
+	if len(mounts) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	paths := slices.Sorted(maps.Keys(mounts))
+	found, err := s.images.Lookup(ctx, a.Image.Digest, paths)
+	if err != nil { // this fails open, because the host checks the paths again, and reports why the version does not start
+		s.node.Log.Info("the paths of an app were not compared with its image", "app", a.ID, "error", err)
+		return nil
+	}
+	for _, path := range paths {
+		switch {
+		case mounts[path] == image.Folder && found[path] == image.File:
+			return refuseVolumeOnFile(path, "a file in the image")
+		case mounts[path] == image.File && found[path] == image.Folder:
+			return httpapi.RefuseField("body.set_files", nil, "has %q, which is a folder in the image; add the name of the file", path)
+		}
+	}
+	return nil
+}
