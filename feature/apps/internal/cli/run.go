@@ -156,6 +156,7 @@ func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Argu
 		noteKeptVolume(ctx, t, &status)
 	}
 	warnOfEntrypoint(t, &status)
+	warnOfHiddenFiles(t, &old, &status)
 	warnOfVolumes(t, volumes, foldersOf(&status))
 	return await(ctx, t, &status, c.Wait)
 }

@@ -50,6 +50,15 @@ func warnOfVolumes(t feature.Terminal, declared, kept []string) {
 	}
 }
 
+// warnOfHiddenFiles warns of each folder that an update adds to the volume of an existing app.
+func warnOfHiddenFiles(t feature.Terminal, before, after *apitypes.AppStatus) {
+	for _, folder := range foldersOf(after) {
+		if before.Name != "" && !slices.Contains(foldersOf(before), folder) {
+			t.Note("Warning: the volume hides the files that the app has written to %s so far. The folder begins with the image's files.\n", folder)
+		}
+	}
+}
+
 func warnOfSpace(t feature.Terminal, a *apitypes.AppStatus) {
 	switch v := a.Volume; {
 	case v == nil:
