@@ -25,14 +25,19 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	for _, h := range p.Hosts {
 		listed := ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
-			Offer: h.Offer, Free: p.Left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
+			Offer: p.Offer(h), Free: p.Left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
 			Usage: sum(used, func(u *UsedThere) bool { return u.Host == h.ID }),
 		}
 		if heard := p.Contacts[h.ID].Heard; !heard.IsZero() {
 			listed.Heard = &heard
 		}
-		if h.State == state.Ready && !p.Heard(h.ID) {
+		listed.Free = hostapi.Offer{CPU: max(listed.Free.CPU, 0), Memory: max(listed.Free.Memory, 0), Disk: max(listed.Free.Disk, 0)}
+		switch paused := p.Contacts[h.ID].Terms.Paused; {
+		case h.State != state.Ready:
+		case !p.Heard(h.ID):
 			listed.State = "silent"
+		case paused != "":
+			listed.State, listed.Reason = "paused", paused
 		}
 		for _, place := range p.OnHost[h.ID] {
 			listed.Apps = append(listed.Apps, place.App)

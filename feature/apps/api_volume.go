@@ -101,10 +101,11 @@ func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App)
 	if place == nil || c.Hosts[place.Host] == nil {
 		return nil // its next host is chosen to fit
 	}
-	switch free := live.OfferLeft(c.Hosts[place.Host], state.ReadHost(view, place.Host).OnHost[place.Host]).Disk; {
+	p := s.contacts.Snapshot(ctx, c)
+	switch free := p.OfferLeft(c.Hosts[place.Host], state.ReadHost(view, place.Host).OnHost[place.Host]).Disk; {
 	case v.Job != nil:
 		return errVolumeBusy(a)
-	case s.contacts.Snapshot(ctx, c).Contacts[place.Host].LacksVolumeCare():
+	case p.Contacts[place.Host].LacksVolumeCare():
 		return errOldHost(a)
 	case a.Volume.Size-place.Volume > max(free, 0):
 		return httpapi.Refuse(wire.CodeConflict,

@@ -171,7 +171,9 @@ func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapsh
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
-	if why := leader.short[a.ID]; why != "" && why != placement.VolumeLost && why != placement.VolumeMoving {
+	switch leader.short[a.ID] {
+	case "", placement.VolumeLost, placement.VolumeMoving, placement.VolumePaused:
+	default:
 		leader.short = map[string]string{a.ID: noRoom}
 	}
 	if a.Failed != nil && a.Failed.Place == "" {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/execstream"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -72,6 +73,6 @@ func TestTheInputOfAnExecReachesOnlyItsHost(t *testing.T) {
 		t.Errorf("another host asks for the input: %v", err)
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: e.Input.Digest}, 422)
-	b.contacts.NoteLevel(m.id, 2)
+	b.contacts.NoteHost(m.id, 2, hostapi.Terms{})
 	b.as("ann", "POST", path, strings.NewReader("dump"), 409)
 }

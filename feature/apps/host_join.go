@@ -75,13 +75,12 @@ func (s *service) admitted(id string, role state.Role) hostapi.JoinAnswer {
 
 // offerFault says why a host's offer is of no use, or "".
 func offerFault(role state.Role, q hostapi.JoinRequest) string {
-	o := q.Offer
 	switch {
 	case q.Arch == "":
 		return "arch is missing: the type of the processor"
 	case role == state.Front:
 		return ""
-	case !(o.CPU > 0 && o.CPU <= 4096) || o.Memory < 32<<20 || o.Memory > 1<<46 || o.Disk < 64<<20 || o.Disk > 1<<50:
+	case !q.Offer.Usable():
 		return "offer: lend a part of a core, 32 MiB of memory and 64 MiB of disk at least"
 	}
 	return ""
@@ -132,7 +131,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		p.Backs, p.Domains = knownBacks(c, place, p.Backs), knownDomains(c, place, p.Domains)
 		places[p.ID] = p
 	}
-	s.contacts.NoteLevel(host, q.Level)
+	s.contacts.NoteHost(host, q.Level, q.Terms)
 	s.contacts.NoteCall(host, addressOf(r), places)
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -103,6 +103,7 @@ var folders = []folder{
 	{"feature/apps/image", appHosts, "reads and unpacks container images"},
 	{"feature/apps/tunnel", appHosts, "WireGuard tunnels between containers and entry hosts"},
 	{"feature/apps/internal/execstream", appHosts, "encodes the output and the result of `app exec`"},
+	{"feature/apps/internal/lender", appHosts, "decides which apps the owner of an app host lets run"},
 	{"feature/apps/internal/tarball", appHosts, "copies a volume's files to and from a tar archive"},
 
 	{"feature", toolkit, "the interface between the agent and its features"},

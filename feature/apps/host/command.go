@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"runtime/debug"
-	"strconv"
 	"time"
 
 	"github.com/palisade/palisade/feature"
@@ -24,7 +23,7 @@ type Commands struct {
 	Status statusCmd `cmd:"" help:"Show what runs on this machine, and what it uses."`
 	Pause  pauseCmd  `cmd:"" help:"Stop all apps on this machine until \"host resume\"; the fleet runs them elsewhere."`
 	Resume resumeCmd `cmd:"" help:"Let apps run on this machine again."`
-	Limit  limitCmd  `cmd:"" help:"Limit what the apps on this machine transfer."`
+	Limit  limitCmd  `cmd:"" help:"Change how much of this machine you lend, and what its apps may transfer."`
 	Refuse refuseCmd `cmd:"" several:"" help:"Do not run an app on this machine."`
 	Leave  leaveCmd  `cmd:"" help:"Take this machine back: its apps move to other hosts first."`
 	Run    runCmd    `cmd:"" help:"Run what the fleet assigns to this machine, as the service palisade-host does."`
@@ -59,8 +58,7 @@ func (c *joinCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 // text tells the owner what was measured, and what to do about it.
 func (j *Joined) text() string {
-	text := fmt.Sprintf("Ready. This machine lends %s cores, %s of memory and %s of disk.\n", strconv.FormatFloat(j.CPU, 'f', -1, 64),
-		size(j.Memory), size(j.Disk))
+	text := "Ready. " + lendsText(j.Offer)
 	switch w := j.Way; {
 	case j.NoWay != nil:
 		return fmt.Sprintf("This machine has joined, but visitors don't reach apps here yet: %v\n", j.NoWay)
@@ -72,6 +70,10 @@ func (j *Joined) text() string {
 		}
 	}
 	return text
+}
+
+func lendsText(o hostapi.Offer) string {
+	return fmt.Sprintf("This machine lends %s cores, %s of memory and %s of disk.\n", cores(o.CPU), size(o.Memory), size(o.Disk))
 }
 
 type runCmd struct{ folder }

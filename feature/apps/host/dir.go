@@ -34,36 +34,8 @@ type membership struct {
 	Role  string `json:"role"`
 	Key   []byte `json:"private_key"` // decrypts what the fleet encrypts for this host
 	Ready bool   `json:"ready"`       // the fleet has admitted this host
-	Offer lent   `json:"offer"`
-}
 
-// lent is what the owner lends of this machine. The fleet may not use more, whatever it assigns.
-type lent hostapi.Offer
-
-func (l lent) covers(backs []hostapi.Back) error {
-	var sum hostapi.Offer
-	for _, b := range backs {
-		sum.CPU, sum.Memory = sum.CPU+b.Limits.CPU, sum.Memory+b.Limits.Memory
-	}
-	sum.Disk = diskOf(backs)
-	if sum.CPU > l.CPU+0.001 || sum.Memory > l.Memory || sum.Disk > l.Disk {
-		return errors.New("with this app, the fleet would use more of this machine than its owner lends")
-	}
-	return nil
-}
-
-// diskOf returns how many bytes backs need: their disks, and each of their images once.
-func diskOf(backs []hostapi.Back) (bytes int64) {
-	images := map[string]bool{}
-	for _, b := range backs {
-		if b.Volume != nil {
-			bytes += b.Volume.Size
-		}
-		if bytes += b.Limits.Disk; !images[b.Image.Digest] {
-			bytes, images[b.Image.Digest] = bytes+b.Image.Space(), true
-		}
-	}
-	return bytes
+	Offer hostapi.Offer `json:"offer"` // with which it has joined
 }
 
 // reserveFile takes up a little space, which the owner's commands get when the disk is full.

@@ -253,7 +253,7 @@ func TestSlowTheFleetHearsWhyAnAppDoesNotRun(t *testing.T) {
 		"no-port":   "the assignment has no port",
 		"too-large": "with this app, the fleet would use more of this machine than its owner lends",
 	} {
-		wait.Until(t, want, func() bool { return m.place(id).State == hostapi.Failed })
+		wait.Until(t, want, func() bool { return m.place(id).State == hostapi.Failed || m.place(id).State == hostapi.Paused })
 		if got := m.place(id).Reason; got != want {
 			t.Errorf("%s: %q, want %q", id, got, want)
 		}

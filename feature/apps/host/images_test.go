@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
 )
 
 // TestOldImagesGoWithoutNewAssignments: the image of an app's last version is deleted although the fleet assigns nothing new.
@@ -42,13 +43,13 @@ func TestImagesThatAreKeptCountAsLentDisk(t *testing.T) {
 		}
 	}
 	backs := []hostapi.Back{{Image: hostapi.Image{Digest: "sha256:used", Unpacked: 60}, Limits: hostapi.Limits{Disk: 50}}}
-	if err := (&images{dir: d}).clean(backs, 200-diskOf(backs)); err != nil {
+	if err := (&images{dir: d}).clean(backs, 200-lender.Needs(backs).Disk); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(d.file("images")); err != nil || len(left) != 2 || left[0].Name() != "older" {
 		t.Errorf("the images are %v, %v", left, err)
 	}
-	if (lent{Disk: 100}).covers(backs) == nil {
-		t.Error("a disk of 50 bytes and an image of 60 fit into 100")
+	if needs := lender.Needs(backs).Disk; needs != 110 {
+		t.Errorf("a disk of 50 bytes and an image of 60 need %d", needs)
 	}
 }

@@ -94,7 +94,7 @@ func join(ctx context.Context, folder, text string, offered hostapi.Offer) (host
 		}
 		m.Token, m.Key = hostapi.NewSecret(), key.Bytes()
 	}
-	m.Nodes, m.Pins, m.Role, m.Offer = token.Nodes, []hostapi.Hash{token.Pin}, token.Role, lent(offered)
+	m.Nodes, m.Pins, m.Role, m.Offer = token.Nodes, []hostapi.Hash{token.Pin}, token.Role, offered
 	if err := d.save("membership.json", m); err != nil {
 		return offered, nil, err
 	}

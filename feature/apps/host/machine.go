@@ -19,28 +19,39 @@ import (
 	"github.com/palisade/palisade/internal/text"
 )
 
-// offer fills in what the owner did not say: half of the machine's cores and memory, and half of the free disk.
-func offer(d dir, o hostapi.Offer) (hostapi.Offer, error) {
+// capacity returns this machine's cores and memory, and its free disk.
+func capacity(d dir) (hostapi.Offer, error) {
 	var memory unix.Sysinfo_t
-	if err := unix.Sysinfo(&memory); err != nil {
-		return o, err
-	}
 	var disk unix.Statfs_t
-	if err := unix.Statfs(string(d), &disk); err != nil {
-		return o, err
-	}
-	machine := hostapi.Offer{
+	err := errors.Join(unix.Sysinfo(&memory), unix.Statfs(string(d), &disk))
+	return hostapi.Offer{
 		CPU: float64(runtime.NumCPU()), Memory: int64(memory.Totalram) * int64(memory.Unit),
 		Disk: int64(disk.Bavail) * disk.Bsize,
-	}
+	}, err
+}
+
+// checkOffer refuses an offer that exceeds the machine.
+func checkOffer(o, machine hostapi.Offer) error {
 	for _, v := range []struct {
 		name            string
 		want, available float64
 	}{{"--cpu", o.CPU, machine.CPU}, {"--memory", float64(o.Memory), float64(machine.Memory)},
 		{"--disk", float64(o.Disk), float64(machine.Disk)}} {
 		if v.want < 0 || v.want > v.available {
-			return o, fmt.Errorf("%s: this machine has %s", v.name, describe(v.name, v.available))
+			return fmt.Errorf("%s: this machine has %s", v.name, describe(v.name, v.available))
 		}
+	}
+	return nil
+}
+
+// offer fills in what the owner did not say: half of the machine's cores and memory, and half of the free disk.
+func offer(d dir, o hostapi.Offer) (hostapi.Offer, error) {
+	machine, err := capacity(d)
+	if err != nil {
+		return o, err
+	}
+	if err := checkOffer(o, machine); err != nil {
+		return o, err
 	}
 	if o.CPU == 0 {
 		o.CPU = machine.CPU / 2

@@ -6,44 +6,45 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/feature/apps/front"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/place"
+	"github.com/palisade/palisade/internal/loop"
 )
+
+// assigned returns the assignment of a back, and how many backs this host has.
+func (s *Service) assigned(id string) (b hostapi.Back, all int, found bool) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if i := slices.IndexFunc(s.want.Backs, func(b hostapi.Back) bool { return b.ID == id }); i >= 0 {
+		return s.want.Backs[i], len(s.want.Backs), true
+	}
+	return b, 0, false
+}
 
 // back prepares the orders for a back: its image and its secrets.
 func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
-	s.lock.Lock()
-	i := slices.IndexFunc(s.want.Backs, func(b hostapi.Back) bool { return b.ID == id })
-	if i < 0 {
-		s.lock.Unlock()
+	assignment, copies, found := s.assigned(id)
+	if !found {
 		return place.Orders{Stop: true}, nil
 	}
-	b := place.Back{Back: s.want.Backs[i]}
-	err := s.member.Offer.covers(s.want.Backs[:i+1])
-	copies := len(s.want.Backs)
-	s.lock.Unlock()
-	if b.Ending { // it needs no room any more
-		err = nil
-	}
+	b := place.Back{Back: assignment}
+	w, verdicts, err := s.judge()
 	if err := errors.Join(err, b.Check()); err != nil {
-		return place.Orders{}, err
-	}
-	w, err := s.dir.ownerSettings()
-	if err != nil {
 		return place.Orders{}, err
 	}
 	if b.Folders != nil {
 		b.Volume, b.Folders = &b.Folders.Volume, &hostapi.VolumeFolders{Paths: b.Folders.Paths}
 	}
 	if b.Volume != nil { // first: a host that is paused still hands its volumes over
-		if b.Idle, err = s.syncVolumeJob(ctx, b.Back); err != nil || b.Idle != "" {
+		if b.Idle, err = s.syncVolumeJob(ctx, b.Back, verdicts[id]); err != nil || b.Idle != "" {
 			return place.Orders{Back: &b}, err
 		}
 		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app
 	}
-	if b.Idle = cmp.Or(s.abandoned(), w.whyStopped(b.App, s.state.traffic())); b.Idle != "" {
+	if b.Idle = cmp.Or(s.abandoned(), verdicts[id].Reason); b.Idle != "" {
 		b.Suspended = false // report the host's own reason, which outlasts the block
 		return place.Orders{Back: &b}, nil
 	}
@@ -77,7 +78,14 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		s.state.fetching(id)
 		s.cleanImages()
 	}
-	if b.Files, b.Config, err = s.images.get(ctx, b.Image); err != nil {
+	download, cancel := s.whileAllowed(ctx, id)
+	b.Files, b.Config, err = s.images.get(download, b.Image)
+	interrupted := download.Err() != nil && ctx.Err() == nil
+	cancel()
+	if interrupted {
+		return s.back(ctx, id)
+	}
+	if err != nil {
 		return place.Orders{}, err
 	}
 	if b.Volume != nil {
@@ -85,6 +93,20 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		b.Volume.Create = false
 	}
 	return place.Orders{Back: &b}, err
+}
+
+// whileAllowed returns a context that ends when the app of a place must stop urgently. A unit gets no orders during a download, so the
+// previous version would run on.
+func (s *Service) whileAllowed(ctx context.Context, id string) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for loop.Sleep(ctx, time.Second) {
+			if _, verdicts, _ := s.judge(); verdicts[id].Urgent { // watchSettings logs an error
+				cancel()
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 func (s *Service) fronts() (place.Orders, error) {

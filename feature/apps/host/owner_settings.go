@@ -5,21 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
+	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// ownerSettings are the owner's settings for a lent machine. The service notices within a second when their file changes.
-type ownerSettings struct {
-	Paused  bool     `json:"paused"`
-	Upload  int64    `json:"upload"`  // bytes a second that all apps together may send; 0: no limit
-	Month   int64    `json:"month"`   // bytes a month that they may send and receive; 0: no limit
-	Refused []string `json:"refused"` // names of apps
-}
+// ownerSettings are kept in a file. The service notices within a second when it changes.
+type ownerSettings = lender.Settings
 
 const ownerSettingsFile = "owner.json"
 
@@ -37,42 +34,45 @@ func (d dir) ownerSettings() (w ownerSettings, err error) {
 	return w, nil
 }
 
-// whyStopped says why an app may not run now, "" if it may.
-func (w ownerSettings) whyStopped(app string, traffic uint64) string {
-	switch {
-	case w.Paused:
-		return "the owner of this machine has paused it"
-	case slices.Contains(w.Refused, app):
-		return "the owner of this machine does not want this app"
-	case w.Month > 0 && traffic > uint64(w.Month):
-		return fmt.Sprintf("the %s that this machine may transfer in a month are used up", size(w.Month))
+// judge applies the owner's present settings to the assignments, and puts the result into the next report.
+func (s *Service) judge() (ownerSettings, map[string]lender.Verdict, error) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	w, err := s.dir.ownerSettings()
+	if err != nil || s.member.Role == hostapi.RoleFront {
+		return w, nil, err
 	}
-	return ""
+	terms := w.Terms(s.member.Offer, s.state.traffic())
+	verdicts := lender.Judge(terms, s.want)
+	s.state.setTerms(terms, verdicts)
+	return w, verdicts, nil
 }
 
-// watchSettings wakes the units when the owner's settings change, the traffic of the month is used up, or the fleet is silent for too
-// long.
+// watchSettings wakes the units when the owner's settings or their effects change, or the fleet is silent for too long. It kills apps that
+// take too long for an urgent stop.
 func (s *Service) watchSettings(ctx context.Context) {
-	var w ownerSettings
-	var last time.Time
-	var usedUp, silent bool
+	var last ownerSettings
+	var lastVerdicts map[string]lender.Verdict
+	var wasSilent, failed bool
+	deadlines := lender.Deadlines{}
 	for loop.Sleep(ctx, time.Second) {
-		var changed time.Time
-		if info, err := os.Stat(s.dir.file(ownerSettingsFile)); err == nil {
-			changed = info.ModTime()
+		w, verdicts, err := s.judge()
+		if err != nil && !failed {
+			s.Log.Warn("read the owner's settings", "err", err)
 		}
-		if !changed.Equal(last) {
-			var err error
-			if w, err = s.dir.ownerSettings(); err != nil {
-				s.Log.Warn("read the owner's settings", "err", err)
-			}
+		failed = err != nil
+		silent := s.abandoned() != ""
+		if w.Upload != last.Upload || !maps.Equal(verdicts, lastVerdicts) || silent != wasSilent {
+			s.wakeUnits()
 		}
-		exceeded, alone := w.Month > 0 && s.state.traffic() > uint64(w.Month), s.abandoned() != ""
-		if changed.Equal(last) && exceeded == usedUp && alone == silent {
-			continue
+		if w.Offer != last.Offer {
+			s.ended.Go(s.cleanImages)
 		}
-		last, usedUp, silent = changed, exceeded, alone
-		s.wakeUnits()
+		last, lastVerdicts, wasSilent = w, verdicts, silent
+		for _, id := range deadlines.Overdue(time.Now(), verdicts, s.state.mayRun) {
+			s.Log.Warn("kill an app that has not stopped in time", "place", id)
+			s.ended.Go(func() { place.End(ctx, id, s.dir.place(id)) })
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/internal/loop"
@@ -75,6 +76,7 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		s.apply(ctx)
 	}
+	_, _, _ = s.judge() // so that the first report has the terms; watchSettings logs an error
 	s.ended.Go(func() { s.state.report(ctx, s.client) })
 	s.ended.Go(func() { s.watchSettings(ctx) })
 	if s.member.Role == hostapi.RoleFront {
@@ -170,7 +172,8 @@ func (s *Service) cleanImages() {
 	s.lock.Lock()
 	backs := s.want.Backs
 	s.lock.Unlock()
-	if err := s.images.clean(backs, s.member.Offer.Disk-diskOf(backs)); err != nil {
+	w, _ := s.dir.ownerSettings() // watchSettings logs an error
+	if err := s.images.clean(backs, cmp.Or(w.Offer, s.member.Offer).Disk-lender.Needs(backs).Disk); err != nil {
 		s.Log.Warn("remove old images", "err", err)
 	}
 }

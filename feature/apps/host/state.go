@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
 	"github.com/palisade/palisade/internal/loop"
 )
 
@@ -128,10 +130,33 @@ func (s *state) update(places []hostapi.Place) {
 			s.status.Month.add(since(p.Used, now.Used))
 			log := slices.Concat(p.Log, now.Log)
 			now.Key, now.Volume, now.Log = p.Key, p.Volume, log[max(0, len(log)-keepLines):]
-			now.VolumeUse = p.VolumeUse
+			now.VolumeUse, now.Evicted = p.VolumeUse, p.Evicted
 			*p = now
 		}
 	})
+}
+
+// setTerms records what the owner accepts. It causes a report only if that has changed.
+func (s *state) setTerms(terms hostapi.Terms, verdicts map[string]lender.Verdict) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	changed := !reflect.DeepEqual(terms, s.status.Now.Terms)
+	s.status.Now.Terms = terms
+	for id, p := range s.places {
+		changed = changed || p.Evicted != verdicts[id].Evicted
+		p.Evicted = verdicts[id].Evicted
+	}
+	if changed {
+		loop.Wake(s.woke)
+	}
+}
+
+// mayRun reports whether a place may have a running container.
+func (s *state) mayRun(id string) bool {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	p := s.places[id]
+	return p != nil && p.State != hostapi.Paused && p.State != hostapi.Ended
 }
 
 func (s *state) setVolume(id string, v hostapi.VolumeState) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
 )
 
 func TestUploadsShareHalfOfTheOwnersLimit(t *testing.T) {
@@ -71,7 +72,7 @@ func TestAMoveThatWouldTimeOutDoesNotStopTheApp(t *testing.T) {
 	}
 	s.state = newState(s.dir, membership{})
 	s.state.add("p", hostapi.Key{})
-	idle, err := s.syncVolumeJob(t.Context(), hostapi.Back{ID: "p", Volume: &hostapi.Volume{Save: "j1", Hold: true}})
+	idle, err := s.syncVolumeJob(t.Context(), hostapi.Back{ID: "p", Volume: &hostapi.Volume{Save: "j1", Hold: true}}, lender.Verdict{})
 	if got := s.state.now().Now.Places[0].Volume; err != nil || idle != "" || got.Job != "j1" || !strings.Contains(got.Fault, "limit") {
 		t.Errorf("the app is stopped because %q, and the host reports %+v: %v", idle, got, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/lender"
 	"github.com/palisade/palisade/feature/apps/internal/tarball"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/internal/files"
@@ -25,11 +26,14 @@ const loadedFile = "loaded"
 // volumeJob saves or loads the volume of a place, beside the place's unit.
 type volumeJob struct {
 	id       string
-	cancel   func()
+	cancel   context.CancelCauseFunc
 	done     chan struct{}
 	unit     *unit // nil if the place is being removed
 	stopsApp atomic.Bool
 }
+
+// errRefused ends a job that the owner of this machine does not allow now. Customers read it, so it leaves out the owner's limits.
+var errRefused = errors.New(`the owner of its app host has stopped the app; "palisade app volume save" still works`)
 
 func (j *volumeJob) setStopsApp(stops bool) {
 	j.stopsApp.Store(stops)
@@ -39,7 +43,7 @@ func (j *volumeJob) setStopsApp(stops bool) {
 }
 
 // syncVolumeJob starts and ends the jobs for the volume of a back. It returns why the app must not run now, or "".
-func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle string, _ error) {
+func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back, verdict lender.Verdict) (idle string, _ error) {
 	dir, id := s.dir.place(b.ID), cmp.Or(b.Volume.Load, b.Volume.Save, b.Volume.Copy)
 	if b.Volume.Hold {
 		idle = "its volume moves to another host"
@@ -59,10 +63,15 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back) (idle strin
 	}
 	s.lock.Lock()
 	defer s.lock.Unlock()
+	refused := verdict.RefusesJob(b.Volume)
 	job := s.jobs[b.ID]
 	if job == nil {
-		job = s.startJob(ctx, b, id)
+		job = s.startJob(ctx, b, id, refused)
 		s.jobs[b.ID] = job
+	}
+	if refused {
+		job.cancel(errRefused)
+		return idle, nil
 	}
 	if job.stopsApp.Load() {
 		return cmp.Or(idle, "its volume is being copied"), nil
@@ -86,22 +95,29 @@ func (s *Service) tooSlowToMove(id string) bool {
 	return s.jobs[id] == nil && mounted && settings.Upload > 0 && 2*use.Used/settings.Upload > uploadSeconds
 }
 
-// startJob starts a job that lasts until endJob. The caller has the lock.
-func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string) *volumeJob {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+// startJob starts a job that lasts until endJob. A refused job only reports errRefused. The caller has the lock.
+func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string, refused bool) *volumeJob {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	job, run := &volumeJob{id: id, cancel: cancel, done: make(chan struct{}), unit: s.units[b.ID]}, s.saveVolume
 	if b.Volume.Load != "" {
 		run = s.loadVolume
 	}
-	job.stopsApp.Store(b.Volume.Load != "") // the other jobs decide that themselves
+	job.stopsApp.Store(b.Volume.Load != "" && !refused) // the other jobs decide that themselves
 	go func() {
-		state := hostapi.VolumeState{Job: id}
-		if err := run(ctx, b, job); err != nil {
+		state, err := hostapi.VolumeState{Job: id}, errRefused
+		if !refused {
+			err = run(ctx, b, job)
+		}
+		cause := context.Cause(ctx)
+		if err != nil && errors.Is(cause, errRefused) {
+			err = cause
+		}
+		if err != nil {
 			s.Log.Warn("copy a volume", "place", b.ID, "err", err)
 			state.Fault = faultText(err)
 		}
 		state.Exists = container.Volume(s.dir.place(b.ID)).Exists()
-		if ctx.Err() == nil {
+		if cause == nil || errors.Is(cause, errRefused) {
 			s.reportVolume(b.ID, state)
 		}
 		close(job.done)
@@ -119,7 +135,7 @@ func (s *Service) endJob(place, keep string) {
 	}
 	delete(s.jobs, place)
 	s.lock.Unlock()
-	job.cancel()
+	job.cancel(nil)
 	<-job.done
 }
 

@@ -34,6 +34,8 @@ type Assignments struct {
 	// certificates, as in Token. Both replace what the host knew, so that nodes and authorities can change.
 	Nodes []string `json:"nodes"`
 	Pins  []Hash   `json:"pins"`
+	// Leaving is true while other hosts take over from this one.
+	Leaving bool `json:"leaving,omitempty"`
 	// Left is true once the host has left the fleet. The host then ends what still runs, and deletes its files and keys.
 	Left   bool    `json:"left,omitempty"`
 	Backs  []Back  `json:"backs,omitempty"`
@@ -101,6 +103,8 @@ type Back struct {
 	Timeout int `json:"timeout,omitempty"`
 	// Suspended is true while the app must not run because its account is blocked. Its disk stays.
 	Suspended bool `json:"suspended,omitempty"`
+	// Blocked is true while the app's account is blocked. Unlike Suspended, it tells that also of an app that is Ending.
+	Blocked bool `json:"blocked,omitempty"`
 	// Ending is true if the app is to end for good. Suspended is set with it, so that a host of an earlier build also stops the app.
 	Ending bool `json:"ending,omitempty"`
 	// StopTimeout is how many seconds the app has between its stop signal and being killed. 0: 30 seconds.

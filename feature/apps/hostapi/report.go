@@ -35,6 +35,7 @@ type Report struct {
 	Revision string  `json:"revision"`
 	Places   []Place `json:"places"`
 	Level    int     `json:"level,omitempty"` // of the host's service, and so of the places that it starts from now on
+	Terms    Terms   `json:"terms,omitzero"`
 }
 
 // State of a place.
@@ -70,6 +71,8 @@ type Place struct {
 	Sick bool `json:"sick,omitempty"`
 	// Suspended is true for a back that is paused because the fleet says so, and not the host's owner.
 	Suspended bool `json:"suspended,omitempty"`
+	// Evicted is true if the host's owner wants the place off the machine: its app is refused, or exceeds the offer.
+	Evicted bool `json:"evicted,omitempty"`
 	// Crashes is how often the app has ended or was restarted in the last 10 minutes, and Crash is the last reason.
 	Crashes int    `json:"crashes,omitempty"`
 	Crash   string `json:"crash,omitempty"`
@@ -122,6 +125,7 @@ type BackState struct {
 
 // Clean shortens what is too long, removes what could harm a terminal or a page, and returns an error if the report is malformed.
 func (r *Report) Clean() error {
+	r.Terms.clean()
 	for i := range r.Places {
 		p := &r.Places[i]
 		if !slices.Contains([]State{Starting, Fetching, Running, Failed, Paused, Ended}, p.State) {

@@ -17,7 +17,8 @@ type ListedHost struct {
 	ID      string        `json:"id"`
 	Name    string        `json:"name,omitempty" doc:"As the machine calls itself"`
 	Role    string        `json:"role" enum:"back,front"`
-	State   string        `json:"state" enum:"invited,ready,silent,leaving,gone"`
+	State   string        `json:"state" enum:"invited,ready,paused,silent,leaving,gone"`
+	Reason  string        `json:"reason,omitempty" doc:"Why it is paused, or what it waits for before it can leave"`
 	Owner   string        `json:"owner,omitempty" doc:"Replicas of one app always run on hosts with different owners"`
 	Address netip.Addr    `json:"address,omitzero" doc:"Where visitors reach an entry host"`
 	Offer   hostapi.Offer `json:"offer" doc:"What its owner lends"`

@@ -43,8 +43,14 @@ func ForHost(c *state.Catalog, host string) hostapi.Assignments {
 		}
 		for _, p := range c.OnHost[host] { // last, because a host gives its room to backs in this order
 			if p.Kept {
-				a.Backs = append(a.Backs, keptBack(p, c.Kept[p.ID]))
+				a.Backs = append(a.Backs, keptBack(c, p))
 			}
+		}
+		a.Leaving = h.State == state.Leaving
+	}
+	for i := range a.Backs {
+		if b := &a.Backs[i]; b.Blocked || a.Leaving { // hosts of earlier builds know neither field
+			b.StopTimeout = min(b.StopTimeout, state.DefaultStopTimeout)
 		}
 	}
 	a.Certificates = certificatesFor(c, host, a.Fronts)
@@ -63,7 +69,8 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 	b.ConfigFiles = c.AssignedFiles(p)
 	assignVolume(c, a, p, &b)
 	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, healthOrigins(c, a, p), p.SickAlone
-	if b.Suspended {
+	b.Blocked = b.Suspended
+	if b.Blocked {
 		return b // a host of an earlier version lets the container run, but without a tunnel
 	}
 	b.Fronts = append(b.Fronts, FrontPeers(c, a)...)

@@ -40,13 +40,15 @@ func assignFolders(p *state.Place, b *hostapi.Back) {
 }
 
 // keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts require limits and addresses.
-func keptBack(p *state.Place, v *state.Volume) hostapi.Back {
+func keptBack(c *state.Catalog, p *state.Place) hostapi.Back {
+	v := c.Kept[p.ID]
 	b := hostapi.Back{
 		ID: p.ID, App: p.App, Image: p.Image, Limits: p.Limits, Version: p.Version, Worker: true,
 		Addresses: []netip.Prefix{netip.PrefixFrom(p.Address, 32)}, DNS: p.Address, Fronts: []hostapi.FrontPeer{},
 		Ending: true, Suspended: true, StopTimeout: v.Kept.StopTimeout, Volume: &hostapi.Volume{Path: v.Kept.Spec.Path, Size: p.Volume},
 	}
 	b.Limits.CPU, b.Limits.Memory = math.SmallestNonzeroFloat64, 1
+	b.Blocked = c.Stopped[v.Kept.Account] != nil
 	if v.Job != nil {
 		b.Volume.Save = v.Job.ID
 	}

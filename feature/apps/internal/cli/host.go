@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,13 @@ func (*hostLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			rows = append(rows, []string{h.ID, h.Name, h.Role, h.State, h.Owner, address, offerText(h.Free), offerText(h.Offer), heard,
 				strings.Join(h.Apps, " ")})
 		}
-		return t.PrintTable([]string{"ID", "NAME", "ROLE", "STATE", "OWNER", "ADDRESS", "FREE", "LENT", "HEARD", "APPS"}, rows)
+		err := t.PrintTable([]string{"ID", "NAME", "ROLE", "STATE", "OWNER", "ADDRESS", "FREE", "LENT", "HEARD", "APPS"}, rows)
+		for _, h := range all.Items {
+			if h.Reason != "" {
+				t.Note("%s is %s and takes no apps: %s\n", cmp.Or(h.Name, h.ID), h.State, h.Reason)
+			}
+		}
+		return err
 	})
 }
 

@@ -26,11 +26,13 @@ type Contact struct {
 	// else's machine.
 	Places map[string]hostapi.Place `json:"places,omitempty"`
 	Level  int                      `json:"level,omitempty"` // see hostapi.Report
+	Terms  hostapi.Terms            `json:"terms,omitzero"`
 	// Reported is when the host sent Places. Heard can be later, because not every call has a report.
 	Reported time.Time `json:"reported,omitzero"`
 	// Since has, for each running place, the time since when it has been healthy without a break.
 	Since map[string]time.Time `json:"since,omitempty"`
-	// Started has, for each place, the time since when it has reported its present version and not fetched an image.
+	// Started has, for each place, the time since when it has reported its present version, and has neither fetched an image
+	// nor been paused.
 	Started map[string]time.Time `json:"started,omitempty"`
 }
 
@@ -46,16 +48,19 @@ func (c Contact) LacksLiveData() bool { return !c.Reported.IsZero() && c.Level <
 // LacksFiles reports whether the host is known to be too old to give an app its files.
 func (c Contact) LacksFiles() bool { return !c.Reported.IsZero() && c.Level < hostapi.FilesLevel }
 
+// LacksTerms reports whether the host does not say what its owner accepts. Then only the states of its places show a pause.
+func (c Contact) LacksTerms() bool { return c.Terms.Offer == hostapi.Offer{} }
+
 // Next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {
 	if places == nil {
 		c.Heard, c.From = now, from
 		return c
 	}
-	next := Contact{Heard: now, From: from, Places: places, Level: c.Level, Reported: now, Since: map[string]time.Time{}}
+	next := Contact{Heard: now, From: from, Places: places, Level: c.Level, Terms: c.Terms, Reported: now, Since: map[string]time.Time{}}
 	next.Started = map[string]time.Time{}
 	for id, p := range places {
-		if p.State != hostapi.Fetching {
+		if p.State != hostapi.Fetching && p.State != hostapi.Paused {
 			next.Started[id] = now
 			if started, known := c.Started[id]; known && p.Version == c.Places[id].Version {
 				next.Started[id] = started
@@ -95,12 +100,12 @@ func (c *Tracker) NoteCall(host string, from netip.Addr, places map[string]hosta
 	c.node.Reports.Changed(string(AskContacts))
 }
 
-// NoteLevel records the level in a host's report.
-func (c *Tracker) NoteLevel(host string, level int) {
+// NoteHost records what a report says about the host itself.
+func (c *Tracker) NoteHost(host string, level int, terms hostapi.Terms) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	known := c.all[host]
-	known.Level = level
+	known.Level, known.Terms = level, terms
 	c.all[host] = known
 }
 
@@ -184,7 +189,7 @@ func newer(all, more map[string]Contact) {
 		}
 		if c.Reported.After(last.Reported) {
 			last.Reported, last.Places, last.Since, last.Level = c.Reported, c.Places, c.Since, c.Level
-			last.Started = c.Started
+			last.Started, last.Terms = c.Started, c.Terms
 		}
 		all[host] = last
 	}

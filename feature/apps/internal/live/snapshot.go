@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
@@ -81,12 +82,17 @@ func (p *Snapshot) FrontsOf(a *state.App) int {
 	return max(a.Fronts, min(all, state.MaxFronts))
 }
 
+// Offer returns what the owner of a host lends now.
+func (p *Snapshot) Offer(h *state.Host) hostapi.Offer {
+	return cmp.Or(p.Contacts[h.ID].Terms.Offer, h.Offer)
+}
+
 // Left returns the part of a host's offer that no app has yet.
-func (p *Snapshot) Left(h *state.Host) hostapi.Offer { return OfferLeft(h, p.OnHost[h.ID]) }
+func (p *Snapshot) Left(h *state.Host) hostapi.Offer { return p.OfferLeft(h, p.OnHost[h.ID]) }
 
 // OfferLeft returns what a host would have free if it ran these places.
-func OfferLeft(h *state.Host, places []*state.Place) hostapi.Offer {
-	left, images := h.Offer, map[string]bool{}
+func (p *Snapshot) OfferLeft(h *state.Host, places []*state.Place) hostapi.Offer {
+	left, images := p.Offer(h), map[string]bool{}
 	for _, place := range places {
 		if !place.Kept {
 			left.CPU -= place.Limits.CPU

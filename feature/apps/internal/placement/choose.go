@@ -13,8 +13,21 @@ import (
 
 // pausedByOwner reports whether the owner of a host does not let a place run.
 func (p *plan) pausedByOwner(place *state.Place) bool {
+	if !p.Contacts[place.Host].LacksTerms() {
+		return p.withdrawn(place)
+	}
 	report := p.LastReport(place)
 	return report.State == hostapi.Paused && !report.Suspended
+}
+
+// withdrawn is pausedByOwner without the guess for earlier builds, whose places also look paused while their volumes are copied.
+func (p *plan) withdrawn(place *state.Place) bool {
+	return p.Contacts[place.Host].Terms.Paused != "" || p.evicted(place)
+}
+
+// evicted reports whether the owner of a host wants a place off the machine.
+func (p *plan) evicted(place *state.Place) bool {
+	return p.Contacts[place.Host].Places[place.ID].Evicted
 }
 
 // failsAlone reports whether an app fails on this host and runs on another: then the host is to blame, and not the app.
@@ -81,6 +94,10 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		return "not the hoster's own"
 	case !p.Heard(h.ID) || p.Contacts[h.ID].Heard.IsZero():
 		return "silent"
+	case p.Contacts[h.ID].Terms.Paused != "":
+		return "paused by its owner"
+	case slices.Contains(p.Contacts[h.ID].Terms.Refused, a.ID):
+		return "whose owner refuses it"
 	case h.Role == state.Back && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
 	case p.Contacts[h.ID].Level < a.Level(h.Role == state.Front),

@@ -3,7 +3,6 @@ package placement
 import (
 	"cmp"
 
-	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
@@ -23,7 +22,7 @@ func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
 func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.Trusts(h) && p.knowsFolders(a, h.ID) && p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
+	return sameArch && a.Trusts(h) && p.knowsFolders(a, h.ID) && p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
 // reuseKept makes a kept volume that of a new app.
@@ -33,7 +32,7 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 	case len(p.ops[state.KeptID(kept.Place)]) > 0 || kept.Job != nil: // a later plan sees the outcome, also if the data is gone
 	case v.Last.Fault != "" && p.Now.Sub(v.Last.At) < failsFor:
 		p.explain(a, "no replica yet, because its kept volume could not be loaded: "+v.Last.Fault)
-	case archived && p.lostPlace(place):
+	case archived && (p.lostPlace(place) || p.withdrawn(place)):
 		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
 		v.Copies = kept.Copies
 	case archived && !p.Heard(place.Host):

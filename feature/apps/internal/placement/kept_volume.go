@@ -27,7 +27,8 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 		v.Kept.Until = cmp.Or(v.Kept.Until, p.Now.Add(state.KeepVolumeFor))
 	}
 	if onHost {
-		p.followKept(&v, place, p.Hosts[place.Host].State != state.Ready || awaited && !p.fitsAgain(a, place))
+		unwanted := p.Hosts[place.Host].State != state.Ready || p.evicted(place)
+		p.followKept(&v, place, unwanted || awaited && !p.fitsAgain(a, place))
 	}
 	p.evictPrevious(&v)
 	if !v.Equal(stored) {
@@ -62,6 +63,11 @@ func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	if loaded := now.Job == nil && now.Place != old.ID; !loaded || before.Job.Move {
 		return
 	}
+	p.keepAsReplaced(a, before, old)
+}
+
+// keepAsReplaced turns the volume in the place old into a kept one.
+func (p *plan) keepAsReplaced(a *state.App, before *state.Volume, old *state.Place) {
 	kept := before.Keep(a, p.Now)
 	if awaited := p.Kept[old.ID]; awaited != nil { // the app has never run with it
 		*kept = *awaited

@@ -32,6 +32,7 @@ type world struct {
 	volumes  map[string]hostapi.VolumeState // by host
 	busy     bool                           // copies that are told to end go on running
 	sick     map[string]bool                // by host
+	lent     map[string]*lentMachine        // hosts that report for themselves
 	last     *plan
 
 	earlierLevel int
@@ -40,7 +41,8 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	return &world{Fleet: apitest.New(t), t: t, now: time.Now(), contacts: map[string]live.Contact{}, off: map[string]bool{},
-		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{}}
+		volumes: map[string]hostapi.VolumeState{}, earlier: map[string]bool{}, broken: map[int]bool{}, states: map[string]hostapi.State{},
+		lent: map[string]*lentMachine{}}
 }
 
 func (w *world) host(id string, role state.Role, change func(*state.Host)) {
@@ -106,6 +108,9 @@ func (w *world) pass(d time.Duration) {
 					}
 				}
 				reports[p.ID] = report
+			}
+			if m := w.lent[id]; m != nil {
+				last.Terms, reports = m.follow(w, c, id)
 			}
 			w.contacts[id] = last.Next(last.From, w.now, reports)
 		}

@@ -64,7 +64,7 @@ func (p *plan) sort(a *state.App, front bool, want int, needed []*state.Place) (
 		hostStays := h != nil && h.State == state.Ready && !p.Lost(h.ID) && a.Trusts(h)
 		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.Outdated(a, place) &&
 			!p.cannotMount(place.Files, place.Host)
-		givenUp := place.Trial && place.Version != a.Version // it has no visitors to wait for
+		givenUp := place.Version != a.Version && (place.Trial || p.evicted(place)) // it has no visitors to wait for
 		switch {
 		case givenUp || !place.Stop.IsZero():
 			if removed := p.stop(a, place); !removed {
@@ -169,7 +169,7 @@ func (p *plan) tooLarge(a *state.App, good []*state.Place) string {
 // leftWithout returns a function like Left that counts the resources of the app's other versions as free.
 func (p *plan) leftWithout(a *state.App) func(*state.Host) hostapi.Offer {
 	return func(h *state.Host) hostapi.Offer {
-		return live.OfferLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {
+		return p.OfferLeft(h, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool {
 			return place.App == a.ID && place.Version != a.Version && !place.Kept
 		}))
 	}

@@ -15,6 +15,7 @@ const jobTime = 2 * time.Hour
 
 const (
 	noHostForData = "no host has room for the restored volume beside the present one, so nothing was changed"
+	noHostForMove = "no other host has room for it any more"
 	tookTooLong   = "it has taken too long"
 	// retrySlowMoveAfter is how long an app runs after its move has timed out. The next attempt may stop it for as long again.
 	retrySlowMoveAfter = 7 * 24 * time.Hour
@@ -32,7 +33,12 @@ func (p *plan) timedOut(job *state.VolumeJob) bool {
 // happens there, until its data has arrived on another host.
 func (p *plan) reconcileVolume(a *state.App) {
 	v := p.VolumeOf(a)
-	before, place, kept := v, p.Places[v.Place], awaitedBy(p.Catalog, a)
+	before, kept := v, awaitedBy(p.Catalog, a)
+	p.redirectLoad(a, &v)
+	if kept == nil {
+		p.redirectNew(a, &v)
+	}
+	place := p.Places[v.Place]
 	switch lost := p.lostPlace(place); {
 	case v.Job != nil && p.timedOut(v.Job):
 		v.End(p.Now, tookTooLong)
@@ -49,7 +55,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 		}
 	case v.Place == "":
 		p.placeVolume(a, &v)
-	case lost && v.Loads() && v.Old == "":
+	case v.Loads() && v.Old == "" && (lost || p.refusesLoad(&v, place)):
 		if !p.placeVolume(a, &v) {
 			v.End(p.Now, noHostForData)
 		}
@@ -63,10 +69,11 @@ func (p *plan) reconcileVolume(a *state.App) {
 	default:
 		v.Made = v.Made || p.Contacts[place.Host].Places[place.ID].Volume.Exists
 		p.noteCrashes(a, []*state.Place{place})
-		if !p.drainOutdated(a, place) {
+		outdated := p.drainOutdated(a, place)
+		p.beginMove(a, &v, place)
+		if !outdated && v.Job == nil { // after a move, the next host runs the new version
 			p.updateInPlace(a, place)
 		}
-		p.beginMove(a, &v, place)
 	}
 	if job := cmp.Or(v.Job, before.Job); job != nil && job.Move {
 		if v.Job != nil && p.Now.Sub(job.Asked) > failsFor {
@@ -92,6 +99,10 @@ const VolumeMoving = "no replica while its volume moves to another host, which t
 // VolumeLost is a reason for a missing copy that customers see, because they can act on it.
 const VolumeLost = `no replica, because the host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
 
+// VolumePaused is like VolumeLost for a paused host.
+const VolumePaused = `no replica, because the owner of the host with its volume has paused it. It waits for that host, or for ` +
+	`"palisade app volume restore" or "load"; staff can move the volume with "palisade host rm"`
+
 func (p *plan) lostPlace(place *state.Place) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
 }
@@ -100,15 +111,20 @@ func (p *plan) knowsFolders(a *state.App, host string) bool {
 	return len(a.Folders) == 0 || !p.Contacts[host].LacksVolumeCare()
 }
 
-// chooseForVolume is choose for the next place of a volume. It prefers a host that can freeze it, or at least make the daily copy.
+// chooseForVolume is choose for the next place of a volume. It prefers a host that says whether it is paused, then one that can freeze
+// the volume, then one that can at least make the daily copy.
 func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, string) {
 	unfit := func(h *state.Host) string {
-		if old := p.Places[v.Place]; old != nil && old.Host == h.ID && v.Job != nil && !p.Contacts[h.ID].Heard.After(v.Job.Asked) {
+		switch old := p.Places[v.Place]; {
+		case old == nil || old.Host != h.ID:
+		case v.Job == nil:
+			return "on which it fails"
+		case !p.Contacts[h.ID].Heard.After(v.Job.Asked):
 			return "silent" // it may have failed only seconds before a restore
 		}
 		return p.unfit(a, h, nil)
 	}
-	var preferences []func(live.Contact) bool
+	preferences := []func(live.Contact) bool{live.Contact.LacksTerms}
 	if a.FreezesForCopy() {
 		preferences = append(preferences, live.Contact.LacksLiveData)
 	}
@@ -150,14 +166,14 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 	case state.Job == v.Job.ID && (state.Fault != "" || v.Loads()):
 		v.End(p.Now, state.Fault)
 	case v.Job.Move && v.Job.Archive.Digest != "" && v.Old == "" && !p.placeVolume(a, v):
-		v.End(p.Now, "no other host has room for it any more")
+		v.End(p.Now, noHostForMove)
 	}
 }
 
-// beginMove has a leaving or untrusted host hand over its volume, if another host can take it. The app runs on until then, and for a
-// while after a move has failed.
+// beginMove has a host hand over its volume if the host is leaving, untrusted or has evicted it, and another host can take it. The app runs
+// on until then, and for a while after a move has failed. A pause moves nothing, because the upload would keep the machine busy.
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
-	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host])
+	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host]) && !p.evicted(place)
 	retryAfter := failsFor
 	if v.Last.Fault == tookTooLong && !p.pausedByOwner(place) {
 		retryAfter = retrySlowMoveAfter
@@ -169,7 +185,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 		p.explain(a, "a volume on a host whose version of Palisade can't start an app with files; upgrade that host")
 	case stays && (v.Copies.Job != nil || p.Now.Sub(v.Copies.Last.At) < live.SilentAfter): // the app pauses for a copy
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
-		p.explain(a, "no replica, because the owner of the host with its volume has paused it; palisade host rm moves the volume")
+		p.explain(a, VolumePaused)
 	case stays:
 	case v.MoveFailed && p.Now.Sub(v.Last.At) < retryAfter:
 		p.explain(a, moveFailed+v.Last.Fault)
@@ -211,7 +227,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 	if place.Version == a.Version && sameVolume || !a.Trusts(h) { // then only the next host gets the new variables
 		return
 	}
-	why := p.lacks(h, live.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
+	why := p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
 	if !sameVolume && p.Contacts[h.ID].LacksVolumeCare() {
 		why = tooOld
 	}

@@ -353,6 +353,7 @@ export interface components {
             certificates?: components["schemas"]["SiteCertificate"][] | null;
             execs?: components["schemas"]["Exec"][] | null;
             fronts?: components["schemas"]["Front"][] | null;
+            leaving?: boolean;
             left?: boolean;
             nodes: string[] | null;
             pins: string[] | null;
@@ -413,6 +414,7 @@ export interface components {
         Back: {
             addresses: string[] | null;
             app: string;
+            blocked?: boolean;
             command?: string[] | null;
             config_files?: components["schemas"]["File"][] | null;
             dns: string;
@@ -1749,11 +1751,12 @@ export interface components {
             offer: components["schemas"]["Offer"];
             own?: boolean;
             owner?: string;
+            reason?: string;
             /** @enum {string} */
             role: "back" | "front";
             runtime?: string;
             /** @enum {string} */
-            state: "invited" | "ready" | "silent" | "leaving" | "gone";
+            state: "invited" | "ready" | "paused" | "silent" | "leaving" | "gone";
             usage?: components["schemas"]["Usage"];
         };
         ListedLanguage: {
@@ -2403,6 +2406,7 @@ export interface components {
             crash?: string;
             crashes?: number;
             domains?: components["schemas"]["DomainState"][] | null;
+            evicted?: boolean;
             exit?: number;
             id: string;
             key: string;
@@ -2641,6 +2645,7 @@ export interface components {
             level?: number;
             places: components["schemas"]["Place"][] | null;
             revision: string;
+            terms?: components["schemas"]["Terms"];
         };
         ReportList: {
             items: components["schemas"]["AbuseReport"][];
@@ -3047,6 +3052,11 @@ export interface components {
             owner?: string;
             until?: string;
             vm: string;
+        };
+        Terms: {
+            offer: components["schemas"]["Offer"];
+            paused?: string;
+            refused?: string[] | null;
         };
         TestResult: {
             answer: string;
@@ -3677,7 +3687,7 @@ export const libvirtHookOperationValues: ReadonlyArray<FlattenedDeepRequired<com
 export const listedKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Listed"]["kind"]> = ["reflection", "syn_flood", "fragments", "icmp_flood", "udp_flood", "flood_in", "volume_in", "spread_in", "mail", "guessing", "reflection_out", "syn_flood_out", "scan", "fragments_out", "icmp_flood_out", "udp_flood_out", "flood_out", "volume_out", "traffic_day", "traffic_month", "quota_near", "quota_used", "report_guessing", "report_mail", "report_scan", "report_flood", "report_phishing", "report_malware", "report_copyright", "report_child_abuse", "report_other"];
 export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedAnswer"]["state"]> = ["proposed", "acting", "over", "stopped", "refused", "outdated"];
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
-export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "silent", "leaving", "gone"];
+export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "paused", "silent", "leaving", "gone"];
 export const listedMessageStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["state"]> = ["waiting", "sent", "failed"];
 export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume", "customer", "move"];
 export const listedRecipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["direction"]> = ["both", "in", "out"];
@@ -4123,6 +4133,7 @@ export type TakenReport = components["schemas"]["TakenReport"];
 export type Target = components["schemas"]["Target"];
 export type TaskRequest = components["schemas"]["TaskRequest"];
 export type Tenancy = components["schemas"]["Tenancy"];
+export type Terms = components["schemas"]["Terms"];
 export type TestResult = components["schemas"]["TestResult"];
 export type Text = components["schemas"]["Text"];
 export type TextColumn = components["schemas"]["TextColumn"];

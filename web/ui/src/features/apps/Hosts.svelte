@@ -37,7 +37,7 @@
         <tr data-host={hostName(h)}>
           <td data-label={texts.name}><span><strong><Name text={hostName(h)} /></strong>{#if h.address}<br /><span class="small muted"><Unbroken text={h.address} /></span>{/if}</span></td>
           <td data-label={texts.role}>{texts.roles[h.role]}</td>
-          <td data-label={texts.state}><State state={h.state} /></td>
+          <td data-label={texts.state}><span><State state={h.state} />{#if h.reason}<br /><span class="small muted">{h.reason}</span>{/if}</span></td>
           <td data-label={texts.owner}>{#if h.owner}<Name text={h.owner} />{/if} {#if h.own}<span class="small muted">({texts.ownHost})</span>{/if}</td>
           <td data-label={texts.lends} class="small num">{#if h.role === 'back' && h.offer.cpu}<span>{texts.cores(texts.of(n(h.offer.cpu - h.free.cpu), n(h.offer.cpu)))}<br />{texts.ram(texts.of(size(h.offer.memory - h.free.memory), size(h.offer.memory)))}<br />{texts.disk(texts.of(size(h.offer.disk - h.free.disk), size(h.offer.disk)))}</span>{/if}</td>
           <td data-label={texts.apps}>{#if h.apps.length}<span>{#each h.apps as a, i (i)}{i ? ', ' : ''}<a href={href('apps', a)}><Name text={a} /></a>{/each}</span>{/if}</td>
@@ -53,7 +53,7 @@
 {#if removing}
   {@const h = removing}
   <Ask title={texts.removeTitle(hostName(h))} word={texts.remove} danger run={() => send('DELETE', path('hosts', h.id), undefined, { query: { now: now || undefined, delete_volumes: (now && deleteVolumes) || undefined } })} onclose={() => (removing = null)}>
-    {#if h.state === 'ready' || h.state === 'silent' || h.state === 'leaving'}<p>{texts.removeAsk}</p><label class="check"><input type="checkbox" bind:checked={now} />{texts.removeNow}</label>{/if}
+    {#if h.state === 'ready' || h.state === 'paused' || h.state === 'silent' || h.state === 'leaving'}<p>{texts.removeAsk}</p><label class="check"><input type="checkbox" bind:checked={now} />{texts.removeNow}</label>{/if}
     {#if now && h.role === 'back'}<label class="check"><input type="checkbox" bind:checked={deleteVolumes} />{texts.deleteVolumes}</label>{/if}
   </Ask>
 {/if}

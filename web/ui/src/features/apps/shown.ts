@@ -12,7 +12,7 @@ export function look(state: string): string {
   return looks[state] ?? 'accent';
 }
 
-const first = ['failed', 'silent', 'blocked', 'leaving', 'starting', 'invited', 'running', 'ready', 'gone'];
+const first = ['failed', 'silent', 'blocked', 'leaving', 'paused', 'starting', 'invited', 'running', 'ready', 'gone'];
 
 /** Sorts places: those with a problem come first, and among them those with a reason. */
 export function byNeed<T extends { state: string; reason?: string }>(all: T[]): T[] {

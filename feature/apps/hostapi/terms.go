@@ -1,0 +1,27 @@
+package hostapi
+
+// maxRefused is how many refused apps the fleet remembers of one host.
+const maxRefused = 200
+
+// Terms say what the owner of an app host accepts now. They are zero for an entry host, and for an earlier build.
+type Terms struct {
+	Offer   Offer    `json:"offer"`             // replaces the offer in the JoinRequest
+	Paused  string   `json:"paused,omitempty"`  // why the host runs and takes no apps now
+	Refused []string `json:"refused,omitempty"` // names of apps that it does not take
+}
+
+func (t *Terms) clean() {
+	const maxName = 64
+	if !t.Offer.Usable() {
+		t.Offer = Offer{}
+	}
+	t.Paused, t.Refused = CleanLine(t.Paused), t.Refused[:min(len(t.Refused), maxRefused)]
+	for i, name := range t.Refused {
+		t.Refused[i] = cleanText(name, maxName)
+	}
+}
+
+// Usable reports whether an offer is plausible, and large enough for the smallest app.
+func (o Offer) Usable() bool {
+	return o.CPU > 0 && o.CPU <= 4096 && o.Memory >= 32<<20 && o.Memory <= 1<<46 && o.Disk >= 64<<20 && o.Disk <= 1<<50
+}

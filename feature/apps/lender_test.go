@@ -1,0 +1,36 @@
+package apps
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+)
+
+func TestStaffSeeWhatALenderAccepts(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	front := b.join(Invitation{Role: state.Front})
+	b.plan1(front)
+	listedWith := func(terms hostapi.Terms) ListedHost {
+		t.Helper()
+		if err := m.Report(t.Context(), hostapi.Report{Level: hostapi.Level, Terms: terms}); err != nil {
+			t.Fatal(err)
+		}
+		all := call[HostList](b, "GET", "/v1/hosts", nil, 200).Items
+		return all[slices.IndexFunc(all, func(h ListedHost) bool { return h.ID == m.id })]
+	}
+	lowered := hostapi.Offer{CPU: 0.01, Memory: 32 << 20, Disk: 64 << 20}
+	h := listedWith(hostapi.Terms{Offer: lowered, Paused: "on\nholiday"})
+	if h.State != "paused" || h.Reason != "on holiday" || h.Offer != lowered || h.Free != (hostapi.Offer{}) {
+		t.Errorf("a paused host is listed as %+v", h)
+	}
+	b.plan1()
+	if shown := b.as("ann", "GET", "/v1/apps/shop", nil, 200); !strings.Contains(shown, "has paused it") {
+		t.Errorf("the customer is told %s", shown)
+	}
+	if h := listedWith(hostapi.Terms{Offer: hostapi.Offer{CPU: -1}}); h.State != "ready" || h.Reason != "" || h.Offer.CPU != 2 {
+		t.Errorf("a host with an unusable offer is listed as %+v", h)
+	}
+}
