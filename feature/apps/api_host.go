@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
+	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -22,6 +23,7 @@ const tokenLife = time.Hour
 func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
 	p, used := s.contacts.Snapshot(ctx, state.ReadAll(f.View())), metering.Read(ctx, f, metering.Query{Month: s.month()})
 	out := HostList{Items: []ListedHost{}}
+	departures := askDepartures(ctx, f, p.Catalog)
 	for _, h := range p.Hosts {
 		listed := ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
@@ -34,6 +36,7 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 		listed.Free = hostapi.Offer{CPU: max(listed.Free.CPU, 0), Memory: max(listed.Free.Memory, 0), Disk: max(listed.Free.Disk, 0)}
 		switch paused := p.Contacts[h.ID].Terms.Paused; {
 		case h.State != state.Ready:
+			listed.Reason = strings.Join(departures[h.ID], "; ")
 		case !p.Heard(h.ID):
 			listed.State = "silent"
 		case paused != "":
@@ -46,6 +49,20 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 	}
 	slices.SortFunc(out.Items, func(a, b ListedHost) int { return strings.Compare(a.ID, b.ID) })
 	return &feature.Output[HostList]{Body: out}, nil
+}
+
+// askDepartures returns what the leaving hosts wait for. It is empty if the leader does not answer.
+func askDepartures(ctx context.Context, f httpapi.Fleet, c *state.Catalog) map[string][]string {
+	for _, h := range c.Hosts {
+		if h.State != state.Leaving {
+			continue
+		}
+		if all, err := httpapi.AskOne(ctx, f, placement.AskDepartures, struct{}{}, f.Leader()); err == nil && all != nil {
+			return *all
+		}
+		break
+	}
+	return nil
 }
 
 type inviteInput struct{ Body Invitation }

@@ -69,6 +69,9 @@ func New() feature.Feature {
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "Find the reason with palisade app show. Then start the unreachable hosts in palisade host ls, add hosts, or scale the app down.",
 				Look: func(time.Time) string { return s.placer.Problem() },
 			}, {
+				Code: "app_host_leaving", Severity: fsm.Warning, After: time.Minute, Advice: "Its owner is waiting to get the machine back. Add an app host with room for the volume, or make room on one; palisade host ls shows what is free.",
+				Look: func(time.Time) string { return s.placer.DepartureProblem() },
+			}, {
 				Code: "app_crashing", Severity: fsm.Warning, Advice: "Find the cause with palisade app logs. Fix the app, or return to an earlier version with palisade app rollback.",
 				Look: func(time.Time) string { return s.placer.CrashProblem() },
 			}, {
@@ -110,6 +113,7 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
 	add(placement.AskReasons.By(s.placer.Answer))
+	add(placement.AskDepartures.By(s.placer.AnswerDepartures))
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(vmlink.AskLinks.By(s.linker.Answer))

@@ -85,6 +85,10 @@ func (s *service) hostRoutes() []httpapi.Route {
 			Operation: op(http.MethodGet, "usage", "host-usage", "Get what apps have used on this host in this month"),
 			Response:  jsonOf(hostapi.HostUsage{}),
 		}, s.ownUsage),
+		httpapi.Stream(httpapi.Streaming{
+			Operation: op(http.MethodGet, "departure", "host-departure", "Get what this host waits for before it can leave"),
+			Response:  jsonOf(hostapi.Departure{}),
+		}, s.departure),
 	}
 }
 
@@ -197,6 +201,14 @@ func (s *service) leave(ctx context.Context, f httpapi.Fleet, _ *struct{}, w htt
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+func (s *service) departure(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
+	id, err := caller(ctx, f)
+	if err != nil {
+		return err
+	}
+	return write(w, hostapi.Departure{WaitsFor: askDepartures(ctx, f, s.catalogs.Now())[id]})
 }
 
 // sendAway marks a host as leaving. The leader then has other hosts take over its apps.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestStaffSeeWhatALenderAccepts(t *testing.T) {
@@ -32,5 +33,22 @@ func TestStaffSeeWhatALenderAccepts(t *testing.T) {
 	}
 	if h := listedWith(hostapi.Terms{Offer: hostapi.Offer{CPU: -1}}); h.State != "ready" || h.Reason != "" || h.Offer.CPU != 2 {
 		t.Errorf("a host with an unusable offer is listed as %+v", h)
+	}
+}
+
+func TestLenderAndStaffLearnWhyAHostCannotLeave(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	if err := m.Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	b.plan1(m)
+	const reason = "the volume of shop can't move: no other host can take it: 1 leaving"
+	wait.Until(t, "the lender is told the reason", func() bool {
+		d, err := m.Departure(t.Context())
+		return err == nil && slices.Equal(d.WaitsFor, []string{reason})
+	})
+	listed := call[HostList](b, "GET", "/v1/hosts", nil, 200).Items[0]
+	if problem := b.placer.DepartureProblem(); !m.want.Leaving || listed.Reason != reason || !strings.HasSuffix(problem, reason) {
+		t.Errorf("the host is listed as %+v, and the problem is %q", listed, problem)
 	}
 }

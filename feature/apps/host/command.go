@@ -8,12 +8,15 @@ import (
 	"log/slog"
 	"os"
 	"runtime/debug"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/feature/apps/tunnel"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/memory"
 )
 
@@ -181,6 +184,9 @@ func (c *leaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	} else {
 		t.Note("This machine's apps now move to other hosts. Afterwards, its containers and keys are deleted.\n")
 	}
+	waiting, stop := context.WithCancel(ctx)
+	var notes sync.WaitGroup
+	notes.Go(func() { noteDeparture(waiting, hostapi.New(m.Access).Departure, t.Note) })
 	err = s.Run(ctx)
 	switch {
 	case errors.Is(err, errRuns):
@@ -188,8 +194,30 @@ func (c *leaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	case errors.Is(err, errNoHost): // the service was quicker, and has removed everything
 		err = nil
 	}
+	stop()
+	notes.Wait()
 	if err != nil || ctx.Err() != nil {
 		return err // the service goes on with the removal
 	}
 	return errors.Join(uninstall(ctx, d), t.PrintText("This machine has left the fleet, and runs no apps any more.\n"))
+}
+
+// noteDeparture tells the owner what this machine waits for, whenever that changes, until ctx ends.
+func noteDeparture(ctx context.Context, ask func(context.Context) (hostapi.Departure, error), note func(string, ...any)) {
+	hint := "You can interrupt this command: the machine still leaves. \"palisade host pause\" stops its apps meanwhile.\n"
+	for last := ""; loop.Sleep(ctx, 3*time.Second); {
+		departure, _ := ask(ctx) // without an answer, there is nothing new to say
+		if text := waitingText(departure.WaitsFor); text != "" && text != last {
+			note("%s%s", text, hint)
+			last, hint = text, ""
+		}
+	}
+}
+
+func waitingText(reasons []string) string {
+	var text strings.Builder
+	for _, reason := range reasons {
+		fmt.Fprintf(&text, "Waiting: %s.\n", hostapi.CleanLine(reason))
+	}
+	return text.String()
 }

@@ -8,6 +8,7 @@
 //	PUT  /v1/host/execs/ID                   the output and the result of an Exec -> 204
 //	GET  /v1/host/usage                      -> HostUsage
 //	POST /v1/host/leave                      -> 204; the host goes on until its assignments say that it has left
+//	GET  /v1/host/departure                  -> Departure
 //
 // All but the first need the host's key as the bearer token. The fleet identifies a host by that key alone, never by an id in a request.
 // Errors are problem documents (wire.Problem). The listener presents a certificate of the fleet's authority, followed by the authority's

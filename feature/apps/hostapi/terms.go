@@ -1,5 +1,11 @@
 package hostapi
 
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
 // maxRefused is how many refused apps the fleet remembers of one host.
 const maxRefused = 200
 
@@ -24,4 +30,16 @@ func (t *Terms) clean() {
 // Usable reports whether an offer is plausible, and large enough for the smallest app.
 func (o Offer) Usable() bool {
 	return o.CPU > 0 && o.CPU <= 4096 && o.Memory >= 32<<20 && o.Memory <= 1<<46 && o.Disk >= 64<<20 && o.Disk <= 1<<50
+}
+
+// Departure tells a leaving host why it has not left yet.
+type Departure struct {
+	WaitsFor []string `json:"waits_for,omitempty"` // a sentence for each app
+}
+
+// Departure asks what this host waits for before it can leave. Nodes of earlier releases refuse the request.
+func (c *Client) Departure(ctx context.Context) (d Departure, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	return d, c.call(ctx, http.MethodGet, "/v1/host/departure", nil, &d)
 }

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -149,7 +150,7 @@ func playPair(w *world, byLender lenderEvent, byCustomer customerEvent, volume b
 		w.t.Errorf("the machine still has %+v", left[0])
 	}
 	if h := w.last.Hosts["a"]; h.State == state.Leaving {
-		w.t.Errorf("the machine has not left: %v", w.last.reasons)
+		w.t.Errorf("the machine has not left: %v", w.last.summary().departures)
 	}
 	for _, r := range w.lent["b"].replicas {
 		if r.wasCreated && byCustomer.name != "run" {
@@ -258,6 +259,30 @@ func TestASmallerVersionFitsALoweredOffer(t *testing.T) {
 	w.app(func(a *state.App) { a.Version, a.Limits.Memory = 2, 256<<20 })
 	w.pass(30 * time.Second)
 	w.want("after the update", "a:2", "")
+}
+
+func TestADepartureSaysWhatItWaitsFor(t *testing.T) {
+	w := withLentVolume(t)
+	check := func(reason string, stuck bool) {
+		t.Helper()
+		s := w.last.summary()
+		if !slices.Equal(s.departures["a"], []string{reason}) || (len(s.stuckHosts) > 0) != stuck {
+			t.Errorf("the machine waits for %q, and staff is told %q; want %q", s.departures["a"], s.stuckHosts, reason)
+		}
+	}
+	w.lent["b"].settings.Paused = true
+	w.leave("a")
+	w.pass(2 * time.Second)
+	check("the volume of shop can't move: no other host can take it: 1 leaving, 1 paused by its owner", true)
+	w.lent["b"].settings.Paused = false
+	w.pass(2 * time.Second)
+	check("the volume of shop is being moved", false)
+	w.lent["b"].settings.Paused = true
+	w.stride(2 * time.Minute)
+	check("the volume of shop can't move: the last attempt has failed: no other host has room for it any more", true)
+	w.off["a"] = true
+	w.stride(4 * time.Minute)
+	check("the volume of shop can't move while this machine is unreachable", true)
 }
 
 func TestALoadEndsIfItsHostPausesAndNoOtherHasRoom(t *testing.T) {

@@ -16,6 +16,9 @@ type summary struct {
 	crashes map[string]string // see plan
 
 	fullVolumes, overdueCopies []string // names of apps, each with a detail
+
+	departures map[string][]string // see AskDepartures
+	stuckHosts []string            // a sentence for each volume that can't leave its host
 }
 
 type appFigures struct {
@@ -24,7 +27,7 @@ type appFigures struct {
 }
 
 func (p *plan) summary() *summary {
-	s := &summary{crashes: p.crashes}
+	s := &summary{crashes: p.crashes, departures: map[string][]string{}}
 	for _, a := range p.Apps {
 		figures := appFigures{name: a.ID, account: a.Account}
 		if p.Stopped[a.Account] == nil {
@@ -34,6 +37,10 @@ func (p *plan) summary() *summary {
 		s.apps = append(s.apps, figures)
 		p.summarizeVolume(a, s)
 	}
+	for _, h := range p.Hosts {
+		p.summarizeDeparture(h, s)
+	}
+	slices.Sort(s.stuckHosts)
 	slices.Sort(s.fullVolumes)
 	slices.Sort(s.overdueCopies)
 	return s

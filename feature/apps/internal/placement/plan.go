@@ -39,6 +39,8 @@ type plan struct {
 	noRoom  map[string]string   // why the new version of an app can't take the place of the old one
 	crashes map[string]string   // why an app keeps crashing
 
+	unmovable map[string]string // why a volume can't leave its host, by place
+
 	maxCopyBytes int64           // see Placer
 	copying      map[string]bool // the hosts on which this plan starts a daily copy
 	surplus      map[string]bool // see surplusCopies
@@ -49,6 +51,7 @@ type plan struct {
 func (p *plan) run() {
 	p.copying, p.surplus = map[string]bool{}, p.surplusCopies()
 	p.ops, p.reasons, p.noRoom, p.crashes = map[string][]fsm.Op{}, map[string]string{}, map[string]string{}, map[string]string{}
+	p.unmovable = map[string]string{}
 	p.clients = clientsByWorker(p.Catalog)
 	for _, id := range slices.Sorted(maps.Keys(p.OfApp)) {
 		if p.Apps[id] == nil && !p.stillEnding(id) {

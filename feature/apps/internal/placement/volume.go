@@ -81,6 +81,9 @@ func (p *plan) reconcileVolume(a *state.App) {
 		} else if v.MoveFailed { // so that the problem does not end with each attempt
 			p.explain(a, moveFailed+v.Last.Fault)
 		}
+		if v.MoveFailed {
+			p.unmovable[cmp.Or(v.Old, v.Place)] = "the last attempt has failed: " + v.Last.Fault
+		}
 	}
 	p.reconcileCopies(a, &v)
 	if !v.Equal(&before) {
@@ -189,9 +192,11 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	case stays:
 	case v.MoveFailed && p.Now.Sub(v.Last.At) < retryAfter:
 		p.explain(a, moveFailed+v.Last.Fault)
+		p.unmovable[place.ID] = "the last attempt has failed: " + v.Last.Fault
 	default:
 		if h, why := p.choose(a, false, nil, p.Left); h == nil {
 			p.explain(a, "a volume on a host that it must leave: "+why)
+			p.unmovable[place.ID] = why
 		} else if v.Made {
 			v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Move: true}
 		} else if report := p.LastReport(place); report.State == hostapi.Paused || report.State == hostapi.Failed { // it has never had data

@@ -886,6 +886,9 @@ export interface components {
             signature?: string;
             unpaid?: boolean;
         };
+        Departure: {
+            waits_for?: string[] | null;
+        };
         Detailed: {
             began: string;
             below_threshold?: boolean;
@@ -3866,6 +3869,7 @@ export type Counts = components["schemas"]["Counts"];
 export type Course = components["schemas"]["Course"];
 export type Curve = components["schemas"]["Curve"];
 export type CustomerMail = components["schemas"]["CustomerMail"];
+export type Departure = components["schemas"]["Departure"];
 export type Detailed = components["schemas"]["Detailed"];
 export type Details = components["schemas"]["Details"];
 export type Device = components["schemas"]["Device"];
