@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -106,61 +105,6 @@ func (c *placeCmd) Run(ctx context.Context, _ feature.Terminal) error {
 	go memory.TuneSmall(ctx)
 	go place.TuneCores(ctx)
 	return place.Serve(ctx, c.Dir, logger())
-}
-
-type statusCmd struct{ folder }
-
-func (c *statusCmd) Run(ctx context.Context, t feature.Terminal) error {
-	d := dir(c.State)
-	m, err := d.membership()
-	if err != nil {
-		return err
-	}
-	b, err := os.ReadFile(d.file(statusFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return errors.New("the service of this host has not run yet: systemctl start palisade-host")
-	}
-	if err != nil {
-		return err
-	}
-	var s Status
-	if err := json.Unmarshal(b, &s); err != nil {
-		return err
-	}
-	if s.Fleet == "" { // otherwise the fleet does not answer, and asking it would only delay the rest
-		if u, err := hostapi.New(m.Access).Usage(ctx); err == nil {
-			s.Usage = &u
-		}
-	}
-	if t.JSON() {
-		return t.PrintJSON(s)
-	}
-	if age := time.Since(s.At); age > 3*hostapi.ReportEvery {
-		t.Note("The service of this host has not reported for %s: see systemctl status palisade-host\n", age.Round(time.Second))
-	}
-	if s.Fleet != "" {
-		t.Note("The fleet can't be reached, and apps go on: %s\n", s.Fleet)
-	}
-	rows := make([][]string, 0, len(s.Now.Places))
-	for _, p := range s.Now.Places {
-		u := p.Used
-		rows = append(rows, []string{
-			p.ID, s.Apps[p.ID], string(p.State), fmt.Sprintf("%.0f s",
-				u.CPU), size(u.Memory).String(), size(u.Disk).String(), size(u.Sent).String(), p.Reason,
-		})
-	}
-	if err := t.PrintTable([]string{"PLACE", "APP", "STATE", "CPU TIME", "MEMORY", "DISK", "SENT", "REASON"}, rows); err != nil {
-		return err
-	}
-	if s.Usage == nil || len(s.Usage.Apps) == 0 {
-		return nil
-	}
-	t.Note("\nIn %s (UTC), by the fleet's records:\n", s.Usage.Month)
-	rows = nil
-	for _, a := range s.Usage.Apps {
-		rows = append(rows, append([]string{a.App}, UsageTexts(a.Usage)...))
-	}
-	return t.PrintTable([]string{"APP", "CORE-HOURS", "GIB-HOURS", "SENT"}, rows)
 }
 
 type leaveCmd struct{ folder }

@@ -2,7 +2,11 @@ package host
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +14,28 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 )
+
+func TestTheStatusShowsTheDiskAPauseAndADeparture(t *testing.T) {
+	d := joinedService(t).dir
+	for name, mib := range map[string]int{"places/p/box/disk.img": 1, "places/p/volume/disk.img": 2, "images/i/root/sh": 4} {
+		content := make([]byte, mib<<20)
+		_, _ = rand.Read(content) // some file systems compress
+		if err := errors.Join(os.MkdirAll(filepath.Dir(d.file(name)), 0o700), os.WriteFile(d.file(name), content, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(os.Link(d.file("images/i/root/sh"), d.file("images/i/root/ls")), d.save(statusFile, Status{Fleet: "no route"}),
+		d.save(ownerSettingsFile, ownerSettings{Paused: true}), d.save("assignments.json", hostapi.Assignments{Leaving: true})); err != nil {
+		t.Fatal(err)
+	}
+	s, err := d.status(t.Context())
+	if u := s.Disk; err != nil || u.Apps>>20 != 1 || u.Volumes>>20 != 2 || u.Images>>20 != 4 || u.Places["p"]>>20 != 3 {
+		t.Errorf("the disk is used by %+v: %v", u, err)
+	}
+	if notes := s.notes(); !strings.Contains(notes, "is paused") || !strings.Contains(notes, "is leaving") || s.Limits.Offer.CPU != 1 {
+		t.Errorf("the notes are %q, and the limits %+v", notes, s.Limits)
+	}
+}
 
 func TestLeaveSaysEachNewReasonOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
