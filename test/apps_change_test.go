@@ -65,7 +65,7 @@ func appChanges() []appChange {
 		{args: update("crashes"), fault: "no database"},
 		{args: update("dies"), fault: "keeps running"},
 		{args: update("errors", "--wait", "20s"), fault: "500"},
-		{args: update("huge", "--memory", "64GiB"), fault: "too few hosts"},
+		{args: update("huge", "--memory", "64GiB"), fault: "too few app hosts"},
 		{args: []string{"app", "rollback", "shop", "1"}, label: "first"},
 	}
 }

@@ -158,7 +158,7 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 			t.Errorf("bob's %q: %v, %s", args, err, out)
 		}
 	}
-	if out, err := bob("app", "scale", "other", "--backs", "3"); err != nil || !strings.Contains(out, "too few hosts") {
+	if out, err := bob("app", "scale", "other", "--backs", "3"); err != nil || !strings.Contains(out, "too few app hosts") {
 		t.Errorf("three copies on two hosts: %v, %s", err, out)
 	}
 	order("after bob has tried")

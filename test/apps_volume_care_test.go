@@ -85,7 +85,7 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	l := newAppsLab(t)
 	one := l.lend(t, "front", "one")[1]
 	a := runDataApp(t, l, "--volume /data --volume /var/log --daily-copy")
-	a.prints("app show db", "none, so the data is on only one host")
+	a.prints("app show db", "none, so the data is on only one app host")
 
 	sum := a.sh("head -c 2000000 /dev/urandom >/var/log/dump; echo post >/data/index.html; sha256sum </var/log/dump")
 	out, err := l.Palisade(t.Context(),

@@ -75,7 +75,7 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	var c state.Catalog
 	c.ReadNodes(v, s.cfg.endpoints())
 	if len(c.Nodes) == 0 || len(c.Pins) == 0 {
-		return nil, httpapi.Refuse(wire.CodeConflict, "hosts can't reach any node: set apps.listen in the config file of the nodes")
+		return nil, httpapi.Refuse(wire.CodeConflict, "app hosts can't reach any node: set apps.listen in the config file of the nodes")
 	}
 	h := state.Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: state.Invited,
 		Until: s.node.Now().Add(tokenLife).Truncate(time.Second)}
@@ -112,8 +112,8 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
 	if apps := state.ReadHost(f.View(), in.ID).VolumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the host: %s. Without --now, it hands "+
-			"them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
+		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the app host: %s. Without --now, it "+
+			"hands them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
 	ops := []fsm.Op{state.Hosts.Delete(in.ID, o.Revision),
 		state.HostKeys.Delete(state.KeyID(h.Invitation), 0)}

@@ -135,7 +135,7 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 	return chosen, fmt.Errorf("has the IPv4 addresses %v; choose one of them, as in VM@%s:PORT", all, all[0].Addr())
 }
 
-const outdatedHost = "a host of the app runs an earlier version of Palisade"
+const outdatedHost = "an app host or entry host of the app runs an earlier version of Palisade"
 
 // linksOf returns the links of an app, with what the nodes of their VMs say. p must have the linked workers, too.
 func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App) (all []apitypes.AppLink) {

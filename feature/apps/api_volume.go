@@ -109,7 +109,7 @@ func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App)
 		return errOldHost(a)
 	case a.Volume.Size-place.Volume > max(free, 0):
 		return httpapi.Refuse(wire.CodeConflict,
-			"the host of %s has no room for a volume of this size; ask for less, or save the volume and load it into a new app", a.ID)
+			"the app host of %s has no room for a volume of this size; ask for less, or save the volume and load it into a new app", a.ID)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func errVolumeBusy(a *state.App) error {
 }
 
 func errOldHost(a *state.App) error {
-	return httpapi.Refuse(wire.CodeConflict, "the host of %s runs an earlier version of Palisade, and must be upgraded for this", a.ID)
+	return httpapi.Refuse(wire.CodeConflict, "the app host of %s runs an earlier version of Palisade, and must be upgraded for this", a.ID)
 }
 
 // idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
@@ -130,7 +130,7 @@ func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) 
 	}
 	switch v := c.VolumeOf(a); {
 	case v.Place == "":
-		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no host for it yet", a.ID)
+		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no app host for it yet", a.ID)
 	case v.Job != nil:
 		return nil, v, errVolumeBusy(a)
 	default:

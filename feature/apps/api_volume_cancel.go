@@ -22,7 +22,7 @@ func (s *service) cancelRestore(ctx context.Context, f httpapi.Fleet, in *cancel
 	case v.Restoring() && v.Job.ID == in.Job:
 		why := "it was cancelled"
 		if v.Old == "" && !v.Job.Restore { // a load in place ends on the host, which hears of this later
-			why += ", but its host may just have replaced the data"
+			why += ", but its app host may just have replaced the data"
 		}
 		v.End(s.node.Now(), why)
 		_, err = s.commitVolume(ctx, f, a, &v)

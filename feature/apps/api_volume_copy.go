@@ -66,7 +66,7 @@ func (s *service) storeCopy(body io.ReadCloser, a *state.App, v *state.Volume) (
 	limited := http.MaxBytesReader(nil, body, limit)
 	archive, err := archiveResult(s.images.AddChecked(limited, func(r io.Reader) error {
 		if err := checkArchive(r, maxSparseRatio*a.Volume.Size); err != nil {
-			return httpapi.Refuse(wire.CodeInvalid, "its host has sent an unusable archive: %s", err)
+			return httpapi.Refuse(wire.CodeInvalid, "its app host has sent an unusable archive: %s", err)
 		}
 		return nil
 	}))

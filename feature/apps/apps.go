@@ -66,7 +66,7 @@ func New() feature.Feature {
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{live.Section()}},
 			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
-				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "Find the reason with palisade app show. Then start the unreachable hosts in palisade host ls, add hosts, or scale the app down.",
+				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "Find the reason with palisade app show. Then start the unreachable machines in palisade host ls, add app hosts, or scale the app down.",
 				Look: func(time.Time) string { return s.placer.Problem() },
 			}, {
 				Code: "app_host_leaving", Severity: fsm.Warning, After: time.Minute, Advice: "Its owner is waiting to get the machine back. Add an app host with room for the volume, or make room on one; palisade host ls shows what is free.",
@@ -78,7 +78,7 @@ func New() feature.Feature {
 				Code: "app_volume_full", Severity: fsm.Warning, Advice: "Enlarge the volume with palisade app update --volume-size, or ask its owner to delete files.",
 				Look: func(time.Time) string { return s.placer.FullVolumeProblem() },
 			}, {
-				Code: "app_copy_overdue", Severity: fsm.Warning, Advice: "Find the reason with palisade app show. Start or upgrade the host, or raise apps.max_copy_bytes. Then run palisade app volume copy.",
+				Code: "app_copy_overdue", Severity: fsm.Warning, Advice: "Find the reason with palisade app show. Start or upgrade the app host, or raise apps.max_copy_bytes. Then run palisade app volume copy.",
 				Look: func(time.Time) string { return s.placer.OverdueCopyProblem() },
 			}, {
 				Code: "app_certificate", Severity: fsm.Warning, After: 10 * time.Minute, Advice: "Read the error in palisade app show. Check that the domain resolves to the entry hosts, and that they are reachable from the internet.",

@@ -164,7 +164,7 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 }
 
 // noRoom is what a customer is told in place of what the hosts lack.
-const noRoom = "the fleet has too few hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
+const noRoom = "the fleet has too few app hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
 func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {

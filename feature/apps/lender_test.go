@@ -42,7 +42,7 @@ func TestLenderAndStaffLearnWhyAHostCannotLeave(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.plan1(m)
-	const reason = "the volume of shop can't move: no other host can take it: 1 leaving"
+	const reason = "the volume of shop can't move: no other app host can take it: 1 leaving"
 	wait.Until(t, "the lender is told the reason", func() bool {
 		d, err := m.Departure(t.Context())
 		return err == nil && slices.Equal(d.WaitsFor, []string{reason})

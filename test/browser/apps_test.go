@@ -93,7 +93,7 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("it is gone", `location.pathname === '/apps' && document.querySelectorAll('[data-app]').length === 2`)
 	b.runWorker(site)
 
-	b.click("Invite a host")
+	b.click("Invite a machine")
 	b.shoot("host-invite")
 	b.axe(source, "the dialog for a host")
 	b.click("Create invitation")

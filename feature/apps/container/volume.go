@@ -48,7 +48,7 @@ func (v Volume) Lock() (*os.File, error) {
 // Use calls f with the folder that has the app's files. It never makes an empty volume in place of one that is missing.
 func (v Volume) Use(ctx context.Context, f func(folder string) error) error {
 	if !v.Exists() {
-		return errors.New(`its volume is missing on this host; "palisade app volume restore" or "load" gives it another one`)
+		return errors.New(`its volume is missing on this app host; "palisade app volume restore" or "load" gives it another one`)
 	}
 	return v.disk().mounted(ctx, f)
 }

@@ -22,7 +22,7 @@ func (v Volume) RoomForSnapshot() error {
 		return err
 	}
 	if use, _ := v.Usage(); int64(machine.Bavail)*machine.Bsize < use.Size+spareDisk {
-		return errors.New("the disk of its host has no room for a local copy")
+		return errors.New("the disk of its app host has no room for a local copy")
 	}
 	return nil
 }

@@ -27,13 +27,13 @@ type Commands struct {
 	Resume resumeCmd `cmd:"" help:"Let apps run on this machine again."`
 	Limit  limitCmd  `cmd:"" help:"Change how much of this machine you lend, and what its apps may transfer."`
 	Refuse refuseCmd `cmd:"" several:"" help:"Do not run an app on this machine."`
-	Leave  leaveCmd  `cmd:"" help:"Take this machine back: its apps move to other hosts first."`
+	Leave  leaveCmd  `cmd:"" help:"Take this machine back: its apps move to other app hosts first."`
 	Run    runCmd    `cmd:"" help:"Run what the fleet assigns to this machine, as the service palisade-host does."`
 	Place  placeCmd  `cmd:"" hidden:"" help:"Run one app."`
 }
 
 type folder struct {
-	State string `default:"/var/lib/palisade-host" placeholder:"DIR" help:"Folder where this host keeps its apps and keys."`
+	State string `default:"/var/lib/palisade-host" placeholder:"DIR" help:"Folder where this machine keeps its apps and keys."`
 }
 
 type joinCmd struct {
@@ -126,7 +126,7 @@ func (c *leaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	} else if err != nil {
 		return fmt.Errorf("inform the fleet: %w", err)
 	} else {
-		t.Note("This machine's apps now move to other hosts. Afterwards, its containers and keys are deleted.\n")
+		t.Note("This machine's apps now move to other app hosts. Afterwards, its containers and keys are deleted.\n")
 	}
 	waiting, stop := context.WithCancel(ctx)
 	var notes sync.WaitGroup

@@ -106,7 +106,7 @@ func (d dir) lock() (*os.File, error) {
 	return f, nil
 }
 
-var errRuns = errors.New("the service of this host runs already")
+var errRuns = errors.New("the service of this machine runs already")
 
 // key returns the private key of a place's tunnel, which is made when the place is first seen. The key never leaves this machine.
 func (d dir) key(place string) (*ecdh.PrivateKey, error) {

@@ -85,7 +85,7 @@ func (s *Service) markStarted(e hostapi.Exec) error {
 		return err
 	}
 	if slices.ContainsFunc(marks, func(mark os.DirEntry) bool { return mark.Name() == e.ID }) {
-		return errors.New("the service on its host was restarted")
+		return errors.New("the service on its app host was restarted")
 	}
 	for _, mark := range marks {
 		if info, err := mark.Info(); err == nil && time.Since(info.ModTime()) > keepMarks {

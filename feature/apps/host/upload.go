@@ -108,7 +108,7 @@ func connectionLost(err error) bool {
 // faultText describes an error for customers, who must not see the addresses of nodes.
 func faultText(err error) string {
 	if connectionLost(err) {
-		return "its host has lost the connection to the fleet"
+		return "its app host has lost the connection to the fleet"
 	}
 	return hostapi.CleanLine(err.Error())
 }

@@ -46,7 +46,7 @@ func (j *volumeJob) setStopsApp(stops bool) {
 func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back, verdict lender.Verdict) (idle string, _ error) {
 	dir, id := s.dir.place(b.ID), cmp.Or(b.Volume.Load, b.Volume.Save, b.Volume.Copy)
 	if b.Volume.Hold {
-		idle = "its volume moves to another host"
+		idle = "its volume moves to another app host"
 	}
 	s.endJob(b.ID, id)
 	switch loaded, err := os.ReadFile(filepath.Join(dir, loadedFile)); {
@@ -57,7 +57,7 @@ func (s *Service) syncVolumeJob(ctx context.Context, b hostapi.Back, verdict len
 		s.reportVolume(b.ID, hostapi.VolumeState{Exists: container.Volume(dir).Exists(), Job: id})
 		return idle, nil
 	case b.Volume.Hold && b.Volume.Save != "" && s.tooSlowToMove(b.ID):
-		const fault = "the upload limit of its host is too low to send it in time; the owner can raise it with palisade host limit"
+		const fault = "the upload limit of its app host is too low to send it in time; the owner can raise it with palisade host limit"
 		s.reportVolume(b.ID, hostapi.VolumeState{Exists: true, Job: id, Fault: fault})
 		return "", nil
 	}

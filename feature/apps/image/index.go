@@ -200,7 +200,7 @@ func (s *indexSearch) noImageError() error {
 	}
 	switch {
 	case s.damage != nil:
-		return fmt.Errorf("the archive is damaged, or was saved without the hosts' platform: %w", s.damage[0])
+		return fmt.Errorf("the archive is damaged, or was saved without the app hosts' platform: %w", s.damage[0])
 	case processors != nil:
 		return processorError(strings.Join(sortedSet(processors), ", "), s.options.Arch)
 	case systems != nil:

@@ -120,7 +120,7 @@ func TestIndexesWithoutAnObviousImage(t *testing.T) {
 	good := b.image("linux/amd64")
 	for want, entries := range map[string][]object{
 		"linux/amd64/v2":               {b.image("linux/amd64/v3"), b.image("linux/amd64/v2")},
-		"for windows; hosts run Linux": {b.image("windows/amd64"), b.image("windows/arm64")},
+		"for windows; app hosts run Linux": {b.image("windows/amd64"), b.image("windows/arm64")},
 		"for arm64 processors":         {b.image("windows/amd64"), b.image("linux/arm64")},
 		"name the one to run: blog":    {withName("shop", good), withName("blog", b.image("linux/amd64/v3"))},
 		"name the one to run: mail":    {withName("shop", good), withName("mail", b.index(b.image("linux/arm64")))},

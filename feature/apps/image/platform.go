@@ -41,10 +41,10 @@ func mostPortable(all []candidate) []candidate {
 }
 
 func systemError(system string) error {
-	return fmt.Errorf("this image is for %s; hosts run Linux", system)
+	return fmt.Errorf("this image is for %s; app hosts run Linux", system)
 }
 
 func processorError(imageArch, hostArch string) error {
-	return fmt.Errorf("this image is for %s processors, and the hosts have %s: build it with docker build --platform linux/%[2]s",
+	return fmt.Errorf("this image is for %s processors, and the app hosts have %s: build it with docker build --platform linux/%[2]s",
 		imageArch, hostArch)
 }

@@ -38,7 +38,7 @@ func (b *back) saveOutcome(o outcome) error {
 func (b *back) savedOutcome() (o outcome, started bool) {
 	text, err := os.ReadFile(filepath.Join(b.dir, taskFile))
 	if err != nil || json.Unmarshal(text, &o) != nil {
-		o = outcome{Reason: "its host can't read its state"}
+		o = outcome{Reason: "its app host can't read its state"}
 	}
 	return o, !errors.Is(err, os.ErrNotExist)
 }
@@ -80,7 +80,7 @@ func (b *back) beginTask(ctx context.Context, w *ways) error {
 			addresses = append(addresses, f.Addresses[0])
 		}
 		if answered, _ := w.link.Ping(ctx, addresses, pingWait); len(answered) > 0 {
-			return b.saveOutcome(outcome{Reason: "its host has interrupted it"})
+			return b.saveOutcome(outcome{Reason: "its app host has interrupted it"})
 		}
 	}
 	return errors.New("no entry host answers, so it would have no network")

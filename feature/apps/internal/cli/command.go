@@ -34,7 +34,7 @@ type appCmd struct {
 	Logs     logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
 	Task     taskCmd     `cmd:"" help:"Run a command once with the image, variables, files and private connections of an app. Ends with its exit code."`
 	Exec     execCmd     `cmd:"" help:"Run a command in a live replica, and print its output when it has ended. Ends with its exit code."`
-	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many hosts an app runs."`
+	Scale    scaleCmd    `cmd:"" several:"" help:"Change on how many app hosts an app runs."`
 	Domain   domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
 	Link     linkCmd     `cmd:"" help:"Let an app reach a port of a VM or a worker of its account, privately."`
 	Unlink   unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM or a worker."`

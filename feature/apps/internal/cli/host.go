@@ -20,15 +20,15 @@ import (
 
 type hostCmd struct {
 	Invite inviteCmd     `cmd:"" help:"Make a token with which one machine can join."`
-	Ls     hostLsCmd     `cmd:"" aliases:"list" list:"heard" help:"List the hosts."`
-	Set    hostSetCmd    `cmd:"" several:"" help:"Mark a host as your own."`
-	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove a host, once others have taken over its apps."`
+	Ls     hostLsCmd     `cmd:"" aliases:"list" list:"heard" help:"List the app hosts and entry hosts."`
+	Set    hostSetCmd    `cmd:"" several:"" help:"Mark an app host as your own."`
+	Rm     hostRemoveCmd `cmd:"" aliases:"remove" help:"Remove an app host or entry host, once others have taken over its apps."`
 	host.Commands
 }
 
 type inviteCmd struct {
 	Role    string `enum:"back,front" default:"back" placeholder:"ROLE" help:"app (the default) or entry. An app host runs apps. An entry host can read all traffic of visitors, so it must be trusted."`
-	Owner   string `placeholder:"WORD" help:"Who owns the machine. Replicas of one app always run on hosts with different owners."`
+	Owner   string `placeholder:"WORD" help:"Who owns the machine. Replicas of one app always run on app hosts with different owners."`
 	Address string `placeholder:"IP" help:"The address at which visitors reach an entry host. By default the address from which it joins."`
 }
 
@@ -88,7 +88,7 @@ func offerText(o hostapi.Offer) string {
 }
 
 type hostSetCmd struct {
-	ID  string `arg:"" help:"Host."`
+	ID  string `arg:"" help:"App host."`
 	Own *bool  `negatable:"" help:"The machine is your own, so apps with --own-hosts may run there."`
 }
 
@@ -100,7 +100,7 @@ func (c *hostSetCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 type hostRemoveCmd struct {
-	ID  string `arg:"" help:"Host."`
+	ID  string `arg:"" help:"App host or entry host."`
 	Now bool   `help:"Do not wait until others have taken over its apps."`
 
 	DeleteVolumes bool `help:"With --now: remove it even if the volumes of apps are lost with it."`
@@ -114,7 +114,7 @@ func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
 	case c.Now:
 		path += "?now=true"
 	case c.DeleteVolumes:
-		return errors.New("--delete-volumes needs --now; without both, the host hands its volumes over")
+		return errors.New("--delete-volumes needs --now; without both, the app host hands its volumes over")
 	}
 	return t.Send(ctx, http.MethodDelete, path, nil, nil)
 }

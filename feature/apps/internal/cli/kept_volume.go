@@ -37,7 +37,7 @@ func keptFolders(v *apitypes.KeptVolumeStatus) string {
 
 func keptUntil(v *apitypes.KeptVolumeStatus) string {
 	if v.Until.IsZero() {
-		return "7 days after its host is back"
+		return "7 days after its app host is back"
 	}
 	return text.Time(v.Until)
 }

@@ -48,7 +48,7 @@ type runCmd struct {
 	Sticky      *bool         `negatable:"" help:"Keep each visitor with one replica, by a cookie; on by default for a new app."`
 	StopFirst   bool          `help:"End all old replicas before the new version starts. The app is down meanwhile."`
 	StopTimeout time.Duration `sets:"stop_timeout" help:"How long a replica may take to end before it is killed; 30s by default."`
-	OwnHosts    *bool         `negatable:"" help:"Run only on the hoster's own hosts; on by default for a new app with a private connection or a volume, if there are any."`
+	OwnHosts    *bool         `negatable:"" help:"Run only on the hoster's own app hosts; on by default for a new app with a private connection or a volume, if there are any."`
 	CPU         float64       `name:"cpu" placeholder:"CORES" help:"Cores of each replica; 0.5 by default."`
 	Memory      host.Size     `placeholder:"SIZE" help:"Memory of each replica; 256MiB by default."`
 	Disk        host.Size     `placeholder:"SIZE" help:"What each replica can write; 1GiB by default."`
@@ -260,7 +260,7 @@ func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 	}
 	if !placed(&status) {
-		t.Note("Warning: the app is on fewer hosts than it should be, and the fleet keeps trying: %s\n",
+		t.Note("Warning: the app is on fewer app hosts than it should be, and the fleet keeps trying: %s\n",
 			cmp.Or(status.Reason, "see palisade app show"))
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 type usageCmd struct {
 	Month   string `placeholder:"2026-12" help:"In UTC; the present month by default."`
 	Account string `placeholder:"ID" help:"Only apps of this account."`
-	Hosts   bool   `help:"Show what ran on each host, for its owner."`
+	Hosts   bool   `help:"Show what ran on each app host, for its owner."`
 }
 
 func (c *usageCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -19,9 +19,9 @@ import (
 
 type volumeCmd struct {
 	Copy    volumeCopyCmd    `cmd:"" several:"" help:"Make the daily copy now. See app show for whether the app restarts."`
-	Restore volumeRestoreCmd `cmd:"" help:"Go back to the daily copy, also if the host is lost. The present data is kept for 7 days."`
+	Restore volumeRestoreCmd `cmd:"" help:"Go back to the daily copy, also if the app host is lost. The present data is kept for 7 days."`
 	Save    volumeSaveCmd    `cmd:"" help:"Copy the volume into a file. See app show for whether the app restarts."`
-	Load    volumeLoadCmd    `cmd:"" help:"Replace all files of the volume by those of an archive. If its host is lost, another one takes over."`
+	Load    volumeLoadCmd    `cmd:"" help:"Replace all files of the volume by those of an archive. If its app host is lost, another one takes over."`
 	Cancel  volumeCancelCmd  `cmd:"" several:"" help:"Cancel a restore or a load."`
 	Ls      volumeLsCmd      `cmd:"" aliases:"list" list:"since" help:"List the volumes of stopped apps and those that were replaced."`
 	Rm      volumeRmCmd      `cmd:"" aliases:"remove" several:"" help:"Delete a kept volume permanently."`
@@ -87,7 +87,7 @@ func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 	}
 	if err := awaitRestore(ctx, t, c.Name, v.Job); err != nil {
 		if ctx.Err() != nil {
-			t.Note("If the host was about to finish, it has replaced the data all the same. Check the app's data.\n")
+			t.Note("If the app host was about to finish, it has replaced the data all the same. Check the app's data.\n")
 		}
 		return fmt.Errorf("load the volume: %w", err)
 	}

@@ -90,7 +90,7 @@ func copyText(a *apitypes.AppStatus) string {
 	if v == nil {
 		return ""
 	}
-	out := "none, so the data is on only one host"
+	out := "none, so the data is on only one app host"
 	if !v.Copied.IsZero() {
 		out = "from " + text.Time(v.Copied)
 	}

@@ -91,7 +91,7 @@ func reasons(a *apitypes.AppStatus) []string {
 	all := []string{a.Reason}
 	for _, p := range a.Places {
 		if p.State == string(hostapi.Fetching) {
-			p.Reason = "its host is downloading the image"
+			p.Reason = "its app host is downloading the image"
 		}
 		if p.Version == a.Version && p.Reason != "" && p.State != string(hostapi.Failed) {
 			all = append(all, fmt.Sprintf("version %d: %s", p.Version, p.Reason))
@@ -128,7 +128,7 @@ func printRunning(t feature.Terminal, status *apitypes.AppStatus) error {
 		t.Note("Only the volume stays through updates: %q. Its copy: %s.\n", foldersOf(status), copyText(status))
 		warnOfSpace(t, status)
 	} else {
-		t.Note("What the app writes to its disk is lost with every change of the app, and when a host leaves.\n")
+		t.Note("What the app writes to its disk is lost with every change of the app, and when an app host leaves.\n")
 	}
 	if status.Worker {
 		return nil

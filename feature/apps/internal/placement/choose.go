@@ -79,7 +79,7 @@ func (p *plan) chooseAmong(
 	for _, fault := range slices.Sorted(maps.Keys(why)) {
 		parts = append(parts, fmt.Sprintf("%d %s", why[fault], fault))
 	}
-	return nil, "no other host can take it: " + strings.Join(parts, ", ")
+	return nil, "no other " + state.RoleName(isFront) + " can take it: " + strings.Join(parts, ", ")
 }
 
 const tooOld = "with an earlier version of Palisade"

@@ -16,7 +16,7 @@ func (p *plan) reconcileExecs() {
 				}
 				continue
 			case p.lostPlace(place) || place.Kept:
-				e.Reason = "its replica has ended, or its host is lost"
+				e.Reason = "its replica has ended, or its app host is lost"
 			case p.Now.Sub(e.Asked) > state.ExecTime:
 				e.Reason = "it has taken more than an hour"
 			default:

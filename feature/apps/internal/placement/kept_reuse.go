@@ -36,12 +36,12 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
 		v.Copies = kept.Copies
 	case archived && !p.Heard(place.Host):
-		p.explain(a, "no replica yet, because the host with its kept volume is silent")
+		p.explain(a, "no replica yet, because the app host with its kept volume is silent")
 	case !p.fitsAgain(a, place) && p.lostPlace(place) && !kept.Copies.Newest.At.IsZero():
 		v.Place, v.Made, v.Copies.Newest, v.Copies.Previous = kept.Place, true, kept.Copies.Newest, kept.Copies.Previous // for a restore
 		p.explain(a, VolumeLost)
 	case !p.fitsAgain(a, place):
-		p.explain(a, "no replica yet, because its kept volume must move to another host first")
+		p.explain(a, "no replica yet, because its kept volume must move to another app host first")
 	default:
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume, Folders: a.Folders}
@@ -60,7 +60,7 @@ func (p *plan) loadKept(a *state.App, v, kept *state.Volume) {
 	case v.Old == "":
 		p.placeVolume(a, v)
 	case p.lostPlace(place):
-		v.End(p.Now, "its host is lost")
+		v.End(p.Now, "its app host is lost")
 	default:
 		p.followJob(a, v, place)
 		if v.Job == nil && v.Last.Fault == "" {

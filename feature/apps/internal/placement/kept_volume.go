@@ -44,7 +44,7 @@ func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
 	case v.Job != nil && report.Volume.Job == v.Job.ID && report.Volume.Fault != "":
 		v.End(p.Now, report.Volume.Fault)
 	case v.Job != nil && (p.Lost(place.Host) || p.timedOut(v.Job)):
-		v.End(p.Now, "its host is lost, or has taken too long")
+		v.End(p.Now, "its app host is lost, or has taken too long")
 	case v.Job != nil || !mustLeave:
 	case v.Saved.Digest != "" && p.Now.Sub(v.Last.At) < live.SilentAfter: // other nodes are still fetching the archive
 	case v.Saved.Digest != "", !v.Made && report.State == hostapi.Paused:

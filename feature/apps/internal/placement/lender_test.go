@@ -273,13 +273,13 @@ func TestADepartureSaysWhatItWaitsFor(t *testing.T) {
 	w.lent["b"].settings.Paused = true
 	w.leave("a")
 	w.pass(2 * time.Second)
-	check("the volume of shop can't move: no other host can take it: 1 leaving, 1 paused by its owner", true)
+	check("the volume of shop can't move: no other app host can take it: 1 leaving, 1 paused by its owner", true)
 	w.lent["b"].settings.Paused = false
 	w.pass(2 * time.Second)
 	check("the volume of shop is being moved", false)
 	w.lent["b"].settings.Paused = true
 	w.stride(2 * time.Minute)
-	check("the volume of shop can't move: the last attempt has failed: no other host has room for it any more", true)
+	check("the volume of shop can't move: the last attempt has failed: no other app host has room for it any more", true)
 	w.off["a"] = true
 	w.stride(4 * time.Minute)
 	check("the volume of shop can't move while this machine is unreachable", true)

@@ -77,7 +77,7 @@ func (p *Placer) Answer(_ context.Context, q Query) *map[string]string {
 	return &all
 }
 
-// Problem names an app that runs on fewer hosts than it should.
+// Problem names an app that runs on fewer app hosts than it should.
 func (p *Placer) Problem() string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
@@ -88,7 +88,7 @@ func (p *Placer) Problem() string {
 	case 1:
 		return fmt.Sprintf("the app %s has %s", names[0], p.reasons[names[0]])
 	}
-	return fmt.Sprintf("%d apps run on fewer hosts than they should; %s has %s", len(names), names[0], p.reasons[names[0]])
+	return fmt.Sprintf("%d apps run on fewer app hosts than they should; %s has %s", len(names), names[0], p.reasons[names[0]])
 }
 
 func (p *Placer) set(reasons map[string]string) {

@@ -218,7 +218,7 @@ func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err 
 		place.Limits.Files = min(place.Limits.Files, 4096)
 	}
 	if place.Environment, err = p.seal(a, h, place.ID); err != nil {
-		return fmt.Errorf("its environment can't be encrypted for a host: %w", err)
+		return fmt.Errorf("its environment can't be encrypted for an app host: %w", err)
 	}
 	return nil
 }

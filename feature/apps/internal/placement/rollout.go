@@ -159,7 +159,7 @@ func (p *plan) tooLarge(a *state.App, good []*state.Place) string {
 	for possible := []*state.Place(nil); len(possible) < need; {
 		h, why := p.choose(a, false, possible, p.leftWithout(a))
 		if h == nil {
-			return fmt.Sprintf("it fits on %d hosts, and needs %d: %s", len(possible), need, why)
+			return fmt.Sprintf("it fits on %d app hosts, and needs %d: %s", len(possible), need, why)
 		}
 		possible = append(possible, &state.Place{Host: h.ID})
 	}
@@ -198,7 +198,7 @@ func (p *plan) makeRoom(a *state.App, good, old []*state.Place) {
 	})
 	others := slices.ContainsFunc(p.serving(a), func(place *state.Place) bool { return place != first && p.Works(place) })
 	if !others && first.Drain.IsZero() && p.Runs(first) {
-		p.noRoom[a.ID] = "no host has room for it beside the last replica of the old one; --stop-first ends that replica first"
+		p.noRoom[a.ID] = "no app host has room for it beside the last replica of the old one; --stop-first ends that replica first"
 		return
 	}
 	p.retire(a, []*state.Place{first})

@@ -75,7 +75,7 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 	case t.Version != a.Version:
 		return false, "did not start, because the app was changed"
 	case h == nil && overdue:
-		return false, "did not start, because no host has room for one more replica of the app, and a version that knows tasks"
+		return false, "did not start, because no app host has room for one more replica of the app, and a version that knows tasks"
 	case !connected && overdue:
 		return false, "did not start, because the app has no entry host"
 	case h == nil || !connected:
@@ -92,13 +92,13 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 func (p *plan) outcome(place *state.Place) (exit *int, reason string) {
 	const unknown = "; it may have run in part"
 	if place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host) {
-		return nil, "has lost its host" + unknown
+		return nil, "has lost its app host" + unknown
 	}
 	switch report, age := p.LastReport(place), p.Now.Sub(place.Made); {
 	case report.State == hostapi.Ended && report.Exit != nil:
 		return report.Exit, cmp.Or(report.Reason, fmt.Sprintf("ended with exit code %d", *report.Exit))
 	case report.State == hostapi.Ended, report.State == hostapi.Paused, report.State == hostapi.Failed && age > state.FailedAfter:
-		return nil, "was not finished: " + cmp.Or(report.Reason, "its host gives no reason") + unknown
+		return nil, "was not finished: " + cmp.Or(report.Reason, "its app host gives no reason") + unknown
 	case age > taskTime:
 		return nil, "was ended after an hour" + unknown
 	}

@@ -14,12 +14,12 @@ import (
 const jobTime = 2 * time.Hour
 
 const (
-	noHostForData = "no host has room for the restored volume beside the present one, so nothing was changed"
-	noHostForMove = "no other host has room for it any more"
+	noHostForData = "no app host has room for the restored volume beside the present one, so nothing was changed"
+	noHostForMove = "no other app host has room for it any more"
 	tookTooLong   = "it has taken too long"
 	// retrySlowMoveAfter is how long an app runs after its move has timed out. The next attempt may stop it for as long again.
 	retrySlowMoveAfter = 7 * 24 * time.Hour
-	moveFailed         = "a volume on a host that it must leave, and its last move has failed: "
+	moveFailed         = "a volume on an app host that it must leave, and its last move has failed: "
 )
 
 func (p *plan) timedOut(job *state.VolumeJob) bool {
@@ -60,7 +60,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 			v.End(p.Now, noHostForData)
 		}
 	case lost && v.Job != nil:
-		v.End(p.Now, "its host is lost")
+		v.End(p.Now, "its app host is lost")
 	case lost:
 		p.explain(a, VolumeLost)
 	case v.Job != nil:
@@ -97,13 +97,13 @@ func (p *plan) reconcileVolume(a *state.App) {
 }
 
 // VolumeMoving explains a long move. Customers see it too.
-const VolumeMoving = "no replica while its volume moves to another host, which takes hours over a slow line or with a low upload limit"
+const VolumeMoving = "no replica while its volume moves to another app host, which takes hours over a slow line or with a low upload limit"
 
 // VolumeLost is a reason for a missing copy that customers see, because they can act on it.
-const VolumeLost = `no replica, because the host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
+const VolumeLost = `no replica, because the app host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
 
 // VolumePaused is like VolumeLost for a paused host.
-const VolumePaused = `no replica, because the owner of the host with its volume has paused it. It waits for that host, or for ` +
+const VolumePaused = `no replica, because the owner of the app host with its volume has paused it. It waits for that host, or for ` +
 	`"palisade app volume restore" or "load"; staff can move the volume with "palisade host rm"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
@@ -151,7 +151,7 @@ func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, stri
 func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
 	h, why := p.chooseForVolume(a, v)
 	if h == nil {
-		p.explain(a, "no host for its volume: "+why)
+		p.explain(a, "no app host for its volume: "+why)
 		return false
 	}
 	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size, Folders: a.Folders}
@@ -183,9 +183,9 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	}
 	switch {
 	case len(place.Folders) > 0 && !p.knowsFolders(a, place.Host):
-		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know several folders")
+		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know several folders")
 	case stays && p.cannotMount(place.Files, place.Host):
-		p.explain(a, "a volume on a host whose version of Palisade can't start an app with files; upgrade that host")
+		p.explain(a, "a volume on an app host whose version of Palisade can't start an app with files; upgrade that host")
 	case stays && (v.Copies.Job != nil || p.Now.Sub(v.Copies.Last.At) < live.SilentAfter): // the app pauses for a copy
 	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, VolumePaused)
@@ -195,7 +195,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 		p.unmovable[place.ID] = "the last attempt has failed: " + v.Last.Fault
 	default:
 		if h, why := p.choose(a, false, nil, p.Left); h == nil {
-			p.explain(a, "a volume on a host that it must leave: "+why)
+			p.explain(a, "a volume on an app host that it must leave: "+why)
 			p.unmovable[place.ID] = why
 		} else if v.Made {
 			v.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Move: true}
@@ -210,7 +210,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 	outdated := p.Outdated(a, place)
 	if outdated {
-		p.explain(a, "no replica, because the host with its volume runs a version of Palisade that does not know volumes")
+		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know volumes")
 	}
 	draining := !place.Drain.IsZero()
 	if !p.Runs(place) || draining == outdated {
@@ -243,7 +243,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		why = "with another processor than " + a.Arch
 	}
 	if r := p.Releases[a.ID]; why != "" && (r == nil || r.Version != a.Version) {
-		p.noRoom[a.ID] = "its volume is on a host " + why
+		p.noRoom[a.ID] = "its volume is on an app host " + why
 		p.explain(a, "an old version: "+p.noRoom[a.ID])
 		return
 	}
@@ -251,7 +251,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 	if why == "" {
 		changed.Volume, changed.Folders = max(place.Volume, a.Volume.Size), a.Folders
 	} else if place.Version == a.Version {
-		p.explain(a, "a volume with its old size and folders, because it is on a host "+why)
+		p.explain(a, "a volume with its old size and folders, because it is on an app host "+why)
 		return
 	}
 	changed.Made, changed.Command = p.Now, a.Command

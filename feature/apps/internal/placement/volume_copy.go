@@ -57,9 +57,9 @@ func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
 	case v.Job != nil:
 		return "the volume was saved, loaded or moved meanwhile"
 	case p.lostPlace(place):
-		return "its host is lost"
+		return "its app host is lost"
 	case p.Contacts[place.Host].LacksVolumeCare():
-		return "its host runs an earlier version of Palisade"
+		return "its app host runs an earlier version of Palisade"
 	case p.timedOut(v.Copies.Job):
 		return tookTooLong
 	}

@@ -16,7 +16,7 @@ func (p *plan) summarizeVolume(a *state.App, s *summary) {
 		s.fullVolumes = append(s.fullVolumes, fmt.Sprintf("%s (%d %%)", a.ID, percent))
 	}
 	if c := p.VolumeOf(a).Copies; c.Overdue(p.Now) {
-		why := cmp.Or(c.Last.Fault, "it is unhealthy, or its host is unreachable, paused or busy")
+		why := cmp.Or(c.Last.Fault, "it is unhealthy, or its app host is unreachable, paused or busy")
 		s.overdueCopies = append(s.overdueCopies, fmt.Sprintf("%s (%s)", a.ID, why))
 	}
 }

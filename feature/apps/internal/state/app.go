@@ -148,9 +148,9 @@ func (a *App) Fault(name string) (field, why string) {
 	case !(l.CPU >= 0.01 && l.CPU <= 256):
 		return "cpu", "is not a number of cores from 0.01 to 256"
 	case l.Memory < 6<<20 || l.Memory > 1<<42:
-		return "memory", "is less than 6 MiB, or more than any host has"
+		return "memory", "is less than 6 MiB, or more than any app host has"
 	case l.Disk < 1<<20 || l.Disk > 1<<46:
-		return "disk", "is less than 1 MiB, or more than any host has"
+		return "disk", "is less than 1 MiB, or more than any app host has"
 	case !validHealth(a.Health):
 		return "health", `is neither a path such as "/up", nor "auto" or "port"`
 	case a.StopTimeout < 0 || a.StopTimeout > maxTimeout:
