@@ -178,7 +178,7 @@ func TestMessagesArriveOnce(t *testing.T) {
 	server := p.startPostfix(t, l)
 	l.Eventually(t, "the next leader sends it", waits("sent"))
 	l.Eventually(t, "it is in the mailbox", func() error {
-		if got := server.Mails(t); len(got) != 1 || !strings.HasPrefix(got[0], "массовая рассылка почты: ВМ guest1") {
+		if got := server.Mails(t); len(got) != 1 || !strings.HasPrefix(got[0], "спам: ВМ guest1") {
 			return fmt.Errorf("the mails are %q", got)
 		}
 		return nil

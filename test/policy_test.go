@@ -49,7 +49,7 @@ func (l *lab) unanswered(t *testing.T, node string) error {
 	return err
 }
 
-// TestASpammerLosesItsMailPortsAndNothingElse: a policy answers mass mailing with a block. It must be in force on all nodes, cut off only
+// TestASpammerLosesItsMailPortsAndNothingElse: a policy answers spam with a block. It must be in force on all nodes, cut off only
 // mail, and stay in force when the guest migrates.
 //
 //test:smoke detection and response, with real packets

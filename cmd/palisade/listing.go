@@ -51,7 +51,12 @@ type listing struct {
 }
 
 func (g *Globals) listing() listing {
-	return listing{since: &g.since, csv: g.Output == "csv", interactive: g.Output == "text" && !g.JSON() && isTerminal(g.Stdout)}
+	return listing{since: &g.since, csv: g.Output == "csv", interactive: g.Interactive()}
+}
+
+// Interactive reports whether the output is text on a terminal.
+func (g *Globals) Interactive() bool {
+	return g.Output == "text" && !g.JSON() && isTerminal(g.Stdout)
 }
 
 // some joins the first items of a list for a table's cell. CSV has all of them.

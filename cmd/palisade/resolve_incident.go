@@ -13,14 +13,25 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/language"
 )
 
 // incidentID matches the prefix of an incident's id. An argument with this prefix is never looked up as a VM's name, so that a customer
 // can't redirect a command by naming a VM after an incident.
 var incidentID = regexp.MustCompile(`^\d{8}-\d{6}-`)
 
-// incidentLine is the id and a one-line summary of an incident, or of the response to one.
-type incidentLine struct{ id, text string }
+// incidentLine is the id and a one-line summary of an incident, or of the response to one. The name of its kind belongs between before
+// and after.
+type incidentLine struct{ id, before, kind, after string }
+
+// text returns the summary as a terminal shows it. terminal is nil in the message of an error.
+func (l incidentLine) text(terminal feature.Terminal) string {
+	name := language.IncidentName(language.English, l.kind)
+	if terminal != nil {
+		name = language.IncidentNameOn(terminal, l.kind, incident.KindOf(l.kind).Name)
+	}
+	return strings.TrimSpace(l.before + name + l.after)
+}
 
 // resolveIncident returns the id of the only open incident of the VM that a word names. For namesProposal and namesResponse, it chooses
 // among the VM's responses instead. A word that names no VM stays as it is.
@@ -59,7 +70,7 @@ func resolveIncident(ctx context.Context, api *client.Client, word, names string
 	}
 	var lines strings.Builder
 	for _, l := range found {
-		fmt.Fprintf(&lines, "\n  %s  %s", cell(l.id), cell(l.text))
+		fmt.Fprintf(&lines, "\n  %s  %s", cell(l.id), cell(l.text(nil)))
 	}
 	return "", usagef("%s has %d %ss; give the id of one:%s", cell(word), len(found), noun, lines.String())
 }
@@ -69,7 +80,7 @@ func openIncidents(ctx context.Context, api *client.Client, vm string) (lines []
 	err = api.Get(ctx, "/v1/incidents", url.Values{"vm": {vm}}, &all) // lists the open ones first
 	for _, i := range all.Items {
 		if i.Ended == nil {
-			lines = append(lines, incidentLine{i.ID, incident.KindOf(i.Kind).Name + ", since " + local(i.Began)})
+			lines = append(lines, incidentLine{id: i.ID, kind: i.Kind, after: ", since " + local(i.Began)})
 		}
 	}
 	return lines, err
@@ -87,8 +98,8 @@ func responsesOf(ctx context.Context, api *client.Client, vm string, states ...s
 		for i := range a.Steps {
 			steps = append(steps, a.Steps[i].String())
 		}
-		text := fmt.Sprintf("%s (%s, policy %s)", strings.Join(steps, "; "), incident.KindOf(a.Kind).Name, a.Policy)
-		lines = append(lines, incidentLine{a.Incident, strings.TrimSpace(text)})
+		before, after := strings.Join(steps, "; ")+" (", ", policy "+a.Policy+")"
+		lines = append(lines, incidentLine{id: a.Incident, before: before, kind: a.Kind, after: after})
 	}
 	return lines, err
 }
@@ -103,14 +114,14 @@ func printIncidentsOf(ctx context.Context, t feature.Terminal, api *client.Clien
 		return err
 	}
 	for _, l := range incidents {
-		printf(t, "  incident   %s; see palisade incident show %s\n", cell(l.text), cell(l.id))
+		printf(t, "  incident   %s; see palisade incident show %s\n", cell(l.text(t)), cell(l.id))
 	}
 	proposals, err := responsesOf(ctx, api, vm, "proposed")
 	if err != nil && !isAbsent(err) {
 		return err
 	}
 	for _, l := range proposals {
-		printf(t, "  proposal   %s; to approve it: palisade response accept %s\n", cell(l.text), cell(l.id))
+		printf(t, "  proposal   %s; to approve it: palisade response accept %s\n", cell(l.text(t)), cell(l.id))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/overview"
 	"github.com/palisade/palisade/internal/wan"
 )
@@ -60,5 +61,6 @@ func printOverview(t feature.Terminal, s *fullStatus) {
 		printf(t, "%-9s %s: %s\n", label, cell(a.Text), cell(a.Command))
 		label = ""
 	}
-	printf(t, "incidents %s\n", cell(s.Checklist.IncidentsText()))
+	kindName := func(kind string) string { return language.IncidentNameOn(t, kind, kind) }
+	printf(t, "incidents %s\n", cell(s.Checklist.IncidentsText(kindName)))
 }

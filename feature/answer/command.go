@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/internal/edit"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -161,7 +162,7 @@ func (p *PolicyPreview) print(t feature.Terminal) error {
 		case what == "":
 			what = "nothing"
 		}
-		rows = append(rows, []string{text.Time(w.Began), end, w.whom(), w.Kind, what})
+		rows = append(rows, []string{text.Time(w.Began), end, w.whom(), language.IncidentNameOn(t, w.Kind, w.Kind), what})
 	}
 	if err := t.PrintTable([]string{"BEGAN", "LASTED", "VM", "KIND", "THE POLICY WOULD"}, rows); err != nil {
 		return err
@@ -193,13 +194,13 @@ func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return feature.Show(ctx, t, "/v1/answers", map[string]string{"state": c.State}, func(out *Answers) error {
 		var rows [][]string
 		for i := range out.Items {
-			rows = append(rows, out.Items[i].row())
+			rows = append(rows, out.Items[i].row(t))
 		}
 		return t.PrintTable([]string{"INCIDENT", "VM", "KIND", "POLICY", "STATE", "BLOCKS", "WHY"}, rows)
 	})
 }
 
-func (l *ListedAnswer) row() []string {
+func (l *ListedAnswer) row(t feature.Terminal) []string {
 	blocks, why := strings.Join(l.Blocks, " "), l.Why
 	if len(l.SynProxy) > 0 {
 		blocks = strings.TrimSpace(blocks + " " + (&StepRequest{Kind: kindSynProxy, Ports: l.SynProxy}).String())
@@ -224,7 +225,8 @@ func (l *ListedAnswer) row() []string {
 	if l.By != "" {
 		why = strings.TrimSpace("by " + l.By + " " + why)
 	}
-	return []string{l.Incident, l.whom(), incident.KindOf(l.Kind).Name, l.Policy, l.State, blocks, why}
+	kind := language.IncidentNameOn(t, l.Kind, incident.KindOf(l.Kind).Name)
+	return []string{l.Incident, l.whom(), kind, l.Policy, l.State, blocks, why}
 }
 
 type acceptCmd struct {

@@ -132,7 +132,7 @@ func Packets(o *fsm.Object) (seen Summary, known bool) {
 // Kind describes a kind of incident.
 type Kind struct {
 	ID     string
-	Name   string // for people
+	Name   string // in stored notes and piped output, so it never changes; people read language.IncidentName
 	Unit   string // of Incident.Peak and Ceiling, as text that follows the value
 	FromVM bool   // abuse by the VM; else an attack on it
 }

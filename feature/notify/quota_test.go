@@ -29,10 +29,10 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 		got[m.Recipient+": "+text], got[m.Recipient+": "+russian] = true, true
 	}
 	for _, want := range []string{
-		"ann: monthly traffic above its threshold: account acct, 2001 GB in a month",
-		"customer: We have measured 2001 GB in a month for your account acct: monthly traffic above its threshold.",
-		"customer: Мы измерили у вашего аккаунта acct 2001 ГБ за месяц: трафик за месяц выше предела.",
-		"ann: Policy quota waits for your decision on account acct: monthly traffic above its threshold " +
+		"ann: high monthly traffic: account acct, 2001 GB in a month",
+		"customer: We have measured 2001 GB in a month for your account acct: high monthly traffic.",
+		"customer: Мы измерили у вашего аккаунта acct 2001 ГБ за месяц: большой трафик за месяц.",
+		"ann: Policy quota waits for your decision on account acct: high monthly traffic " +
 			"https://192.0.2.1:8440/incidents/20261221-120000-1",
 	} {
 		if !got[want] {

@@ -75,15 +75,15 @@ func TestTextsOfEvents(t *testing.T) {
 		en, ru string
 		event  Occurrence
 	}{
-		{"mass mailing: VM shop (acct) on n1, up to 340 connections to mail servers a minute",
-			"массовая рассылка почты: ВМ shop (acct) на n1, до 340 соединений/мин",
+		{"spam: VM shop (acct) on n1, up to 340 connections to mail servers a minute",
+			"спам: ВМ shop (acct) на n1, до 340 соединений/мин",
 			Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Name: "shop", Owner: "acct", Node: "n1", Peak: 340.4}},
 		{"192.0.2.7 will be restricted on 2026-12-21 13:00 UTC, as planned by ann (reason: unpaid). The block ends on 2026-12-21 14:00 UTC.",
 			"192.0.2.7: блокировка запланирована пользователем ann на 2026-12-21 13:00 UTC (причина: неоплата). " +
 				"Её действие: ограничение трафика. Блокировка закончится 2026-12-21 14:00 UTC.",
 			Occurrence{Type: blockSet, Kind: "unpaid", Target: "192.0.2.7", By: "user:ann", Starts: at, Ends: at.Add(time.Hour)}},
-		{"shop was restricted by policy spam (reason: mass mailing). The block is extended while the incident is open.",
-			"shop: ограничение трафика. Блокировка установлена политикой spam (причина: массовая рассылка почты). Блокировка продлевается, пока инцидент открыт.",
+		{"shop was restricted by policy spam (reason: spam). The block is extended while the incident is open.",
+			"shop: ограничение трафика. Блокировка установлена политикой spam (причина: спам). Блокировка продлевается, пока инцидент открыт.",
 			Occurrence{Type: blockSet, Kind: "abuse", VM: "shop", By: "policy:spam", Ends: at, Text: "incident i1: mass mailing, by policy spam"}},
 		{"The block on account acct (unpaid) was lifted by ann.", "клиент acct: блокировка с причиной «неоплата» снята пользователем ann.",
 			Occurrence{Type: blockLifted, Kind: "unpaid", Target: "account acct", Owner: "acct", By: "user:ann"}},
@@ -134,7 +134,7 @@ func TestAnIncidentThatBeginsAndEndsIsOne(t *testing.T) {
 	m := &Message{Topic: "incident", Count: 2, Events: []Occurrence{
 		{Type: incidentBegun, Kind: "mail", Incident: "i1", VM: "101"}, {Type: incidentOver, Kind: "mail", Incident: "i1", VM: "101"},
 	}}
-	if subject, text := write(m, &Recipient{Channel: gateway.Email}); !strings.HasPrefix(subject, "over: mass mailing") ||
+	if subject, text := write(m, &Recipient{Channel: gateway.Email}); !strings.HasPrefix(subject, "over: spam") ||
 		strings.Count(text, "\n") != 2 {
 		t.Errorf("the subject is %q, the text %q", subject, text)
 	}

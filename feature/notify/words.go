@@ -6,6 +6,7 @@ import (
 	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/kinds"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/problemcodes"
 )
 
@@ -137,7 +138,7 @@ func english() words {
 	}
 	maps.Copy(out, customers.English())
 	for _, k := range incident.AllKinds() {
-		out["kind "+k.ID], out["unit "+k.ID] = k.Name, k.Unit
+		out["kind "+k.ID], out["unit "+k.ID] = language.IncidentName(language.English, k.ID), k.Unit
 	}
 	for code, p := range problemcodes.All() {
 		out["kind "+code] = p.English
@@ -271,7 +272,7 @@ func russian() words {
 		"normal":     ". В пределах нормы.",
 		"not normal": ". НЕ в норме: инцидентов: {incidents}, проблем: {problems}",
 
-		"kind quota":       "квота трафика исчерпана",
+		"kind quota":       "квота исчерпана",
 		"kind traffic":     "слишком много трафика",
 		"kind unpaid":      "неоплата",
 		"kind abuse":       "злоупотребление",
@@ -281,6 +282,9 @@ func russian() words {
 		"kind manual":      "вручную",
 
 		"unit B": "Б", "unit kB": "кБ", "unit MB": "МБ", "unit GB": "ГБ", "unit TB": "ТБ", "unit PB": "ПБ",
+	}
+	for _, k := range incident.AllKinds() {
+		out["kind "+k.ID] = language.IncidentName("ru", k.ID)
 	}
 	maps.Copy(out, kinds.Russian())
 	maps.Copy(out, customers.Russian())

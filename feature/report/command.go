@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/text"
 	"github.com/palisade/palisade/internal/when"
 )
@@ -118,8 +119,8 @@ func printReport(t feature.Terminal, r *record.AbuseReport) error {
 	}
 	var out strings.Builder
 	for _, line := range [][2]string{
-		{"report", r.ID}, {"from", r.Sender}, {"subject", r.Subject}, {"kind", r.Kind}, {"address", r.Address}, {"time", at}, {"VM", whom(r)},
-		{"source", incident.AddressSourceText(r.AddressSource)},
+		{"report", r.ID}, {"from", r.Sender}, {"subject", r.Subject}, {"kind", language.IncidentNameOn(t, r.Kind, r.Kind)},
+		{"address", r.Address}, {"time", at}, {"VM", whom(r)}, {"source", incident.AddressSourceText(r.AddressSource)},
 		{"result", strings.TrimSuffix(resultText(r)+": "+r.Why, ": ")}, {"decided by", r.DecidedBy}, {"case", r.Case}, {"next", next},
 	} {
 		if line[1] != "" {
@@ -145,7 +146,8 @@ func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 		var rows [][]string
 		for i := range all.Items {
 			r := &all.Items[i]
-			rows = append(rows, []string{r.ID, text.Time(r.Received), r.Sender, r.Kind, r.Address, whom(r), resultText(r), r.Case})
+			kind := language.IncidentNameOn(t, r.Kind, r.Kind)
+			rows = append(rows, []string{r.ID, text.Time(r.Received), r.Sender, kind, r.Address, whom(r), resultText(r), r.Case})
 		}
 		if all.Total > len(rows) {
 			t.Note("these are the newest %d of %d\n", len(rows), all.Total)
@@ -206,7 +208,7 @@ type assignCmd struct {
 	ID      string `arg:"" help:"As in: palisade report ls"`
 	Address string `arg:"" help:"Our address that the report is about."`
 	Time    string `arg:"" help:"When the abuse happened, with its zone: 2026-01-31T14:05:00+03:00."`
-	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: brute_force, mail, scan, flood, phishing, malware, copyright, child_abuse or other."`
+	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: brute_force, spam, scan, flood, phishing, malware, copyright, child_abuse or other."`
 }
 
 func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {

@@ -43,7 +43,7 @@ func printChange(t feature.Terminal, i *changedCase, done string) error {
 
 type confirmCmd struct {
 	caseCmd
-	Kind  string   `enum:",guessing,mail,scan,flood,phishing,malware,copyright,other" default:"" placeholder:"KIND" help:"Correct its kind: brute_force, mail, scan, flood, phishing, malware, copyright or other."`
+	Kind  string   `enum:",guessing,mail,scan,flood,phishing,malware,copyright,other" default:"" placeholder:"KIND" help:"Correct its kind: brute_force, spam, scan, flood, phishing, malware, copyright or other."`
 	URL   []string `name:"url" sep:"none" xor:"urls" placeholder:"URL" help:"Show the customer this URL instead of those in the reports. Up to five times."`
 	NoURL bool     `name:"no-url" xor:"urls" help:"Show the customer no URL."`
 }

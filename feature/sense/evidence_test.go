@@ -70,7 +70,7 @@ func TestAnIncidentKeepsItsEvidenceWhenItsVMMoves(t *testing.T) {
 		len(details.Course.Values) < 45 || len(details.Blocks) != 1 {
 		t.Errorf("%+v", details)
 	}
-	text := details.text()
+	text := details.text("reflected flood")
 	for _, part := range []string{"reflected flood (reflection)", "web\uFFFD[31m (vm-1) on n1", "b1, drop", ": attack",
 		"9 looked at on n2, one of 30", "198.51.100.7 60 %"} {
 		if !strings.Contains(text, part) {

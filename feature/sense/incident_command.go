@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -45,10 +46,19 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			if i.Case != nil {
 				peak = i.CheckText()
 			}
-			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, i.Kind, peak, i.blockedText(), i.ID})
+			kind := language.IncidentNameOn(t, i.Kind, i.Kind)
+			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, kind, peak, i.blockedText(), i.ID})
 		}
 		return t.PrintTable([]string{"BEGAN", "LASTED", "VM", "NODE", "KIND", "PEAK", "BLOCKED", "ID"}, rows)
 	})
+}
+
+// codeWithName returns the code by which a threshold is set. On a terminal, the name of its kind follows.
+func codeWithName(t feature.Terminal, kind string) string {
+	if !language.Interactive(t) {
+		return kind
+	}
+	return kind + " (" + language.IncidentName(language.English, kind) + ")"
 }
 
 type ceilingsCmd struct {
@@ -130,7 +140,7 @@ func (c *ceilingsCmd) Run(ctx context.Context, t feature.Terminal) error {
 				if least := sudden[k.ID]; least > 0 && least < (*now)[k.ID] {
 					k.Unit += "; from " + figure(least) + " if sudden"
 				}
-				rows = append(rows, []string{k.ID, value, k.Unit})
+				rows = append(rows, []string{codeWithName(t, k.ID), value, k.Unit})
 			}
 			if err := t.PrintTable([]string{"KIND", "CEILING", "OF"}, rows); err != nil || c.VM+c.Account == "" {
 				return err

@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -27,7 +28,9 @@ type incidentShowCmd struct {
 }
 
 func (c *incidentShowCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/incidents/"+url.PathEscape(c.ID), nil, func(found *Detailed) error { return t.PrintText(found.text()) })
+	return feature.Show(ctx, t, "/v1/incidents/"+url.PathEscape(c.ID), nil, func(found *Detailed) error {
+		return t.PrintText(found.text(language.IncidentNameOn(t, found.Kind, incident.KindOf(found.Kind).Name)))
+	})
 }
 
 type incidentExportCmd struct {
@@ -48,7 +51,7 @@ func (c *incidentExportCmd) Run(ctx context.Context, t feature.Terminal) error {
 	if err != nil {
 		return err
 	}
-	text := found.text()
+	text := found.text(language.IncidentName(language.English, found.Kind))
 	if missing := exportPackets(ctx, t, found, filepath.Join(dir, "packets.pcap")); missing != nil {
 		text += fmt.Sprintf("\nThe packets are missing here: %v\n", missing)
 		t.Note("without packets: %v\n", missing)
@@ -78,7 +81,7 @@ func exportPackets(ctx context.Context, t feature.Terminal, found *Detailed, pat
 }
 
 // text describes an incident for people.
-func (d *Detailed) text() string {
+func (d *Detailed) text(kindName string) string {
 	kind := incident.KindOf(d.Kind)
 	lasted := "goes on"
 	if d.Ended != nil {
@@ -90,7 +93,7 @@ func (d *Detailed) text() string {
 		fmt.Fprintf(w, "%s\t%s\n", what, text.OneLine(fmt.Sprintf(format, args...), unicode.ReplacementChar)) // customers choose names
 	}
 	line("incident", "%s", d.ID)
-	line("kind", "%s (%s)", kind.Name, d.Kind)
+	line("kind", "%s (%s)", kindName, d.Kind)
 	if d.VM != "" {
 		line("VM", "%s (%s) on %s", d.Whom(), d.VM, d.Node)
 	}

@@ -55,7 +55,7 @@ func (*overridesCmd) Run(ctx context.Context, t feature.Terminal) error {
 				if value == "0" {
 					value = "off"
 				}
-				rows = append(rows, []string{o.ID, o.VMName, kind, value, o.Actor, text.Time(o.ChangedAt)})
+				rows = append(rows, []string{o.ID, o.VMName, codeWithName(t, kind), value, o.Actor, text.Time(o.ChangedAt)})
 			}
 		}
 		return t.PrintTable([]string{"FOR", "VM", "KIND", "THRESHOLD", "BY", "CHANGED"}, rows)

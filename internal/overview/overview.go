@@ -102,13 +102,13 @@ type SetupAdvice struct {
 }
 
 // IncidentsText describes the open incidents in one line.
-func (c *Checklist) IncidentsText() string {
+func (c *Checklist) IncidentsText(kindName func(kind string) string) string {
 	if c.OpenIncidents == 0 {
 		return "none open"
 	}
 	var names []string
 	for _, i := range c.LatestIncidents {
-		names = append(names, fmt.Sprintf("%s (%s)", i.Subject, i.Kind))
+		names = append(names, fmt.Sprintf("%s (%s)", i.Subject, kindName(i.Kind)))
 	}
 	if more := c.OpenIncidents - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))

@@ -34,7 +34,7 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 
 	b := open(t, l, "node-1")
 	b.login("operator")
-	b.until("the overview shows it by itself", button("Mitigate guest6: Mass mailing"))
+	b.until("the overview shows it by itself", button("Mitigate guest6: Spam"))
 	b.until("the map marks the VM", `document.querySelector('[data-vm="`+vm+`"][data-severity=bad]')`)
 	b.visit("/vms?search=guest")
 	b.until("the list of VMs marks it", `document.querySelector('[data-incident-badge="`+vm+`"].bad')`)
@@ -48,12 +48,12 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	b.fits("/incidents", 360)
 	b.shoot("incidents-phone")
 	b.size(1440, 900, false)
-	b.click("Mass mailing")
+	b.click("Spam")
 	b.until("its page has a course, and what a look at the packets has shown",
 		`document.querySelector('[data-open=true]') && document.querySelector('main canvas') && document.querySelector('main').innerText.includes('TCP 25')`)
 	b.js(`(document.querySelector('figure input[type=range]').focus(), true)`, new(bool))
 	b.until("keys read the values",
-		`document.querySelector('[data-cursor]') && document.querySelector('figure input').getAttribute('aria-valuetext').includes('Mass mailing: ')`)
+		`document.querySelector('[data-cursor]') && document.querySelector('figure input').getAttribute('aria-valuetext').includes('Spam: ')`)
 	var magic string
 	b.js(`fetch(document.querySelector('a[download$=".pcap"]').href).then(r => r.arrayBuffer()).then(a => [...new Uint8Array(a.slice(0, 4))].map(x => x.toString(16)).join(' '))`, &magic)
 	if magic != "d4 c3 b2 a1" && magic != "4d 3c b2 a1" {
@@ -113,7 +113,7 @@ func TestSlowAnIncidentIsExpected(t *testing.T) {
 	b.login("admin")
 	b.visit("/incidents?state=open")
 	b.until("the list has it", `document.querySelector('main [data-incident]')`)
-	b.click("Mass mailing")
+	b.click("Spam")
 	b.click("This is expected")
 	b.write("#x-rate", "9000")
 	b.write("#x-to", address(t, l, "guest2"))

@@ -166,7 +166,7 @@ test('an audit row says what happened to an object, and guesses nothing', async 
   assert.equal(actionText(put('download/backup', open, open)), 'Download backup');
   assert.equal(actionText(put('reminder/x', undefined, { data: '\x01' })), 'Create reminder');
   assert.equal(actionText({ action: 'object.delete', object: 'policy/spam' }), 'Delete policy');
-  assert.deepEqual(subjectOf(put('incident/i1', undefined, open)), { target: { vm: 'v1' }, name: 'web', text: 'Mass mailing' });
+  assert.deepEqual(subjectOf(put('incident/i1', undefined, open)), { target: { vm: 'v1' }, name: 'web', text: 'Spam' });
   assert.deepEqual(subjectOf(put('quota/account:822b33ad', { data: '{"account":"acme"}' })).target, { account: 'acme' });
 });
 

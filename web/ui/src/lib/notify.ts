@@ -30,7 +30,7 @@ export function chatAddress(service: Service, given: string, id: string): string
 /** The events that a rule can have, in the order of the form. */
 export const eventTypes = ['incident', 'incident_over', 'decision', 'problem', 'problem_over', 'block_set', 'block_lifted', 'block_started', 'block_ended', 'exemption_granted', 'exemption_ending', 'exemption_ended', 'volume_full', 'hourly', 'daily'];
 
-/** An event of a rule in words: "Attack or abuse: Mass mailing". */
+/** An event of a rule in words: "Attack or abuse: Spam". */
 export function eventName(event: string): string {
   const [type = '', kind] = event.split(':');
   const name = t().notify.events[type] ?? visible(type, 40);

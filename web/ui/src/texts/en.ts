@@ -1,5 +1,6 @@
 // All texts of the page in English. Every other language has the same shape, which the compiler checks.
 import type { Block, Direction, Problem } from '../lib/types';
+import { incidentNames } from './incidentNames';
 import { unblock } from './unblock.en';
 
 const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
@@ -295,14 +296,7 @@ export const en = {
       quota_near: 'Most of the traffic quota of this period is used.', quota_used: 'The traffic quota is used up. It is over when traffic is added, or the period ends.',
       traffic_day: 'More traffic since midnight (UTC) than the threshold allows. It is over at the next midnight.', traffic_month: 'More traffic since the first of the month (UTC) than the threshold allows. It is over when the month is.',
     } as Record<string, string>,
-    kinds: {
-      reflection: 'Reflected flood', syn_flood: 'SYN flood', fragments: 'Fragment flood', icmp_flood: 'ICMP flood', udp_flood: 'UDP flood', flood_in: 'High inbound packet rate', spread_in: 'Carpet bombing', volume_in: 'High inbound bandwidth',
-      mail: 'Mass mailing', guessing: 'Brute force', reflection_out: 'Used as a reflector', syn_flood_out: 'Outbound SYN flood', scan: 'Port scan',
-      fragments_out: 'Outbound fragment flood', icmp_flood_out: 'Outbound ICMP flood', udp_flood_out: 'Outbound UDP flood', flood_out: 'High outbound packet rate', volume_out: 'High outbound bandwidth',
-      quota_near: '80 % of the quota', quota_used: 'Quota used up', traffic_day: 'Daily traffic', traffic_month: 'Monthly traffic',
-      report_guessing: 'Reported brute force', report_mail: 'Reported spam', report_scan: 'Reported port scan', report_flood: 'Reported flood', report_phishing: 'Reported phishing',
-      report_malware: 'Reported malware', report_copyright: 'Reported copyright infringement', report_child_abuse: 'Reported child abuse', report_other: 'Other reported abuse',
-    } as Record<string, string>,
+    kinds: incidentNames.en,
     units: {
       reflection: 'packets/s', syn_flood: 'connections/s', fragments: 'packets/s', icmp_flood: 'packets/s', udp_flood: 'packets/s', flood_in: 'packets/s', spread_in: '% of a threshold', volume_in: 'Mbit/s',
       mail: 'connections/min', guessing: 'connections/min', reflection_out: 'packets/s', syn_flood_out: 'connections/s', scan: 'unanswered/s',

@@ -1,4 +1,5 @@
 import type { Texts } from './en';
+import { incidentNames } from './incidentNames';
 import { own } from './own.ru';
 import { unblock } from './unblock.ru';
 
@@ -295,14 +296,7 @@ export const ru: Texts = {
       quota_near: 'Большая часть квоты трафика за этот период израсходована.', quota_used: 'Квота трафика исчерпана. Это закончится, когда добавят трафик или закончится период.',
       traffic_day: 'С полуночи (UTC) трафика больше, чем разрешает порог. Это закончится в следующую полночь.', traffic_month: 'С начала месяца (UTC) трафика больше, чем разрешает порог. Это закончится вместе с месяцем.',
     },
-    kinds: {
-      reflection: 'Отражённый флуд', syn_flood: 'SYN-флуд', fragments: 'Флуд фрагментами', icmp_flood: 'ICMP-флуд', udp_flood: 'UDP-флуд', flood_in: 'Много пакетов к машине', spread_in: 'Ковровая атака', volume_in: 'Большой трафик к машине',
-      mail: 'Массовая рассылка', guessing: 'Подбор паролей', reflection_out: 'Используется как отражатель', syn_flood_out: 'SYN-флуд от машины', scan: 'Сканирование портов',
-      fragments_out: 'Фрагменты от машины', icmp_flood_out: 'ICMP-флуд от машины', udp_flood_out: 'UDP-флуд от машины', flood_out: 'Много пакетов от машины', volume_out: 'Большой трафик от машины',
-      quota_near: '80 % квоты', quota_used: 'Квота исчерпана', traffic_day: 'Трафик за день', traffic_month: 'Трафик за месяц',
-      report_guessing: 'Жалоба на подбор паролей', report_mail: 'Жалоба на спам', report_scan: 'Жалоба на сканирование портов', report_flood: 'Жалоба на флуд', report_phishing: 'Жалоба на фишинг',
-      report_malware: 'Жалоба на вредоносные программы', report_copyright: 'Жалоба на нарушение авторских прав', report_child_abuse: 'Жалоба на насилие над детьми', report_other: 'Другая жалоба',
-    },
+    kinds: incidentNames.ru,
     units: {
       reflection: 'пакетов/с', syn_flood: 'соединений/с', fragments: 'пакетов/с', icmp_flood: 'пакетов/с', udp_flood: 'пакетов/с', flood_in: 'пакетов/с', spread_in: '% от порога', volume_in: 'Мбит/с',
       mail: 'соединений/мин', guessing: 'соединений/мин', reflection_out: 'пакетов/с', syn_flood_out: 'соединений/с', scan: 'без ответа/с',
