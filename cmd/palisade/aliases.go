@@ -37,6 +37,7 @@ func standardFlags() map[string]string {
 // codeAliases maps standard names of incident kinds and problems to the codes that the API uses.
 func codeAliases() map[string]string {
 	return map[string]string{
+		"spam": "mail", "report_spam": "report_mail",
 		"brute_force": "guessing", "report_brute_force": "report_guessing", "carpet_bombing": "spread_in",
 		"token_expiring": "token_ending", "thresholds_unreported": "ceilings_unreported", "files_not_replicated": "files_not_copied",
 	}
@@ -45,7 +46,13 @@ func codeAliases() map[string]string {
 // valueAliases returns the aliases that a flag or an argument accepts, by its command's declared path and its own name. Other values are
 // never translated, because a VM or an account may have such a name.
 func valueAliases() map[string]map[string]string {
-	codes := codeAliases()
+	codes, events := codeAliases(), codeAliases()
+	// In an event such as block_set:spam, the word is a custom reason of blocks.
+	delete(events, "spam")
+	delete(events, "report_spam")
+	for _, event := range []string{"incident", "incident_over", "decision"} {
+		events[event+":spam"], events[event+":report_spam"] = event+":mail", event+":report_mail"
+	}
 	return map[string]map[string]string{
 		"palisade exemption add incident":  codes,
 		"palisade policy set on":           codes,
@@ -53,7 +60,7 @@ func valueAliases() map[string]map[string]string {
 		"palisade incident ignore on":      codes,
 		"palisade report assign kind":      codes,
 		"palisade report confirm kind":     codes,
-		"palisade notify rules set events": codes,
+		"palisade notify rules set events": events,
 		"palisade status ignore":           codes,
 		"palisade host invite role":        {"entry": "front", "app": "back"},
 	}
@@ -101,7 +108,8 @@ func acceptAliases(v *kong.Value, aliases map[string]string) {
 		return
 	}
 	translate := func(text reflect.Value) {
-		text.SetString(codeInValue.ReplaceAllStringFunc(text.String(), func(code string) string { return cmp.Or(aliases[code], code) }))
+		byParts := codeInValue.ReplaceAllStringFunc(text.String(), func(code string) string { return cmp.Or(aliases[code], code) })
+		text.SetString(cmp.Or(aliases[text.String()], byParts))
 	}
 	mapper := v.Mapper
 	v.Mapper = kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {

@@ -44,6 +44,10 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 		{"policy set p --on carpet_bombing,report_brute_force --on mail", "policy set p --on spread_in,report_guessing,mail"},
 		{"report assign r1 192.0.2.7 now --kind brute_force", "report assign r1 192.0.2.7 now --kind guessing"},
 		{"notify rules set r --to ann --events problem:token_expiring", "notify rules set r --to ann --events problem:token_ending"},
+		{"incident thresholds spam=5", "incident ceilings mail=5"},
+		{"policy set p --on spam,report_spam", "policy set p --on mail,report_mail"},
+		{"notify rules set r --to ann --events incident:spam", "notify rules set r --to ann --events incident:mail"},
+		{"notify rules set r --to ann --events decision:report_spam", "notify rules set r --to ann --events decision:report_mail"},
 		{"status --wait --ignore files_not_replicated", "status --wait --ignore files_not_copied"},
 	} {
 		if got, want := parsed(c.standard), parsed(c.original); got != want {
@@ -52,6 +56,9 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 	}
 	if got := parsed("policy set brute_force --vm brute_force --on brute_force"); strings.Count(got, "brute_force") != 2 {
 		t.Errorf("only the kind may be translated: %s", got)
+	}
+	if got := parsed("notify rules set r --to ann --events block_set:spam,block_set:report_spam"); strings.Count(got, "spam") != 2 {
+		t.Errorf("a block's reason must not be translated: %s", got)
 	}
 }
 

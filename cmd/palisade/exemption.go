@@ -96,7 +96,7 @@ type ExemptionAddCmd struct {
 	List      string `xor:"cause" placeholder:"LIST" help:"From blocks on this list."`
 	Port      []port `xor:"cause" sets:"ports" placeholder:"PORT" help:"From the closing of this port for all VMs, for example tcp/25. Can be repeated."`
 	Direction string `enum:",both,in,out" default:"" placeholder:"DIRECTION" help:"With --port: both, in or out, seen from the VM; out if not given."`
-	Incident  string `xor:"cause" placeholder:"KIND" help:"From the responses of policies to this kind of incident, for example mail."`
+	Incident  string `xor:"cause" placeholder:"KIND" help:"From the responses of policies to this kind of incident, for example spam."`
 	Bans      bool   `xor:"cause" help:"Allow an outside address despite bans, and lists with the reason attack."`
 	ExemptionTerms
 	Waiting

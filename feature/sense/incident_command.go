@@ -66,7 +66,7 @@ type ceilingsCmd struct {
 	Account string `placeholder:"ACCOUNT" xor:"of" help:"Thresholds of the VMs of this account."`
 	Prefix  string `placeholder:"PREFIX" xor:"of" help:"Thresholds of the VMs with an address in this prefix, as in 192.0.2.0/24."`
 
-	Set []string `arg:"" optional:"" placeholder:"KIND=VALUE" help:"For example mail=500 for a VM that sends a newsletter; 0 switches a kind off, and mail=default removes the threshold. Without an argument, the command only shows the thresholds."`
+	Set []string `arg:"" optional:"" placeholder:"KIND=VALUE" help:"For example spam=500 for a VM that sends a newsletter; 0 switches a kind off, and spam=default removes the threshold. Without an argument, the command only shows the thresholds."`
 }
 
 // Validate implements kong's check of arguments.
