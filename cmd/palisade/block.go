@@ -102,7 +102,7 @@ type BlockAddCmd struct {
 	RedirectTo string `placeholder:"ADDRESS:PORT" help:"Show visitors a page of this HTTP server instead of the node's own page."`
 	Reason     string `default:"manual" complete:"unpaid abuse attack maintenance legal manual" help:"Reason code: unpaid, abuse, attack, maintenance, legal, manual or another word. Blocks with different reasons are lifted independently of each other."`
 	Note       string `clear:"" help:"Note for your staff."`
-	PublicNote string `clear:"" help:"Note for the customer's page: why, and what to do."`
+	PublicNote string `clear:"" help:"Note for the customer page: why, and what to do."`
 
 	MailCustomer string `enum:",yes,no" default:"" placeholder:"yes|no" help:"Whether the customer is mailed, if mails to customers are on. With no, their page also hides the block until it starts. Default: yes, except for the reasons unpaid and legal."`
 

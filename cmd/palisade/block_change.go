@@ -20,7 +20,7 @@ type BlockEditCmd struct {
 	Until      moment  `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
 	NoEnd      bool    `xor:"end" help:"Never end automatically; lift it by hand."`
 	Note       *string `clear:"" help:"New note."`
-	PublicNote *string `clear:"" help:"New note for the customer's page."`
+	PublicNote *string `clear:"" help:"New note for the customer page."`
 	Revision   uint64  `sets:"If-Match,if_revision" placeholder:"N" help:"Only if the block still has this revision. Without it, the command reads the block first, and changes it only if nobody else has changed it in between."`
 	Waiting
 }

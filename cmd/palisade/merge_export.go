@@ -84,7 +84,7 @@ func (*MergeExportCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 	}
 	if muted := f.muteBlocksOf(suspects); muted > 0 {
 		t.Note("note: cases of child abuse stay behind. The copies of %s on their suspects are never mailed, "+
-			"but the customer's page shows the reason of those in force\n", count(muted, "block"))
+			"but the customer page shows the reason of those in force\n", count(muted, "block"))
 	}
 	return t.PrintJSON(f)
 }

@@ -27,7 +27,7 @@ const (
 
 func linkRoutes(now func() time.Time) []httpapi.Route {
 	return []httpapi.Route{
-		httpapi.Get(sitePath, "customer-site", "Show the settings of the customers' pages; url is empty if there are none", httpapi.ScopeViewer,
+		httpapi.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", httpapi.ScopeViewer,
 			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
 				site, _ := customers.KindSite.Get(f.View(), customers.Fleet)
 				return &feature.Output[customers.Site]{Body: site}, nil

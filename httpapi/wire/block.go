@@ -18,7 +18,7 @@ type BlockRequest struct {
 	RedirectTo string `json:"redirect_to,omitempty" maxLength:"64" doc:"For kind redirect: the HTTP server that answers visitors; empty: the node itself" example:"192.0.2.1:80"`
 	Reason     string `json:"reason,omitempty" maxLength:"64" doc:"Why, for machines; \"manual\" if empty. Blocks with different reasons are lifted independently of each other" example:"unpaid"`
 	Note       string `json:"note,omitempty" maxLength:"4096" doc:"Why, for the staff"`
-	PublicNote string `json:"public_note,omitempty" maxLength:"4096" doc:"Why, and what to do, for the customer's page"`
+	PublicNote string `json:"public_note,omitempty" maxLength:"4096" doc:"Why, and what to do, for the customer page"`
 
 	StartsAt time.Time `json:"starts_at,omitzero" doc:"When it starts; at once if absent or not in the future"`
 	EndsAt   time.Time `json:"ends_at,omitzero" doc:"When it ends by itself"`

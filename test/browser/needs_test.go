@@ -21,7 +21,7 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.login("admin")
 	b.until("the menu is short", `document.querySelectorAll('.rail a').length <= 10`)
 	b.click("Blocks")
-	b.click("Fleet defaults")
+	b.click("Blocks on all VMs")
 	b.click("Close a port for all")
 	b.click("Close it now")
 	b.until("it is listed", says("[data-all-vms]", "tcp/25"))

@@ -9,8 +9,8 @@ import (
 // CustomerMail has the settings of the mails to all customers.
 type CustomerMail struct {
 	From      string `json:"from" maxLength:"254" example:"support@example.net" doc:"The sender's address"`
-	Name      string `json:"name,omitempty" maxLength:"100" doc:"The hoster's name; by default that of the customers' pages"`
-	ReplyTo   string `json:"reply_to,omitempty" maxLength:"254" doc:"By default the contact of the customers' pages, if that is an e-mail address"`
+	Name      string `json:"name,omitempty" maxLength:"100" doc:"The hoster's name; by default that of the customer page"`
+	ReplyTo   string `json:"reply_to,omitempty" maxLength:"254" doc:"By default the contact of the customer page, if that is an e-mail address"`
 	Signature string `json:"signature,omitempty" maxLength:"1000" doc:"The last lines of each mail; by default the hoster's name and contact"`
 	Channel   string `json:"channel,omitempty" maxLength:"64" doc:"The only channel for these mails; by default all that send e-mail"`
 	Unpaid    bool   `json:"unpaid,omitempty" doc:"Also mail about blocks with the reason unpaid"`

@@ -181,7 +181,7 @@ test('a VM that has only the defaults of the fleet looks healthy', async () => {
   const { headlineOf, lookOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
   const mail = { source: 'all_vms', target: {}, vms: 1, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
   const details = { state: 'restricted', vms: 1, running: 1, active: [mail], planned: [] };
-  assert.equal(headlineOf(details, 'vm'), 'Online. Fleet default: outgoing mail is closed.');
+  assert.equal(headlineOf(details, 'vm'), 'Online. On all VMs: outgoing mail is closed.');
   assert.equal(lookOf(details, false), 'ok');
   assert.equal(lookOf(details, true), 'warn', 'it has blocks that the user may not read');
   assert.equal(lookOf({ ...details, running: 0 }, false), '');

@@ -11,7 +11,7 @@ const en = {
   offWarning: 'Mails that still wait are not sent. The sender and the signature are deleted.',
   from: 'Sender’s address',
   name: 'Your company’s name',
-  nameHint: 'By default, the name on the customers’ pages.',
+  nameHint: 'By default, the name on the customer page.',
   replyTo: 'Address for replies (optional)',
   signature: 'Signature (optional)',
   conflict: 'Somebody has changed these settings meanwhile. Close this dialog, and open it again.',

@@ -38,7 +38,7 @@ const en = {
       hint: 'For example 14d. Meanwhile, the account is not blocked for unpaid bills.',
     },
     payURL: { label: 'Payment link', hint: 'Shown to customers with an unpaid bill. {account} stands for the account’s id.' },
-    siteZone: { label: 'Time zone', hint: 'For the times in customers’ pages and mails, such as Europe/Berlin. UTC if empty.' },
+    siteZone: { label: 'Time zone', hint: 'For the times on customer pages and in mails, such as Europe/Berlin. UTC if empty.' },
     siteLanguage: { label: 'Default language', hint: 'For accounts without a language: en, de, ru, or one that you have loaded.' },
     siteURL: { label: 'Public URL', hint: 'For example https://status.example.net. It must lead to customer.listen in a node’s config.' },
     spoofing: {

@@ -8,7 +8,7 @@ export const en = {
   empty: 'No activity in this period', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
   blocked: {
     drop: (why) => `${S} was blocked ${why}.`, reject: (why) => `${S} was blocked ${why}.`, limit: (why) => `${S} was slowed down ${why}.`,
-    ports: (why) => `Ports of ${S} were closed ${why}.`, redirect: (why) => `${S} got the “suspended” page ${why}.`,
+    ports: (why) => `Ports of ${S} were closed ${why}.`, redirect: (why) => `${S} got the suspension page ${why}.`,
     gate: (why) => `New connections to ${S} were limited ${why}.`,
   } as Record<Kind, (why: string) => string>,
   block: {
@@ -39,7 +39,7 @@ export const en = {
   killed: (at: string) => `The agent of ${S} was killed or lost power, and started again at ${at}.`,
   noQuorum: (from: string, to: string) => `${S} had no quorum from ${from} to ${to}: blocks stayed in force, and nothing could be changed.`,
   nodes: { node_joined: `${S} joined.`, node_drained: `${S} was drained.`, node_undrained: `${S} is back in service.`, node_retired: `${S} was retired.` },
-  hostJoined: `${S} joined as a host for apps.`, hostLeft: `${S} left as a host for apps.`,
+  hostJoined: `${S} joined as an app host.`, hostLeft: `${S} left as an app host.`,
   owner: (from: string, to: string) => (!to ? `${S} no longer belongs to ${from}.` : from ? `${S} went from ${from} to ${to}.` : `${S} now belongs to ${to}.`),
   blocks: (n: number) => `${n} blocks`,
   bulk: (type: string, why: string) => `${S} ${why} ${{
