@@ -50,18 +50,38 @@ func TestWithoutAptTheMissingProgramsAreListed(t *testing.T) {
 }
 
 func TestPackagesSortByRelease(t *testing.T) {
-	testenv.NeedPrograms(t, "dpkg")
 	tree := t.TempDir() // without git
 	command.Must(t, "install", "-D", "../../deploy/version.sh", tree+"/deploy/version.sh")
 	command.Must(t, "mkdir", "-p", tree+"/cmd/palisade")
-	installed := "0.0.0~20261229031720.5e99ed73" // the form that packages had up to 0.5
-	command.Must(t, "dpkg", "--compare-versions", installed, "lt", strings.TrimSpace(command.Must(t, "../../deploy/version.sh", "package")))
-	for _, number := range []string{"0.6.0-dev", "0.6.0", "0.6.1-dev", "0.10.0"} {
+	first := "0.0.0~20261229031720.5e99ed73" // the form that packages had up to 0.5
+	var ascending []string
+	for _, number := range []string{"0.6.0-dev", "0.6.0", "0.6.1-dev", "0.9.0", "0.10.0-dev", "0.10.0", "0.11.0-dev", "1.0.0"} {
 		if err := os.WriteFile(tree+"/cmd/palisade/VERSION", []byte(number+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		next := strings.TrimSpace(command.Must(t, tree+"/deploy/version.sh", "package"))
-		command.Must(t, "dpkg", "--compare-versions", installed, "lt", next)
-		installed = next
+		version := strings.TrimSpace(command.Must(t, tree+"/deploy/version.sh", "package"))
+		ascending = append(ascending, version, version+".1a2b3c4d") // a checkout adds its commit
 	}
+	checkout := strings.TrimSpace(command.Must(t, "../../deploy/version.sh", "package"))
+	pairs := [][2]string{{first, checkout}, {first, ascending[0]}}
+	for i := 1; i < len(ascending); i++ {
+		pairs = append(pairs, [2]string{ascending[i-1], ascending[i]})
+	}
+	t.Run("dpkg", func(t *testing.T) {
+		testenv.NeedPrograms(t, "dpkg")
+		for _, pair := range pairs {
+			command.Must(t, "dpkg", "--compare-versions", pair[0], "lt", pair[1])
+		}
+	})
+	t.Run("rpm", func(t *testing.T) {
+		if _, err := exec.LookPath("rpm"); err != nil {
+			t.Skip("needs rpm, which make deps installs") // make test does not
+		}
+		for _, pair := range pairs {
+			order := command.Must(t, "rpm", "--eval", `%{lua:print(rpm.vercmp("`+pair[0]+`", "`+pair[1]+`"))}`)
+			if strings.TrimSpace(order) != "-1" {
+				t.Errorf("rpm does not sort %s before %s", pair[0], pair[1])
+			}
+		}
+	})
 }
