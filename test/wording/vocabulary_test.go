@@ -23,6 +23,17 @@ var standardTerms = map[string]string{
 	`scopes? (admin|operator|billing|auditor|viewer|metrics|reporter|blocker)`: "role",
 	`(certificate|token)s? (has |have )?(ends|ended)`:                          "expires",
 
+	`mass mailings?|массов\pL+ рассылк\pL+`: "spam",
+	`floods? of fragments`:                  "fragment flood",
+	`(many packets|much traffic) (to|from) it|high (incoming|outgoing) (packet rate|bandwidth)`: "packet flood, bandwidth flood",
+	`reflection attacks?`:      "reflected flood",
+	`inbound|outbound`:         "incoming, outgoing",
+	`["“] suspended ["”] page`: "suspension page",
+	`status pages?|customer ['’] s page|customers ['’] pages?`: "customer page",
+	`fleet default(s| :)`: "block on all VMs",
+	`known clients only`:  "gate",
+	`hosts? for apps`:     "app host",
+
 	`(is|are|was|were) away`: "is unreachable",
 	`judged`:                 "filtered",
 	`mend(s|ed)?`:            "fix",
@@ -50,15 +61,16 @@ func TestTextsUseStandardTerms(t *testing.T) {
 		avoided[regexp.MustCompile(` (`+pattern+`) `)] = term
 	}
 	for files, texts := range map[string]*regexp.Regexp{
-		"README.md":                      wholeFile,
-		"SECURITY.md":                    wholeFile,
-		"docs/*.md":                      wholeFile,
-		"docs/*/*.md":                    wholeFile,
-		"docs/openapi.json":              apiDescription,
-		"deploy/debian/palisade.toml":    configComment,
-		"web/ui/src/texts/*.ts":          scriptString,
-		"web/ui/src/features/*/??.ts":    scriptString,
-		"web/ui/src/features/*/texts.ts": scriptString,
+		"README.md":                   wholeFile,
+		"SECURITY.md":                 wholeFile,
+		"docs/*.md":                   wholeFile,
+		"docs/*/*.md":                 wholeFile,
+		"docs/openapi.json":           apiDescription,
+		"deploy/debian/palisade.toml": configComment,
+		"internal/language/texts/*/incidents.toml": wholeFile,
+		"web/ui/src/texts/*.ts":                    scriptString,
+		"web/ui/src/features/*/??.ts":              scriptString,
+		"web/ui/src/features/*/texts.ts":           scriptString,
 	} {
 		paths, err := fs.Glob(repository, files)
 		if err != nil || len(paths) == 0 {
