@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math"
@@ -92,4 +93,26 @@ func TestAnOfferIsCheckedBeforeItChanges(t *testing.T) {
 	if _, err := c.offer(); err == nil || (&pauseCmd{c.folder}).Run(t.Context(), nil) == nil {
 		t.Error("an entry host takes settings that have no effect there")
 	}
+}
+
+func TestTheServiceKillsAnAppWithinThirtySecondsOfAPause(t *testing.T) {
+	t.Setenv("PATH", "") // there is no container, so no runtime needs to run
+	synctest.Test(t, func(t *testing.T) {
+		s, log := joinedService(t), &strings.Builder{}
+		s.Log = slog.New(slog.NewTextHandler(log, nil))
+		s.state.add("idle", hostapi.Key{})
+		s.want.Backs = append(s.want.Backs, hostapi.Back{ID: "idle"})
+		s.state.update([]hostapi.Place{{ID: "p", State: hostapi.Running}, {ID: "idle", State: hostapi.Paused}})
+		s.units = map[string]*unit{"p": newUnit("", nil)}
+		if err := (&pauseCmd{folder{State: string(s.dir)}}).Run(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 29500*time.Millisecond)
+		defer cancel()
+		s.watchSettings(ctx)
+		s.ended.Wait()
+		if got := log.String(); strings.Count(got, "kill an app") != 1 || !strings.Contains(got, "place=p") || len(s.units["p"].woken) == 0 {
+			t.Errorf("the unit was woken %d times, and the log is %q", len(s.units["p"].woken), got)
+		}
+	})
 }
