@@ -18,7 +18,7 @@ groups:
             {{ $n := $labels.instance }}{{ range printf "palisade:node{instance=%q}" $n | query }}{{ $n = .Labels.node }}{{ end -}}
             The agent of {{ $n }} can't be reached
           description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
-          runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
+          runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the node is permanently gone: `palisade node retire`.'
           runbook_url: https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts
       - alert: PalisadeNoLeader
         expr: 'sum by (job) (palisade_cluster_is_leader) == 0'

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {instance: 'n1:8440', job: 'palisade', severity: 'warning'}
             exp_annotations:
               description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
-              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
+              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the node is permanently gone: `palisade node retire`.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The agent of n1:8440 can''t be reached'
   - name: a node that is down keeps its name
@@ -33,7 +33,7 @@ tests:
           - exp_labels: {instance: '10.0.0.2:8440', job: 'palisade', severity: 'warning'}
             exp_annotations:
               description: 'Prometheus can''t scrape it. Its kernel keeps enforcing the blocks that it has, but receives no changes.'
-              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the host is permanently gone: `palisade node retire`.'
+              runbook: 'Check whether the agent runs (`systemctl status palisade`, `journalctl -u palisade`), and start it. If the node is permanently gone: `palisade node retire`.'
               runbook_url: 'https://github.com/palisade/palisade/blob/main/docs/monitoring.md#alerts'
               summary: 'The agent of node-2 can''t be reached'
   - name: a reinstalled node has its new name

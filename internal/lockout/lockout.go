@@ -75,18 +75,18 @@ func ByNewCA(ctx context.Context, t feature.Terminal) ([]string, error) {
 	return append(lines, absentHosts(ctx, t, last)...), err
 }
 
-// absentHosts names the hosts of apps that have not called since a rotation. The others have learned the new CA by themselves.
+// absentHosts names the app hosts that have not called since a rotation. The others have learned the new CA by themselves.
 func absentHosts(ctx context.Context, t feature.Terminal, rotation time.Time) (lines []string) {
 	var hosts wire.Page[struct {
 		ID, Name, State string
 		Heard           time.Time
 	}]
 	if t.Get(ctx, "/v1/hosts", nil, &hosts) != nil { // the feature may be off
-		return []string{"hosts of apps that have been off since then would have to join again"}
+		return []string{"app hosts that have been off since then would have to join again"}
 	}
 	for _, h := range hosts.Items {
 		if h.State != "invited" && h.Heard.Before(rotation) {
-			lines = append(lines, "host "+cmp.Or(h.Name, h.ID)+" is not known to have called since then, and would have to join again")
+			lines = append(lines, "app host "+cmp.Or(h.Name, h.ID)+" is not known to have called since then, and would have to join again")
 		}
 	}
 	return lines
