@@ -15,6 +15,9 @@ func TestATerminalShowsTheNameOfAKindAndAPipeKeepsItsText(t *testing.T) {
 	f.expect(exitOK, "incident thresholds --vm web flood_in=7", "")
 	f.Apply(fsm.PutObject{Kind: shared.Incidents.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","began":"2026-01-01T00:00:00Z"}`})
 	f.Apply(fsm.PutObject{Kind: shared.Answers.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","policy":"p","state":"proposed"}`})
+	for _, name := range []string{"mass mailing", "a newer kind"} {
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: name[:1], Note: "incident i1: " + name + ", by policy p"})
+	}
 	for _, c := range []struct{ line, terminal, piped string }{
 		{"incident ls", `  packet flood  `, `  flood_in  `},
 		{"incident show web", ` packet flood \(flood_in\)`, ` many packets to it \(flood_in\)`},
@@ -24,6 +27,8 @@ func TestATerminalShowsTheNameOfAKindAndAPipeKeepsItsText(t *testing.T) {
 		{"policy set p --step drop --dry-run", `  packet flood  `, `  flood_in  `},
 		{"vm show web", `incident +packet flood, since`, `incident +many packets to it, since`},
 		{"vm show web", `proposal +\(packet flood, policy p\)`, `proposal +\(many packets to it, policy p\)`},
+		{"block show b1", `i1: spam, by policy p`, `i1: mass mailing, by policy p`},
+		{"block show b2", `i1: a newer kind, by policy p`, `i1: a newer kind, by policy p`},
 		{"status", `1 open: \S+ \(packet flood\)`, `1 open: \S+ \(flood_in\)`},
 	} {
 		if _, screen := f.onTerminal(c.line, ""); !regexp.MustCompile(c.terminal).MatchString(screen) {

@@ -3,13 +3,17 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 	"unicode/utf8"
 
 	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/language"
 	"github.com/palisade/palisade/internal/text"
 )
 
@@ -207,6 +211,18 @@ func delay(changed, at time.Time) string {
 	return fmt.Sprintf("+%.1f ms", float64(d.Microseconds())/1000)
 }
 
+// noteText returns the note of a block. A policy's note is stored with an older name of the incident's kind, which a terminal replaces.
+func noteText(t feature.Terminal, note string) string {
+	id, kindName := causes.ReadPolicyNote(note)
+	all := incident.AllKinds()
+	at := slices.IndexFunc(all, func(k incident.Kind) bool { return k.Name == kindName })
+	if at < 0 || !language.Interactive(t) {
+		return note
+	}
+	_, policy, _ := strings.Cut(note, ", by policy ")
+	return fmt.Sprintf("incident %s: %s, by policy %s", id, language.IncidentName(language.English, all[at].ID), policy)
+}
+
 // printBlock shows one block, where it is in force and where not.
 func printBlock(t feature.Terminal, b *client.Block) {
 	printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
@@ -215,7 +231,7 @@ func printBlock(t feature.Terminal, b *client.Block) {
 		printf(t, "  customer: %s\n", cell(name))
 	}
 	if b.Note != "" {
-		printf(t, "  note: %s\n", cell(b.Note))
+		printf(t, "  note: %s\n", cell(noteText(t, b.Note)))
 	}
 	if b.PublicNote != "" {
 		printf(t, "  public note: %s\n", cell(b.PublicNote))

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/causes"
 	"github.com/palisade/palisade/internal/language"
 )
 
@@ -28,7 +29,13 @@ func TestThePageHasTheNamesOfIncidents(t *testing.T) {
 		}
 		want.WriteString("  },\n")
 	}
-	want.WriteString("};\n")
+	want.WriteString("};\n\n/** The kinds, by the names that the notes of policies' blocks store. */\n" +
+		"export const kindsInNotes = new Map([\n")
+	for _, kind := range incident.AllKinds() {
+		name := strings.TrimSuffix(strings.TrimPrefix(causes.PolicyNote("i", kind.Name, "p"), "incident i: "), ", by policy p")
+		fmt.Fprintf(&want, "  ['%s', '%s'],\n", name, kind.ID)
+	}
+	want.WriteString("]);\n")
 	if *update {
 		if err := os.WriteFile(path, []byte(want.String()), 0o644); err != nil {
 			t.Fatal(err)

@@ -77,7 +77,8 @@ func TestTextsUseStandardTerms(t *testing.T) {
 			t.Fatalf("no file matches %s: %v", files, err)
 		}
 		for _, path := range paths {
-			words := proseOf(read(t, path), texts)
+			text, _, _ := strings.Cut(read(t, path), "export const kindsInNotes") // these names are stored data
+			words := proseOf(text, texts)
 			for pattern, term := range avoided {
 				for _, at := range pattern.FindAllStringIndex(words, -1) {
 					context := words[max(0, at[0]-30):min(len(words), at[1]+30)]

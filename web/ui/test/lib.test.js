@@ -194,3 +194,9 @@ test('an age has one unit, and a time to come counts seconds only in its last mi
   assert.deepEqual([-2.4, -59, -59.6, -368, -3599, -7190, -47 * 3600].map(said), ['2 s', '59 s', '1 min', '6 min', '59 min', '1 h', '1 d']);
   assert.deepEqual([59, 368, 7190, 47 * 3600, 200 * 3600].map(said), ['59 s', '6 min', '1 h 59 min', '1 d 23 h', '8 d']);
 });
+
+test('the note of a policy shows the present name of its kind', async () => {
+  const { noteText } = await vite.ssrLoadModule('/src/lib/note.ts');
+  assert.equal(noteText('incident i1: mass mailing, by policy p'), 'incident i1: Spam, by policy p');
+  for (const note of ['incident i1: a newer kind, by policy p', 'mass mailing']) assert.equal(noteText(note), note);
+});

@@ -22,6 +22,7 @@
   import { get, path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
+  import { noteText } from '../lib/note';
   import { watchRenewals } from '../lib/renewals';
   import { directionOf, summaryOf } from '../lib/restriction';
   import { fleet } from '../lib/state.svelte';
@@ -66,7 +67,7 @@
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
           <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono">{does(b)}</span> · {directionOf(b)}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
-          {#if b.note}<dt>{t().block.note}</dt><dd><Name text={b.note} max={4096} lines /></dd>{/if}
+          {#if b.note}<dt>{t().block.note}</dt><dd><Name text={noteText(b.note)} max={4096} lines /></dd>{/if}
           {#if b.public_note}<dt>{t().block.publicNote}</dt><dd><Name text={b.public_note} max={4096} lines /></dd>{/if}
           <dt>{t().blocks.actor}</dt><dd><Name text={who(b.actor)} /></dd>
           <dt>{t().blocks.created}</dt><dd><Time at={b.created_at} /></dd>
