@@ -132,12 +132,18 @@ func playPair(w *world, byLender lenderEvent, byCustomer customerEvent, volume b
 		w.pass(-delay)
 	}
 	byLender.do(w)
-	lenderActed := w.now
+	lenderActed, earlier := w.now, w.snapshot().Places
 	if delay >= 0 {
 		w.pass(delay)
 		byCustomer.do(w)
 	}
-	w.pass(lenderActed.Add(30 * time.Second).Sub(w.now))
+	for w.now.Sub(lenderActed) < 30*time.Second {
+		w.pass(time.Second)
+		isNew := func(place *state.Place) bool { return earlier[place.ID] == nil }
+		if !w.off["a"] && slices.ContainsFunc(w.last.OnHost["a"], isNew) {
+			w.t.Fatal("the machine is chosen although it has said that it takes nothing")
+		}
+	}
 	for end := w.now.Add(8 * time.Minute); w.now.Before(end); w.stride(time.Second) {
 		for id, r := range w.lent["a"].replicas {
 			if byLender.idles && (r.running || r.busy) {
@@ -301,4 +307,28 @@ func TestALoadEndsIfItsHostPausesAndNoOtherHasRoom(t *testing.T) {
 			t.Errorf("the volume is on %q after %q, want %q", w.runs(), got, fault)
 		}
 	}
+}
+
+func TestALoadThatEndsWithAPauseIsNotRepeated(t *testing.T) {
+	w := withLentVolume(t)
+	w.askLoad(false)
+	v := w.snapshot().Volumes["shop"]
+	w.lent["a"].replicas[v.Place].report.Volume.Job, w.lent["a"].settings.Paused = v.Job.ID, true
+	w.pass(3 * time.Second)
+	if last := w.last.Volumes["shop"].Last; last.Job != v.Job.ID || last.Fault != "" || w.runs() != "a:1" {
+		t.Errorf("the app is on %q, and the last job is %+v", w.runs(), last)
+	}
+}
+
+func TestASavedVolumeIsNotReusedOnAPausedMachine(t *testing.T) {
+	w := withLentVolume(t)
+	place := w.snapshot().Volumes["shop"].Place
+	w.stopShop()
+	kept := w.snapshot().Kept[place]
+	kept.Saved, w.lent["a"].settings.Paused = hostapi.Image{Digest: "sha256:saved", Size: 1}, true
+	w.Apply(kept.Put(state.KeptID(place)))
+	w.runShop(true)
+	w.app(func(a *state.App) { a.Reuses = place })
+	w.stride(4 * time.Minute)
+	w.want("with the archive of its kept volume", "b:1", "")
 }
