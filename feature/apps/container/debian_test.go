@@ -12,7 +12,9 @@ import (
 //test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	for runtime, tests := range map[string]string{
-		"crun": "^(TestAnAppRunsWithoutRightsOverItsHost|TestLimitsHold|TestAnAppHasTheDefaultsOfDocker|TestAnAppThatDoesNotStartSaysWhy|TestAnAppIsAskedToEnd|TestACommandRunsInALiveContainer)$",
+		"crun": "^(TestAnAppRunsWithoutRightsOverItsHost|TestLimitsHold|TestAnAppHasTheDefaultsOfDocker|" +
+			"TestAnAppThatDoesNotStartSaysWhy|TestAnAppIsAskedToEnd|" +
+			"TestACommandRunsInALiveContainer|TestFilesAreReadOnlyAndLeaveNoTrace)$",
 		"runc": "^TestAnAppRunsWithoutRightsOverItsHost$",
 	} {
 		t.Run(runtime, func(t *testing.T) {
