@@ -37,8 +37,8 @@ type runCmd struct {
 	Env         []string      `sep:"none" placeholder:"NAME=VALUE" help:"Environment variable of the app. NAME alone passes on the value of your own variable. The app's other variables stay."`
 	EnvFile     []string      `sep:"none" placeholder:"FILE" help:"File with environment variables, as for Docker Compose. --env overrides them."`
 	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
-	File        []string      `sep:"none" placeholder:"PATH=LOCAL" help:"Give the app your file LOCAL, read-only, at PATH. It is stored encrypted, like a variable. Up to 16 files, with 64 KiB together."`
-	UnsetFile   []string      `sep:"none" placeholder:"PATH" help:"File to remove."`
+	File        []string      `sep:"none" sets:"set_files" placeholder:"PATH=LOCAL" help:"Give the app your file LOCAL, read-only, at PATH. It is stored encrypted, like a variable. Up to 16 files, with 64 KiB together."`
+	UnsetFile   []string      `sep:"none" sets:"unset_files" placeholder:"PATH" help:"File to remove."`
 	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM or a worker that the app may reach, as with app connect."`
 	Worker      bool          `help:"The new app has no port and no visitors."`
 	NoCommand   bool          `help:"Run the image's own command again."`
