@@ -160,6 +160,9 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 	if err := changeFiles(a, b); err != nil {
 		return nil, err
 	}
+	if err := s.checkHostOfVolume(ctx, v, a, b); err != nil {
+		return nil, err
+	}
 	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
 		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}

@@ -94,6 +94,9 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 			continue
 		}
 		shown := show(p, place)
+		if len(place.Files) > 0 && p.Contacts[place.Host].LacksFiles() { // such a host only says that it can't decrypt the environment
+			shown.Reason = "the app host must be upgraded to start an app with files"
+		}
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {
 			failed = fmt.Sprintf("%s %s: %s", state.RoleName(place.Front), place.Host, shown.Reason)

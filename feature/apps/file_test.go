@@ -99,6 +99,33 @@ func TestACustomerGivesANewAppAFile(t *testing.T) {
 	b.wantFiles("a new app", want)
 }
 
+func TestAHostThatIsTooOldForFilesIsNamedAsTheCause(t *testing.T) {
+	b, m, _ := annsVolume(t)
+	request := AppRequest{SetFiles: files{"/conf": {}}}
+	tellLevel := func(level int) string {
+		if err := m.Report(t.Context(), hostapi.Report{Level: level, Places: []hostapi.Place{m.place(m.want.Backs[0].ID)}}); err != nil {
+			t.Fatal(err)
+		}
+		return b.as("ann", "GET", "/v1/apps/shop", nil, 200)
+	}
+	const hint = "must be upgraded"
+	if status := tellLevel(hostapi.FilesLevel - 1); strings.Contains(status, hint) {
+		t.Errorf("without files, the app is %s", status)
+	}
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Memory: 64 << 20}, 200)
+	if answer := b.as("ann", "PUT", "/v1/apps/shop", request, 409); !strings.Contains(answer, hint) {
+		t.Errorf("the answer is %s", answer)
+	}
+	tellLevel(hostapi.FilesLevel)
+	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
+	b.plan1(m)
+	for _, level := range []int{hostapi.FilesLevel, hostapi.FilesLevel - 1} {
+		if status := tellLevel(level); strings.Contains(status, hint) != (level < hostapi.FilesLevel) {
+			t.Errorf("on a host of level %d, the app is %s", level, status)
+		}
+	}
+}
+
 func TestWrongFilesAreRefused(t *testing.T) {
 	b := newBed(t)
 	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
