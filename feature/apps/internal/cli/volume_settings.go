@@ -54,7 +54,7 @@ func warnOfVolumes(t feature.Terminal, declared, kept []string) {
 func warnOfHiddenFiles(t feature.Terminal, before, after *apitypes.AppStatus) {
 	for _, folder := range foldersOf(after) {
 		if before.Name != "" && !slices.Contains(foldersOf(before), folder) {
-			t.Note("Warning: the volume hides the files that the app has written to %s so far. The folder begins with the image's files.\n", folder)
+			t.Note("Warning: the volume hides the files that the app has written to %s. It begins with the image's files.\n", folder)
 		}
 	}
 }
