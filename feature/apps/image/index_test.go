@@ -119,14 +119,14 @@ func TestIndexesWithoutAnObviousImage(t *testing.T) {
 	b := &layoutBuilder{t: t}
 	good := b.image("linux/amd64")
 	for want, entries := range map[string][]object{
-		"linux/amd64/v2":               {b.image("linux/amd64/v3"), b.image("linux/amd64/v2")},
+		"linux/amd64/v2":                   {b.image("linux/amd64/v3"), b.image("linux/amd64/v2")},
 		"for windows; app hosts run Linux": {b.image("windows/amd64"), b.image("windows/arm64")},
-		"for arm64 processors":         {b.image("windows/amd64"), b.image("linux/arm64")},
-		"name the one to run: blog":    {withName("shop", good), withName("blog", b.image("linux/amd64/v3"))},
-		"name the one to run: mail":    {withName("shop", good), withName("mail", b.index(b.image("linux/arm64")))},
-		"several builds":               {withName("shop", b.index(good, b.image("linux/amd64/v1")))},
-		"is damaged":                   {withField(good, "digest", "sha256:0")},
-		"too many entries":             slices.Repeat([]object{b.index(slices.Repeat([]object{b.index()}, 20)...)}, 20),
+		"for arm64 processors":             {b.image("windows/amd64"), b.image("linux/arm64")},
+		"name the one to run: blog":        {withName("shop", good), withName("blog", b.image("linux/amd64/v3"))},
+		"name the one to run: mail":        {withName("shop", good), withName("mail", b.index(b.image("linux/arm64")))},
+		"several builds":                   {withName("shop", b.index(good, b.image("linux/amd64/v1")))},
+		"is damaged":                       {withField(good, "digest", "sha256:0")},
+		"too many entries":                 slices.Repeat([]object{b.index(slices.Repeat([]object{b.index()}, 20)...)}, 20),
 	} {
 		if got := b.chosen(entries...); !strings.Contains(got, want) {
 			t.Errorf("%s; want %s", got, want)
