@@ -29,19 +29,19 @@ const (
 /bin/busybox httpd -f -vv -p 8080 -h /www & wait $!`
 )
 
-// startSite adds four lent machines to the fleet: a front, which receives the visitors, and three backs, which run apps. Each back is
-// behind a router and has another owner. Two of the backs run a small web site.
+// startSite adds four lent machines to the fleet: an entry host, which receives the visitors, and three app hosts. Each app host is
+// behind a router and has another owner. Two of them run a small web site.
 func (f *Fleet) startSite(ctx context.Context) error {
 	for _, m := range []struct{ name, role, owner string }{
-		{"front", "front", ""}, {"ann-pc", "back", "ann"}, {"ben-pc", "back", "ben"}, {"eve-pc", "back", "eve"},
+		{"entry-1", "entry", ""}, {"ann-pc", "app", "ann"}, {"ben-pc", "app", "ben"}, {"eve-pc", "app", "eve"},
 	} {
-		f.progress(fmt.Sprintf("%s joins as a %s: it tries a container and a tunnel first", m.name, m.role))
-		machine, err := f.Lend(ctx, m.name, m.role == "back")
+		f.progress(fmt.Sprintf("%s joins as an %s host: it tries a container and a tunnel first", m.name, m.role))
+		machine, err := f.Lend(ctx, m.name, m.role == "app")
 		if err != nil {
 			return err
 		}
 		invite := []string{"host", "invite", "--role", m.role}
-		if m.owner != "" { // a front belongs to the fleet's owner
+		if m.owner != "" { // an entry host belongs to the fleet's owner
 			invite = append(invite, "--owner", m.owner)
 		}
 		printed, err := f.Palisade(ctx, invite...)
@@ -57,7 +57,7 @@ func (f *Fleet) startSite(ctx context.Context) error {
 	if err := WriteSite(image); err != nil {
 		return err
 	}
-	address, err := f.Palisade(ctx, "app", "run", image, "--backs", "2", "--disk", "64MiB", "--env", "GREETING=hello")
+	address, err := f.Palisade(ctx, "app", "run", image, "--app-hosts", "2", "--disk", "64MiB", "--env", "GREETING=hello")
 	if err != nil {
 		return err
 	}
