@@ -14,7 +14,7 @@ export GOTOOLCHAIN := local
 endif
 package release release-check: export GOTOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 
-.PHONY: help go build build-dev build-race build-emulate stress mutate package release demo demo-down deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
+.PHONY: help go build build-dev build-race build-emulate stress mutate package release demo demo-down pictures deps deps-quick check test-changed test test-all test-rest test-long release-check platforms soak storms bench lint web generate fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -51,6 +51,13 @@ demo: go ## start three nodes and six VMs with sample data on this machine, with
 
 demo-down: ## remove the demo
 	$(BIN)/palisade demo down --state $(DEMO_DIR)
+
+pictures: deps ## retake the pictures of the web page in docs/images, from a demo of its own (needs root and pngquant)
+	@pngquant --version > /dev/null
+	@$(MAKE) --no-print-directory build-dev VERSION=$(firstword $(subst -, ,$(subst +, ,$(VERSION))))
+	@. test/goenv.sh && $(GO) build -o .cache/picture ./test/picture
+	$(BIN)/dev/palisade demo up --sample --apps --guests-per-node 6 --state $(DEMO_DIR) > /dev/null
+	@trap '$(BIN)/dev/palisade demo down --state $(DEMO_DIR)' EXIT; .cache/picture $(DEMO_DIR) docs/images
 
 deps: go ## install the Debian packages that all tests need
 	@deploy/install-deps.sh test

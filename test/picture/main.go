@@ -1,6 +1,8 @@
-// Picture retakes the README's screenshot from a running demo. It reads the password of the user demo from standard input:
+// Picture takes the manual's pictures of the web page. make pictures starts a demo for it, runs it, and removes the demo:
 //
-//	go run ./test/picture https://127.0.0.1:18441 docs/images/overview.png
+//	picture DEMO_DIR IMAGES_DIR
+//
+// It changes the demo, and leaves one node cut off.
 package main
 
 import (
@@ -8,13 +10,21 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"os/signal"
 	"time"
 
-	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
-
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/test/chromium"
+)
+
+const (
+	// patience is how long one step may take.
+	patience = 2 * time.Minute
+	// plotSpan is the period that the plots of traffic show.
+	plotSpan = 2 * time.Minute
+	// spammer is the VM that sends spam in the demo's sample data, and spammerAccount is its owner.
+	spammer, spammerAccount = "guest5", "web-agency"
 )
 
 func main() {
@@ -24,36 +34,84 @@ func main() {
 	}
 }
 
-func run(args []string) error {
+func run(args []string) (err error) {
 	if len(args) != 2 {
-		return errors.New("usage: picture URL FILE, with the password on standard input")
+		return errors.New("usage: picture DEMO_DIR IMAGES_DIR")
 	}
-	var password string
-	if _, err := fmt.Scanln(&password); err != nil {
-		return fmt.Errorf("read the password: %w", err)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	browser, err := chromium.Start(ctx, time.Minute, nil)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	f, err := fleet.Load(args[0])
 	if err != nil {
 		return err
 	}
-	viewport := chromedp.EmulateViewport(1440, 1000)
-	if strings.HasSuffix(args[1], "-phone.png") {
-		viewport = chromedp.EmulateViewport(360, 800, chromedp.EmulateMobile)
+	d := demo{f}
+	chat, err := d.serveChat(ctx)
+	if err != nil {
+		return err
 	}
-	var png []byte
-	err = chromedp.Run(browser.Page,
-		viewport,
-		chromedp.Navigate(args[0]),
-		chromedp.SendKeys("#user", "demo", chromedp.ByQuery),
-		chromedp.SendKeys("#password", password+kb.Enter, chromedp.ByQuery),
-		chromedp.WaitVisible("[data-vm]", chromedp.ByQuery),
-		chromedp.Sleep(10*time.Second), // lets the live figures fill in
-		chromedp.CaptureScreenshot(&png),
+	defer chat.Close()
+	password, err := d.setUp(ctx, chat.Addr())
+	if err != nil {
+		return err
+	}
+	browser, err := chromium.Start(ctx, patience, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, browser.Close()) }()
+	c := camera{base: f.Nodes()[0].API, dir: args[1]}
+	if err := c.login(browser.Page, "demo", password); err != nil { //nolint:contextcheck // the page's context is derived from ctx
+		return err
+	}
+	return takeAll(browser.Page, d, c) //nolint:contextcheck // the page's context is derived from ctx
+}
+
+// takeAll follows the spammer's incident from the proposal to the block, and then cuts a node off.
+func takeAll(ctx context.Context, d demo, c camera) error {
+	vm, err := d.Guest(spammer)
+	if err != nil {
+		return err
+	}
+	incident, err := d.spamIncident(ctx)
+	if err != nil {
+		return err
+	}
+	const proposed = "[data-need=proposal]"
+	const lastMinutes, mail = "[data-traffic] input[name$=range]", "[data-traffic] input[value=mail]"
+	loop.Sleep(ctx, plotSpan) // fills the plots
+	err = c.take(ctx,
+		picture{name: "incident", path: "/incidents/" + incident, shows: "figure canvas"},
+		picture{name: "proposal", path: "/vms/" + vm.VM, click: []string{lastMinutes}, shows: proposed},
+		picture{name: "app", path: "/apps/hello", shows: "main pre"},
+		picture{name: "block-dialog", path: "/vms/" + d.Guests()[0].VM, click: []string{"main .btn.main"}, shows: "[data-preview=ready]"},
+		picture{name: "traffic", path: "/traffic", shows: "tr[data-vm] polyline"},
+		picture{name: "overview-phone", path: "/", shows: proposed, phone: true},
+		picture{name: "overview", path: "/", shows: "[data-fleet-traffic] canvas"},
 	)
-	if err := errors.Join(err, browser.Close()); err != nil {
-		return fmt.Errorf("log in and capture the overview: %w", err)
+	if err != nil {
+		return err
 	}
-	return os.WriteFile(args[1], png, 0o600)
+
+	if err := d.work(ctx, incident); err != nil {
+		return err
+	}
+	customerPage, err := d.customerPage(ctx, spammerAccount)
+	if err != nil {
+		return err
+	}
+	loop.Sleep(ctx, plotSpan/6) // gives the block's bar some length
+	err = c.take(ctx,
+		picture{name: "vm-incident", path: "/vms/" + vm.VM, click: []string{lastMinutes, mail}, shows: "[data-lane=ban] a"},
+		picture{name: "messages", path: "/messages", shows: "[data-message=sent]"},
+		picture{name: "timeline", path: "/timeline", shows: "[data-moment]", height: 560},
+		picture{name: "customer", path: customerPage, shows: "h1", phone: true},
+	)
+	if err != nil {
+		return err
+	}
+
+	if err := d.CutNode(ctx, d.Nodes()[0].Name); err != nil {
+		return err
+	}
+	return c.take(ctx, picture{name: "no-quorum", path: "/", shows: "[data-banner=quorum]", unhealthy: true})
 }
