@@ -58,6 +58,11 @@ test('in CSV, text stays text', async () => {
   assert.equal(csv([['=1+1', ' @x', 'a,"b"\n', -5, undefined]]), `\ufeff"'=1+1","' @x","a,""b""\n",-5,\r\n`);
 });
 
+test('vm9 comes before vm10', async () => {
+  const { compareNames } = await vite.ssrLoadModule('/src/lib/text.ts');
+  assert.deepEqual(['web1', 'vm10', 'vm9'].sort(compareNames), ['vm9', 'vm10', 'web1']);
+});
+
 test('the curves of uplinks are added up from their end', async () => {
   const { ofAllUplinks } = await vite.ssrLoadModule('/src/lib/traffic.ts');
   const uplinks = [{ curve: { in: [1, 2], out: [0, 0] } }, { curve: { in: [10], out: [1] } }];

@@ -2,6 +2,7 @@
 import { alarm } from './alarm.svelte';
 import { get } from './api';
 import { readAllPages } from './state.svelte';
+import { compareNames } from './text';
 import type { Block, Overview, Restriction, VM, VMOverview } from './types';
 
 export interface MapVM extends VMOverview {
@@ -77,6 +78,6 @@ export function summarize(vms: MapVM[], listAll: boolean): Map<string, NodeSumma
     const usual = listAll ? 0 : categories.indexOf(categoryOf(vm));
     return vm.unconfirmed ? Math.min(usual, 1) : usual; // only an incident is more urgent than a block that is not in force
   }
-  for (const { listed } of nodes.values()) listed.sort((a, b) => rank(a) - rank(b) || (a.name || a.id).localeCompare(b.name || b.id));
+  for (const { listed } of nodes.values()) listed.sort((a, b) => rank(a) - rank(b) || compareNames(a.name || a.id, b.name || b.id));
   return nodes;
 }

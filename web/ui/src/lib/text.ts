@@ -92,3 +92,8 @@ export function num(n: number, lang: string): string {
 export function looksLikePrefix(s: string): boolean {
   return /^[0-9]{1,3}(\.[0-9]{1,3}){3}(\/[0-9]{1,2})?$/.test(s) || (/^[0-9a-f:.]+(\/[0-9]{1,3})?$/i.test(s) && s.includes(':') && s.split(':').length > 2 && !/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i.test(s));
 }
+
+const collator = new Intl.Collator(undefined, { numeric: true });
+
+/** Orders names as people count: vm9 comes before vm10. */
+export const compareNames = (a: string, b: string): number => collator.compare(a, b);
