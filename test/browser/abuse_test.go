@@ -252,7 +252,6 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	b.size(390, 844, true)
 	b.go_(link + "?lang=ru")
 	b.until("the page is in Russian", says("h1", "guest1 в сети, но часть трафика заблокирована"))
-	b.shoot("customer-ru")
 	b.go_(link)
 	for _, text := range []string{"Example Hosting", "outgoing ports are closed: TCP 22 (SSH), 3389 (RDP)", "connections to SSH and RDP",
 		"of 2 TB used"} {
@@ -261,7 +260,6 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	b.until("it names no reporter, policy or other customer, and has no script",
 		`!/victim|policy|guest2|guest3/.test(document.documentElement.outerHTML) && !document.scripts.length`)
 	b.fits("the customer's page", 390)
-	b.shoot("customer")
 	d.prints(`dropped ([7-9]\d|\d{3}) packets`, "block", "show", "b1") // the guest has tried for longer than a case needs to be quiet
 	d.prints(`goes on +guest1 .*report_guessing`, "incident", "ls")
 	if n := arrived(); n != whenClosed {

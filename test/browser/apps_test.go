@@ -33,7 +33,6 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.visit("/apps")
 	const hosts = `document.querySelectorAll('[data-host]').length`
 	b.until("the site and its hosts are listed", says("[data-app=hello]", "running")+" && "+hosts+" === 4")
-	b.shoot("apps")
 	source := axe(t)
 	b.axe(source, "apps")
 	b.visit("/apps/hello")
@@ -43,9 +42,8 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.js(`(e => (e.value = 3, e.dispatchEvent(new Event('input', {bubbles: true})), true))(document.querySelector('#s-backs'))`, new(bool))
 	b.click("Scale")
 	b.until("a third copy runs", ways+" === 4")
-	b.shoot("app")
 	b.axe(source, "app")
-	b.phone(t, "app-phone")
+	b.fitsPhone("an app")
 
 	site := filepath.Join(t.TempDir(), "Shop_1.tar")
 	if err := fleet.WriteSite(site); err != nil {
@@ -56,11 +54,9 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	}
 	b.visit("/apps")
 	b.until("an app that does not come up is first, with the reason", says("[data-app]", "the app does not listen on port 81, but on 8080"))
-	b.shoot("apps-wrong")
 
 	b.click("Run an app")
 	b.run("choose a file", chromedp.SetUploadFiles("#a-file", []string{site}, chromedp.ByQuery))
-	b.shoot("app-run")
 	b.axe(source, "the dialog for an app")
 	b.click("Run")
 	b.until("the new app runs", `location.pathname === '/apps/shop-1' && `+ways+" === 2")
@@ -79,7 +75,6 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 			runsAlone("Version 3"))
 	b.write("[data-log] input", "NIGHT")
 	b.until("the log is searched", says("main pre", "good night")+" && !"+says("main pre", "good day"))
-	b.shoot("app-versions")
 	b.click("Roll back to version 2")
 	b.click("Roll back")
 	b.until("that is a new version", says("[data-versions] strong", "Version 4"))
@@ -88,13 +83,11 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.lookAfterVolume()
 	b.click("Delete")
 	b.until("it names what goes and what stays", says("dialog", "GREETING")+" && "+says("dialog", "Its volume is kept"))
-	b.shoot("app-delete")
 	b.click("Delete")
 	b.until("it is gone", `location.pathname === '/apps' && document.querySelectorAll('[data-app]').length === 2`)
 	b.runWorker(site)
 
 	b.click("Invite a machine")
-	b.shoot("host-invite")
 	b.axe(source, "the dialog for a host")
 	b.click("Create invitation")
 	var typed string
@@ -115,11 +108,11 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.run("do not wait for others", chromedp.Click("dialog input[type=checkbox]", chromedp.ByQuery))
 	b.click("Remove")
 	b.until("the machine has gone", "!"+row+` && !document.querySelector('dialog[open]')`)
-	b.phone(t, "apps-phone")
+	b.fitsPhone("the apps")
 	b.js(`(localStorage.setItem('lang', 'ru'), true)`, new(bool))
 	b.go_("/apps/hello")
 	b.until("the page is in Russian", says("h1", "работает")+" && "+ways+" === 4")
-	b.phone(t, "app-phone-ru")
+	b.fitsPhone("an app in Russian")
 	b.quiet()
 }
 
@@ -133,18 +126,15 @@ func (b *tab) runWorker(archive string) {
 	b.click("More settings")
 	b.write("#a-command", "/bin/busybox sleep 600")
 	b.until("the command is shown", says("dialog pre", "palisade app run busybox:latest --name=queue --worker -- /bin/busybox sleep 600"))
-	b.shoot("app-registry")
 	b.run("choose a file instead", chromedp.Click("dialog input[type=radio]:not(:checked)", chromedp.ByQuery),
 		chromedp.SetUploadFiles("#a-file", []string{archive}, chromedp.ByQuery))
 	b.click("Run")
 	b.until("it is a worker", says("main .facts", "it is a worker"))
 	b.click("Edit")
 	b.write("#e-memory", kb.End+kb.Backspace+"0")
-	b.shoot("app-edit")
 	b.click("Save")
 	b.until("only its memory has changed",
 		says("main .facts", "250 MiB of memory")+" && "+says("main .facts", "sleep 600")+" && "+dialogClosed)
-	b.shoot("app-worker")
 	b.back()
 	b.until("the dialogs have left no steps in the history", `location.pathname === '/apps'`)
 }
@@ -170,13 +160,11 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	b.write("#c-account", "ann")
 	b.write("#c-target", "db1")
 	b.write("#c-port", "5432")
-	b.shoot("app-connect")
 	b.click("Connect")
 	b.until("all three are shown", says("[data-links]", "pending")+" && "+says("[data-tasks]", "exit code 0")+" && "+
 		says("[data-volume]", "/data, 16 MiB"))
-	b.shoot("app-links")
 	b.axe(axeSource, "an app with a link, a task and a volume")
-	b.phone(t, "app-links-phone")
+	b.fitsPhone("an app with links")
 	b.click("Disconnect")
 	b.until("it asks", says("dialog", "Disconnect db1?"))
 	b.click("Disconnect")
@@ -195,20 +183,12 @@ func (b *tab) lookAfterVolume() {
 		b.click(step[0])
 		b.until("the panel says "+step[1], says(panel, step[1])+` && !document.querySelector('dialog[open]')`)
 	}
-	b.shoot("app-volume")
 }
 
-// phone checks that the page is not wider than a phone's screen, and saves a screenshot if PALISADE_SCREENSHOTS is set.
-func (b *tab) phone(t *testing.T, picture string) {
-	t.Helper()
+// fitsPhone checks that the page is not wider than a phone's screen.
+func (b *tab) fitsPhone(what string) {
+	b.t.Helper()
 	b.size(390, 844, true)
-	var width int
-	if b.js(`document.documentElement.scrollWidth`, &width); width > 390 {
-		t.Errorf("%s: on a phone the page is %d px wide", picture, width)
-	}
-	if screenshots != "" {
-		b.size(390, 2400, true)
-		b.picture(picture)
-	}
+	b.fits(what, 390)
 	b.size(1440, 900, false)
 }

@@ -34,7 +34,6 @@ func TestSlowManyBlocksAreLiftedAtOnce(t *testing.T) {
 		b.tick("Select " + ids[4])
 		b.tick("Select " + ids[5])
 		b.until("it says how many", `document.querySelector('.bulk')?.innerText.includes('4 selected')`)
-		b.shoot("bulk-chosen")
 		b.click("Unblock 4")
 		b.until("it asks, and names them", list(addresses[:4])+`.every(x => document.querySelector('dialog[open]')?.innerText.includes(x))`)
 		l.Lift(t, "node-3", ids[3]) // while the dialog is open
@@ -104,14 +103,12 @@ func TestSlowAListIsImported(t *testing.T) {
 	b.until("by their number", `[...document.querySelectorAll('dialog .lines b')].map(e => e.textContent).join() === '4,5'`)
 	b.until("nothing can be put in place before it is said what becomes of them",
 		`[...document.querySelectorAll('dialog footer button')].some(e => e.textContent.trim() === 'Apply' && e.getAttribute('aria-disabled') === 'true')`)
-	b.shoot("list-lines")
 	if _, err := l.Clients["node-1"].List(ctx, "scanners"); err == nil {
 		t.Error("the list was stored although the user had only checked it")
 	}
 	b.js(`([...document.querySelectorAll('dialog label')].find(e => e.innerText.includes('Skip invalid lines')).querySelector('input').click(), true)`, new(bool))
 	b.click("Apply")
 	b.until("it is in place", `document.querySelector('dialog .notice.ok')?.innerText.includes('scanners')`)
-	b.shoot("list-done")
 	if !b.watched("progress") {
 		t.Error("no progress was shown")
 	}

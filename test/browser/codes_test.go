@@ -38,12 +38,10 @@ func TestSlowLoginWithOneTimeCodes(t *testing.T) {
 	now := uint64(time.Now().Unix() / 30)
 	b.write("#code-pw", password)
 	b.write("#code-code", login.CodeAt(secret, now))
-	b.shoot("codes-setup")
 	b.click("Confirm")
 	b.until("the recovery codes are shown", `document.querySelector('dialog[open] button.main')?.innerText === 'I have saved them'`)
 	var recovery string
 	b.js(`document.querySelector('dialog[open]').innerText.match(/[a-z2-7]{4}(-[a-z2-7]{4}){3}/)[0]`, &recovery)
-	b.shoot("codes-recovery")
 	b.click("I have saved them")
 	b.until("the page says that they are set up",
 		`document.querySelector('main').innerText.includes('set up') && !document.querySelector('main').innerText.includes('not set up')`)
@@ -51,7 +49,7 @@ func TestSlowLoginWithOneTimeCodes(t *testing.T) {
 
 	// The next code after the one that was used. It is valid half a minute early, because clocks may differ.
 	next := func() string { return login.CodeAt(secret, max(now+1, uint64(time.Now().Unix()/30))) }
-	for name, code := range map[string]func() string{"code": next, "recovery": func() string { return recovery }} {
+	for _, code := range []func() string{next, func() string { return recovery }} {
 		b := open(t, l, "node-2")
 		b.size(390, 844, true)
 		b.write("#user", "coded")
@@ -62,7 +60,6 @@ func TestSlowLoginWithOneTimeCodes(t *testing.T) {
 		b.press(kb.Enter)
 		b.until("a wrong code is refused", `document.querySelector('[role=alert]')?.innerText.includes('The code is not')`)
 		b.until("the advice is not about passwords", `!document.querySelector('[role=alert]').innerText.includes('Caps Lock')`)
-		b.shoot("login-" + name)
 		b.write("#code", code())
 		b.press(kb.Enter)
 		b.until("the overview is shown", fmt.Sprintf(`document.querySelectorAll('[data-node]').length === %d`, b.nodes))

@@ -25,10 +25,8 @@ func TestSlowContactData(t *testing.T) {
 	b.click("Save")
 	b.until("the title has the name", says("h1", "<b>Quux</b> GmbH"))
 	b.until("the address is shown", says("[data-contact]", "office@example.net"))
-	b.shoot("account-contact")
 	b.size(360, 740, true)
 	b.fits("the account", 360)
-	b.shoot("account-contact-phone")
 	b.size(1440, 900, false)
 
 	b.visit("/blacklist?search=quux")

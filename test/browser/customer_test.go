@@ -67,15 +67,13 @@ func TestSlowASupportCall(t *testing.T) {
 	b.click("Set a traffic quota")
 	b.click("Save")
 	b.until("the quota says what its sum lacks", says("[data-quota]", "of 1 TB used")+" && "+says("[data-quota]", "counting began"))
-	b.shoot("account")
 	b.axe(axe(t), "an account")
-	b.phone(t, "account-phone")
+	b.fitsPhone("an account")
 
 	b.size(390, 700, true)
 	b.visit("/vms/" + id(t, l, "guest1"))
 	b.until("a phone shows the answer without scrolling",
 		answered+" && "+says("[data-headline]", "Cut off")+` && document.querySelector('[data-verdict] button').getBoundingClientRect().bottom < 640`)
-	b.shoot("vm-answer-phone")
 	b.size(1280, 900, false)
 	b.press("b")
 	b.until("the dialog has the VM of the page", says("dialog [data-target]", "guest1"))
@@ -87,7 +85,6 @@ func TestSlowASupportCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.until("the page asks", says("[data-need=successor]", "the account acme"))
-	b.shoot("needs-you")
 	b.job("to accept a reinstalled VM", 1, func() { b.click("Accept: guest1") })
 	l.Eventually(t, "the new VM has the owner and the block", func() error {
 		vm, err := l.Clients["node-1"].VM(t.Context(), installed.VM)
@@ -111,12 +108,11 @@ func TestSlowASupportCall(t *testing.T) {
 	})
 	b.click("Bills")
 	b.until("this month has the traffic of the customer", says("[data-bills]", "=1+1"))
-	b.shoot("bills")
 	b.axe(axe(t), "the bills")
 	if got := b.invoiceFile(); !strings.Contains(got, "\n'=1+1,,,") {
 		t.Errorf("the file has %q", got)
 	}
-	b.phone(t, "bills-phone")
+	b.fitsPhone("the bills")
 	b.size(1280, 900, false)
 	b.click("Accounts")
 	b.until("the accounts are listed", says("main table", "=1+1")+` && !document.querySelector('[data-bills]')`)
@@ -167,7 +163,6 @@ func TestSlowTheNightLeavesItsLines(t *testing.T) {
 	b.write("#password", password)
 	b.press(kb.Enter)
 	b.until("a user learns what to do", says("[role=alert]", "reaches 1 of the 3 nodes with a vote, and needs 2"))
-	b.shoot("login-no-quorum")
 
 	for _, node := range []string{"node-2", "node-3"} {
 		if err := l.LaunchAgent(t.Context(), node); err != nil {
@@ -189,7 +184,6 @@ func TestSlowTheNightLeavesItsLines(t *testing.T) {
 	b.login("operator")
 	b.click("Activity")
 	b.until("the page has both", `document.querySelectorAll('[data-moment=agent_killed]').length === 2`)
-	b.shoot("night")
 	b.quiet()
 }
 
@@ -234,7 +228,6 @@ func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
 	b.login("admin")
 	b.click("Bills")
 	b.until("nothing is counted", says("[data-bills]", "not counted now"))
-	b.shoot("bills-empty")
 	b.click("Count traffic")
 	b.until("the offer is gone", "!("+says("[data-bills]", "not counted now")+")")
 	f := l.Flows(t)
@@ -252,5 +245,4 @@ func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
 	b.until("the page is left", `!document.querySelector('[data-bills]')`)
 	b.visit("/bills")
 	b.until("the higher share is first", says("[data-near] tbody tr", "guest2"))
-	b.shoot("bills-near")
 }

@@ -35,11 +35,9 @@ func TestSlowABlockWithoutTheAgentOfItsVM(t *testing.T) {
 	b.until("the guest is offered", says("#target-hits [role=option][aria-selected=true]", guest.Name))
 	b.press(kb.Enter)
 	b.until("the dialog says it before the button", says("dialog [data-not-cut-off]", warning))
-	b.shoot("not-cut-off-preview")
 	b.click("Block now")
 	b.until("the other nodes have it", `document.querySelectorAll('dialog [data-receipt]').length === 2`)
 	b.until("the result says it", says("dialog [data-receipts=waiting] [data-not-cut-off]", warning))
-	b.shoot("not-cut-off-result")
 	b.click("Close")
 	var shown client.VM
 	if err := l.Call(t.Context(), "node-1", "GET", "/v1/vms/"+guest.VM, nil, &shown); err != nil || len(shown.Blocks) != 1 {
@@ -51,16 +49,12 @@ func TestSlowABlockWithoutTheAgentOfItsVM(t *testing.T) {
 		b.until("the page of the "+name+" says it", says("main [data-not-cut-off]", warning))
 		b.size(360, 740, true)
 		b.fits(path, 360)
-		b.shoot("not-cut-off-" + name + "-phone")
 		b.size(1440, 900, false)
-		b.shoot("not-cut-off-" + name)
 	}
 	b.visit("/vms?search=" + guest.VM)
 	b.until("the table says it", says(".scroller .c-holds", "not in force yet"))
-	b.shoot("not-cut-off-table")
 	b.size(360, 740, true)
 	b.fits("/vms", 360)
-	b.shoot("not-cut-off-table-phone")
 	b.size(1440, 900, false)
 	b.js(`(localStorage.setItem('lang', 'ru'), true)`, new(bool))
 	b.go_("/vms/" + guest.VM)
@@ -98,7 +92,6 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 	b.press(kb.Enter)
 	_, v6 := l.Ends(t, "guest2")
 	b.until("what stays open is named", says("dialog [data-open-addresses]", v6.Addr.String()))
-	b.shoot("open-addresses")
 	b.click("Cancel")
 
 	b.visit("/accounts/act-1001")
@@ -106,11 +99,9 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 	b.click("Block")
 	const none = "account act-1001 covers no VM now; accounts with a similar id: acct-1001"
 	b.until("the dialog warns of an account without VMs", says("dialog [data-warning]", none))
-	b.shoot("no-vms-preview")
 	b.click("Block now")
 	b.until("the result begins with it", says("dialog .stack > :first-child[data-warning]", none)+
 		` && document.querySelector('dialog [data-receipts]')`)
-	b.shoot("no-vms-result")
 	b.js(`(document.querySelector('dialog[open] footer [aria-label^="Unblock "]').click(), true)`, new(bool))
 	const lift = `document.querySelector('dialog[open]:has([data-lift-target])')`
 	b.until("the dialog of the lift is above the result", lift)
@@ -131,7 +122,6 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 	}
 	b.until("the table tells the three states apart", row("guest2", "outgoing mail closed")+" && "+row("guest1", "cut off")+" && "+
 		row("guest3", "not blocked"))
-	b.shoot("restrictions")
 	const focus = `(document.querySelector(%q).focus(), true)`
 	b.js(fmt.Sprintf(focus, ".scroller"), new(bool))
 	b.press(kb.ArrowDown)
@@ -142,7 +132,6 @@ func TestSlowABlockSaysWhatItLeavesOpen(t *testing.T) {
 	b.click("Cancel")
 	b.size(360, 740, true)
 	b.fits("/vms", 360)
-	b.shoot("restrictions-phone")
 	b.size(1440, 900, false)
 	b.visit("/vms/" + vm)
 	b.until("the VM's page says it", says("h1 [data-restriction=partial]", "outgoing mail closed"))
@@ -164,18 +153,15 @@ func TestSlowABlockOutlivesItsVM(t *testing.T) {
 	b.click("Forget")
 	b.until("it says what becomes of the block", says("dialog[open]", "Blocks on it stay")+
 		fmt.Sprintf(` && document.querySelector('dialog[open] a[href$=%s]')`, made.ID))
-	b.shoot("forget")
 	b.click("Forget")
 	b.until("the table of VMs is shown", `location.pathname === '/vms' && document.querySelector('.scroller .r')`)
 	b.visit("/blacklist")
 	b.until("the block is marked", says(fmt.Sprintf(`tr[data-block=%s] [data-gone]`, made.ID), "VM is gone"))
-	b.shoot("target-gone")
 	b.visit("/blacklist?target_gone=true")
 	b.until("it is listed apart", fmt.Sprintf(
 		`document.querySelectorAll('tr[data-block]').length === 1 && document.querySelector('tr[data-block=%s]')`, made.ID))
 	b.size(360, 740, true)
 	b.fits("/blacklist", 360)
-	b.shoot("target-gone-phone")
 	b.size(1440, 900, false)
 	b.click("Unblock " + made.ID)
 	b.confirm("Unblock")

@@ -71,7 +71,6 @@ func TestSlowADraftOutlastsItsSession(t *testing.T) {
 	b.clickOn("input[name=recipe][value=unpaid]")
 	b.write("#b-note", "invoice 17")
 	b.endSession(l)
-	b.shoot("session-ended")
 	b.loginAgain("operator")
 	b.until("the dialog is as it was", hasValue("dialog:modal #b-note", "invoice 17")+
 		` && document.querySelector('dialog [data-preview=ready]') && document.activeElement.id === 'b-note'`)

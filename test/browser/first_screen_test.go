@@ -50,7 +50,6 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 	for language, title := range map[string]string{"en": "can't send mail, because it sent spam", "ru": "потому что рассылал спам"} {
 		b.scheme(language == "ru")
 		b.go_("?lang=" + language)
-		b.shoot("first-screen-" + language)
 		b.until("the button is above a browser's bars", says("h3", title)+
 			` && document.querySelector('button').getBoundingClientRect().bottom < 640`)
 		b.fits("the customer's page", 390)
@@ -69,7 +68,6 @@ func TestSlowTheCustomersFirstScreen(t *testing.T) {
 	b.visit("/")
 	b.click("Unblock guest1")
 	b.until("the dialog says what ends", says("dialog[open]", "outgoing mail is closed"))
-	b.shoot("fixed-dialog")
 	b.confirm("Unblock")
 	b.until("the line is gone", `!document.querySelector('[data-need=fixed]')`)
 	b.base = link

@@ -41,7 +41,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 	b.login("operator")
 	b.until("the overview is full of warnings", `+document.querySelector('[data-needs]')?.dataset.needs >= 10`)
 
-	protect := func(name, button, picture string, width int64) {
+	protect := func(name, button string, width int64) {
 		t.Helper()
 		victim := endpoint(t, l, name)
 		victim.Echoes(t, 443)
@@ -51,18 +51,15 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		b.until("the attack comes first", says("[data-need]", "UDP flood: "+name))
 		b.until("its button is on the first screen", onScreen(button))
 		b.fits("the overview", width)
-		b.shoot(picture)
 		old := client.Connects(t, victim.V4, 443)
 		testnet.Transfers(t, "before the response", old)
 
 		b.visit("/vms/" + id(t, l, name))
 		b.until("the VM's page offers the response, too", onScreen(button))
-		b.shoot(picture + "-vm")
 		b.press("b")
 		b.pick("Under attack")
 		b.until("the recipe is a gate, and the dialog leads to the response",
 			`document.querySelector('dialog input[value=gate]:checked') && `+says("dialog", "ends with the attack"))
-		b.shoot(picture + "-recipe")
 		b.click("Cancel")
 		b.visit("/")
 		b.job("to protect a flooded VM", 2, func() {
@@ -70,7 +67,6 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 			b.until("the dialog explains the steps and their end", says("dialog [data-step=gate]", "such as DNS")+" && "+
 				says("dialog [data-step=sources]", "not forged")+" && "+says("dialog [data-ends]", "10m after the incident"))
 			b.until("its button is on the screen", onScreen("Start now"))
-			b.shoot(picture + "-dialog")
 			b.click("Start now")
 		})
 		b.until("the overview says that it is protected", `document.querySelector('[data-gated]')`)
@@ -91,7 +87,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 		b.until("the gate has ended with it", `document.querySelector('[data-verdict=online]')`)
 		b.visit("/")
 	}
-	protect("guest3", "Mitigate guest3: UDP flood", "flood", 1440)
+	protect("guest3", "Mitigate guest3: UDP flood", 1440)
 
 	var policies struct {
 		Recommended []map[string]any `json:"recommended"`
@@ -110,7 +106,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 	})
 	b.size(360, 740, true)
 	b.scheme(true)
-	protect("guest5", "Approve: guest5", "flood-phone", 360)
+	protect("guest5", "Approve: guest5", 360)
 	b.quiet()
 }
 

@@ -43,10 +43,8 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 		`document.querySelector('[data-active-incident=mail]') && document.querySelector('[data-look=""]')`)
 	b.visit("/incidents?state=open&kind=mail&search=guest6")
 	b.until("the list has it", `document.querySelectorAll('main [data-incident]').length === 1`)
-	b.shoot("incidents")
 	b.size(360, 740, true)
 	b.fits("/incidents", 360)
-	b.shoot("incidents-phone")
 	b.size(1440, 900, false)
 	b.click("Spam")
 	b.until("its page has a course, and what a look at the packets has shown",
@@ -59,10 +57,8 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	if magic != "d4 c3 b2 a1" && magic != "4d 3c b2 a1" {
 		t.Errorf("the packets begin with %s: that is not a pcap file", magic)
 	}
-	b.shoot("incident")
 	b.size(360, 740, true)
 	b.fits("the incident", 360)
-	b.shoot("incident-phone")
 	b.size(1440, 900, false)
 
 	b.job("to answer an incident", 2, func() {
@@ -82,13 +78,10 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	b.js(`(document.querySelector('[data-traffic]').scrollIntoView(), true)`, new(bool))
 	b.js(`(document.querySelector('[data-traffic] input[name$=range]').click(), true)`, new(bool)) // the last two minutes
 	b.until("it has a value for each second", `+document.querySelector('[data-traffic] figure input').max > 8`)
-	b.shoot("vm-incident")
 	b.click("Earlier")
 	b.until("it shows an earlier time", `document.querySelector('[data-stretch]')`)
 	b.size(360, 740, true)
 	b.fits("the VM", 360)
-	b.js(`(document.querySelector('[data-traffic]').scrollIntoView(), true)`, new(bool))
-	b.shoot("vm-incident-phone")
 	b.size(1440, 900, false)
 	b.quiet()
 
@@ -117,7 +110,6 @@ func TestSlowAnIncidentIsExpected(t *testing.T) {
 	b.click("This is expected")
 	b.write("#x-rate", "9000")
 	b.write("#x-to", address(t, l, "guest2"))
-	b.shoot("incident-expected")
 	b.click("Mark as expected")
 	b.until("it is marked and over", `document.querySelector('[data-expected]') && document.querySelector('[data-open=false]')`)
 

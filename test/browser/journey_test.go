@@ -71,12 +71,10 @@ func TestAnAdminBlocksAGuest(t *testing.T) {
 	b.until("the dialog has the VM of the page", says("dialog [data-target]", "guest1"))
 	b.until("the target is chosen", `document.querySelector('[data-target]')`)
 	b.until("what it would touch is shown", `document.querySelector('[data-preview=ready]')?.innerText.includes('1')`)
-	b.shoot("block-dialog")
 	b.click("Block now")
 	b.until("every kernel has it, and each node's receipt is shown",
 		`document.querySelector('dialog [data-receipts=complete]') && document.querySelectorAll('dialog [data-receipt]').length === 3`)
 	at := time.Now()
-	b.shoot("block-receipts")
 	f.Silent(victims, at)
 
 	var blocks []client.Block
@@ -151,7 +149,6 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	if left := time.Until(scheduled.EndsAt); err != nil || left < 55*time.Minute || left > 65*time.Minute {
 		t.Errorf("the block ends at %v, %v", scheduled.EndsAt, err)
 	}
-	b.shoot("schedule")
 
 	b.visit("/")
 	b.until("the guest is on its node", on(vm, "node-1"))
@@ -197,7 +194,6 @@ func TestSlowAPageSaysThatItsNodeIsCutOff(t *testing.T) {
 	b.until("the block button can't be used and says why",
 		`[...document.querySelectorAll('header button')].some(e => e.getAttribute('aria-label') === 'Block' && e.getAttribute('aria-disabled') === 'true' && e.title.length > 10)`)
 	b.until("the banner leads to the same page on the other nodes", elsewhere(l, node, "/"))
-	b.shoot("no-quorum")
 	block, _ := l.Block(t, st.Leader, client.Target{VM: "guest2"})
 	if err := l.HealNode(t.Context(), node); err != nil {
 		t.Fatal(err)
@@ -213,7 +209,6 @@ func TestSlowAPageSaysThatItsNodeIsCutOff(t *testing.T) {
 	}
 	b.until("a banner says that the node does not answer", `document.querySelector('[data-banner=lost]')`)
 	b.until("the banner still leads to the other nodes", elsewhere(l, node, "/"))
-	b.shoot("node-lost")
 	var link string
 	b.js(`document.querySelector('[data-banner=lost] a').href`, &link)
 	other := open(t, l, st.Leader)
@@ -253,7 +248,7 @@ func TestSlowAViewerOnlyLooks(t *testing.T) {
 		var offered bool
 		b.js(`!!document.querySelector('dialog[open]') || [...document.querySelectorAll('button')].some(e => /^(Block|Unblock|Import|Drain|Retire|Add a node|Save$)\b/.test(e.getAttribute('aria-label') ?? e.textContent.trim()))`, &offered)
 		if offered {
-			b.shoot("viewer-is-offered")
+			b.shootFailure()
 			t.Errorf("%s offers a viewer what it may not do", path)
 		}
 	}
@@ -339,7 +334,7 @@ func (b *tab) fits(what string, width int64) {
 	b.t.Helper()
 	var wide int64
 	if b.js(`document.documentElement.scrollWidth`, &wide); wide > width {
-		b.shoot("too-wide")
+		b.shootFailure()
 		b.t.Errorf("%s is %d pixels wide in a window of %d", what, wide, width)
 	}
 }

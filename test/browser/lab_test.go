@@ -58,23 +58,6 @@ func lab(t *testing.T) *rig.Rig {
 	return l
 }
 
-// screenshots is the directory that PALISADE_SCREENSHOTS names. Without one, only a test that fails leaves a picture, in
-// bin/screenshots.
-var screenshots = os.Getenv("PALISADE_SCREENSHOTS")
-
-// screenshotPath returns where to write a picture.
-func screenshotPath(t *testing.T, name string) string {
-	t.Helper()
-	dir := screenshots
-	if dir == "" {
-		dir = filepath.Join("..", "..", "bin", "screenshots")
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Join(dir, name)
-}
-
 // axe returns the source of axe-core, which checks whether a page is accessible. npm installs it together with the tools that build the
 // page.
 func axe(t *testing.T) string {

@@ -26,7 +26,6 @@ func TestSlowALabelIsShownButSelectsNoTarget(t *testing.T) {
 	b.until("the answers have labels", addLabels)
 	b.visit("/vms")
 	b.until("the list has the labels", says("main", "“acme”"))
-	b.shoot("vms-labels")
 	b.write("#search", "block shop")
 	b.until("the command is offered", says("#search-hits", "Block shop"))
 	b.press(kb.Enter)
@@ -37,6 +36,5 @@ func TestSlowALabelIsShownButSelectsNoTarget(t *testing.T) {
 	b.click("Cancel")
 	b.visit("/vms/guest5")
 	b.until("its page has the floating address", says("[data-assigned]", "through NAT"))
-	b.shoot("vm-labels")
 	b.quiet()
 }

@@ -72,7 +72,7 @@ func (b *tab) wholeWords(where string) {
 		return [...bad];
 	})()`, &bad)
 	if len(bad) > 0 {
-		b.shoot("broken-words")
+		b.shootFailure()
 		b.t.Errorf("%s: %v", where, bad)
 	}
 }
@@ -100,7 +100,6 @@ func TestSlowRefusalsInRussian(t *testing.T) {
 		b.press(kb.Enter)
 		b.until("it is refused in Russian", says("[data-refused]", c.want))
 		b.until("nothing is said in English", `!/[a-z]{3}/i.test(document.querySelector('[data-refused]').innerText)`)
-		b.shoot("refused-ru")
 		b.click("Отмена")
 	}
 	for path, want := range map[string]string{

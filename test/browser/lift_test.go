@@ -24,7 +24,6 @@ func TestSlowALiftSaysWhatStaysBlocked(t *testing.T) {
 	b.click("Unblock " + abuse.ID)
 	b.until("it names the guest", says("dialog[open] [data-lift-target]", "guest4"))
 	b.until("it says what stays", says("dialog[open] [data-still-held] a[href$="+unpaid.Block.ID+"]", "for an unpaid bill"))
-	b.shoot("lift-still-held")
 	b.confirm("Unblock")
 	b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.click("Close")
@@ -68,17 +67,14 @@ func TestSlowChangesWaitForADeadNode(t *testing.T) {
 	card := fmt.Sprintf(`document.querySelector('[data-node=%q] [data-waits]')?.innerText`, g.Node)
 	b.until("the map names both beside the node",
 		fmt.Sprintf(`(s => s?.includes('guest6') && s.includes('may still be in force') && s.includes('203.0.113.9') && s.includes('not in force yet'))(%s)`, card))
-	b.shoot("map-waits")
 	b.visit("/blacklist?state=lifted")
 	b.until("the list of lifts names the node",
 		fmt.Sprintf(`document.querySelector('[data-block=%q] [data-waits]')?.innerText.includes(%q)`, lifted.ID, g.Node))
 	b.visit("/blacklist")
 	b.until("the list of blocks names the node",
 		fmt.Sprintf(`document.querySelector('[data-block=%q] [data-waits]')?.innerText.includes(%q)`, blocked.ID, g.Node))
-	b.shoot("blocks-wait")
 	b.visit("/vms/" + vm)
 	b.until("the VM is not shown as free", `document.querySelector('[data-not-lifted]') && document.querySelector('[data-still-held]')`)
-	b.shoot("vm-not-lifted")
 	if err := l.StartAgent(t.Context(), g.Node); err != nil {
 		t.Fatal(err)
 	}

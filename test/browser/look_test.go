@@ -28,11 +28,9 @@ func TestSlowBlocksAreReadAtAGlance(t *testing.T) {
 	for _, language := range []string{"en", "ru"} {
 		b.js(fmt.Sprintf(`(localStorage.setItem('lang', %q), true)`, language), new(bool))
 		for _, width := range []int64{1280, 360} {
-			name := fmt.Sprint(language, "-", width)
 			b.size(width, 740, width < 500)
 			b.go_("/blacklist")
 			b.until("no row repeats that it is active", `document.querySelectorAll('tr[data-block]').length === 3 && !`+stateBadge)
-			b.shoot("glance-blocks-" + name)
 			b.until("there is one row of tabs",
 				`new Set([...document.querySelectorAll('#main nav a')].map(e => e.getBoundingClientRect().top)).size === 1`)
 			b.until("no time is wrapped or clipped", `[...document.querySelectorAll('tr[data-block] time')].every(e =>
@@ -42,7 +40,6 @@ func TestSlowBlocksAreReadAtAGlance(t *testing.T) {
 			b.visit("/vms?search=guest") // other tests leave VMs in the shared fleet that do not run
 			b.until("cut off has a background, and running has none", `['[data-restriction=full]', '.c-state > .badge']
 				.map(s => document.querySelector(s)).map(e => e && getComputedStyle(e).backgroundColor !== 'rgba(0, 0, 0, 0)').join() === 'true,false'`)
-			b.shoot("glance-vms-" + name)
 		}
 	}
 }

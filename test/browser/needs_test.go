@@ -28,7 +28,6 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.visit("/accounts/acme")
 	b.until("the headline has it", says("[data-headline]", "outgoing mail is closed"))
 	b.until("the fleet's default is not a warning", `document.querySelector('[data-headline] [data-look=ok]')`)
-	b.shoot("account-default")
 	b.until("the block has its button", says("[data-cause] button", "Add an exemption"))
 	b.click("Add an exemption")
 	b.click("Save")
@@ -49,7 +48,6 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.until("the audit log names the actions", says("main", "Create traffic quota")+" && "+says("main", "Update traffic quota"))
 	b.until("a quota's row links to its account", `[...document.querySelectorAll('tr')].some(r =>
 		r.innerText.includes('traffic quota') && r.querySelector('a[href="/accounts/acme"]'))`)
-	b.shoot("audit-actions")
 
 	colleague := open(t, l, "node-1")
 	colleague.login("operator")

@@ -181,7 +181,6 @@ func TestSlowALoginByAProvider(t *testing.T) {
 	restart(fmt.Appendf(original, "\n[api.oidc]\nissuer = %q\nclient_id = \"palisade\"\nclient_secret_file = %q\nredirect_url = %q\nca_file = %q\nscopes = {noc = \"operator\"}\n", p.URL, secret, n.API+"/v1/login/oidc/callback", ca))
 	b.go_("/blacklist")
 	b.until("the page offers the provider", button(name))
-	b.shoot("login-provider")
 	b.click(name)
 	b.until("the provider asks", `document.querySelector('#agree') && location.hostname === 'localhost'`)
 	b.js(`(document.querySelector('#agree').click(), true)`, new(bool))

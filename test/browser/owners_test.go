@@ -34,13 +34,10 @@ func TestSlowABlockWarnsOfTheFormerOwner(t *testing.T) {
 	b.until("it has an owner", `document.querySelector('a[href="/accounts/acct-seller"]')`)
 	sell("acct-buyer")
 	b.until("the page names the former owner", says(`[data-past=vm] [data-had]`, "acct-seller"))
-	b.shoot("vm-sold")
 	b.press("b")
 	b.until("the dialog warns", says("dialog[open] [data-changed-hands]", "acct-seller"))
-	b.shoot("block-sold")
 	b.click("Cancel")
 	b.write("#search", address(t, l, "guest5"))
 	b.until("the search says who had it", says("#search-hits", "acct-seller"))
-	b.shoot("search-sold")
 	b.quiet()
 }

@@ -93,7 +93,6 @@ func TestSlowTimesOfRefusalsAreLocal(t *testing.T) {
 		fmt.Sprintf(`(e => e && e.innerText.includes(%q) && e.title.includes(%q))(document.querySelector('[data-refused] time'))`,
 			at.Format("15:04"), until.Format("2006-01-02 15:04:05")))
 	b.until("nothing else is said of it", fmt.Sprintf(`!document.querySelector('dialog').innerText.includes(%q)`, until.Format(time.RFC3339)))
-	b.shoot("refused-until")
 	b.quiet()
 }
 
@@ -141,7 +140,6 @@ func TestSlowWhatWasSeenIsWhatChanges(t *testing.T) {
 	b.visit("/vms/" + id(t, l, "guest1"))
 	b.click("Edit")
 	b.until("the hypervisor's name can't be changed", `document.querySelector('#vm-name')?.disabled`)
-	b.shoot("vm-edit")
 	b.backClosesDialog()
 	b.back()
 	b.until("the next Back leaves the page", `location.pathname === '/'`)
@@ -224,7 +222,6 @@ func TestSlowEveryPageIsForEveryone(t *testing.T) {
 				t.Helper()
 				b.until(name+" is shown", shown+` && !document.querySelector('main p.wait')`) // no part of it is still loading
 				b.js(`Promise.all(document.getAnimations().filter(a => a.effect?.getComputedTiming().iterations !== Infinity).map(a => a.finished.catch(() => 0))).then(() => true)`, new(bool))
-				b.shoot(name + "-" + k.name)
 				b.fits(name, k.width)
 				b.axe(source, name)
 			}

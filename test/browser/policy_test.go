@@ -29,10 +29,8 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	b.until("it proposes to close the mail ports",
 		`document.querySelector('dialog [aria-label="Ports 1"]')?.value === 'tcp/25, tcp/465, tcp/587'`)
 	b.until("the dialog says what it would have done", `document.querySelector('dialog [data-preview=ready]')`)
-	b.shoot("policy-dialog")
 	b.size(360, 740, true)
 	b.fits("the dialog of a policy", 360)
-	b.shoot("policy-dialog-phone")
 	b.size(1440, 900, false)
 	b.click("Save")
 	b.until("the policy is listed in words", `document.querySelector('[data-policies="1"]')?.innerText.includes('Close ports tcp/25')`)
@@ -40,7 +38,6 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	mails(t, l, "guest4", "guest2")
 	b.visit("/")
 	b.until("the overview shows the proposal by itself", says("[data-need=proposal]", "guest4"))
-	b.shoot("proposal")
 	b.visit("/vms/" + vm)
 	b.until("the VM's page has the incident once, as its proposal", says("[data-need=proposal]", "guest4")+
 		` && document.querySelector('[data-headline]') && !document.querySelector('[data-active-incident=mail]')`)
@@ -49,17 +46,14 @@ func TestAProposalIsPutInForce(t *testing.T) {
 		b.click("Approve: guest4")
 		b.until("it asks first, and names the guest and the steps", says("dialog[open]", "guest4")+" && "+
 			says("dialog[open]", "Close ports tcp/25"))
-		b.shoot("proposal-ask")
 		b.click("Start now")
 		b.until("the dialog closes", `!document.querySelector('dialog[open]')`)
 	})
 	b.visit("/policies")
 	b.until("the page says what the policy did, and who accepted it",
 		`document.querySelector('[data-answers]')?.innerText.includes('admin') && document.querySelector('[data-answers] a[href^="/blacklist/"]')`)
-	b.shoot("policies")
 	b.size(360, 740, true)
 	b.fits("/policies", 360)
-	b.shoot("policies-phone")
 	b.size(1440, 900, false)
 	var shown client.VM
 	if err := l.Call(t.Context(), "node-1", "GET", "/v1/vms/"+vm, nil, &shown); err != nil || shown.Restriction.Level != "partial" {

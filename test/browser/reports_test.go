@@ -19,17 +19,14 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.until("the report is unclear, and its markup is text",
 		`document.querySelector('h1 [data-result=unclear]') && document.querySelector('[data-text]').childElementCount === 0 && `+
 			says("[data-text]", markup))
-	b.shoot("report")
 	var report string
 	b.js(`location.pathname`, &report)
 
 	b.visit("/reports")
 	b.click("View")
 	b.until("it is among the unclear ones", `document.querySelector('[data-report]') && !document.querySelector('[data-unclear]')`)
-	b.shoot("reports")
 	b.size(360, 740, true)
 	b.fits("/reports", 360)
-	b.shoot("reports-phone")
 	b.size(1440, 900, false)
 
 	b.visit(report)
@@ -45,13 +42,11 @@ func TestAnUnclearReportBecomesACase(t *testing.T) {
 	b.js(`(document.querySelector('main dd a[href^="/incidents/"]').click(), true)`, new(bool))
 	b.until("the case has the report, and no plot", says("[data-case]", "inconclusive")+
 		` && document.querySelector('[data-report]') && !document.querySelector('main canvas')`)
-	b.shoot("case")
 	b.click("Confirm")
 	b.until("it asks first", says("dialog[open]", "may block the VM"))
 	b.choose("#c-kind", "report_malware")
 	b.clickOn(`dialog[open] input[value*=wrong]`)
 	b.write("#c-url", "https://typed.example/a")
-	b.shoot("case-confirm")
 	b.click("Confirm")
 	b.until("the case says who has confirmed it", says("[data-case]", "confirmed by operator")+` && !document.querySelector('dialog[open]')`)
 	b.click("Change URLs")

@@ -96,7 +96,6 @@ func TestSlowAPageBeginsAnewAfterARestore(t *testing.T) {
 	b.until("it says why", `document.querySelector('[data-banner=restored]').innerText.includes('was restored')`)
 	b.until("nothing of the lost time is left", fmt.Sprintf(`!document.querySelector('main').innerHTML.match(/\b%s\b/)`, lost.ID))
 	b.until("the node says what its kernel still holds", `document.querySelector('main').innerText.includes('from before epoch 2')`)
-	b.shoot("restored")
 	command(ctx, t, l, "node-1", "settle", "2")
 	for _, x := range []string{"node-2", "node-3"} {
 		if err := l.StartAgent(ctx, x); err != nil {

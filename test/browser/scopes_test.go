@@ -25,7 +25,6 @@ func TestSlowEveryScopeHasItsPages(t *testing.T) {
 		b.write("#password", password)
 		b.press(kb.Enter)
 		b.until("the first page is shown", `!document.querySelector('#password') && `+shown)
-		b.shoot("scope-" + scope)
 		for name, path := range pages(vm, block.ID) {
 			if name == "list" || name == "not-found" {
 				continue // these pages do not exist here

@@ -99,7 +99,6 @@ func TestSlowFortyAccountsAreBlockedTogether(t *testing.T) {
 			`document.querySelector('dialog [data-chosen="40"]') && document.querySelector('dialog [data-unknown="1"]')?.innerText.includes('overdue-x')`)
 		b.pick("Unpaid, from tomorrow 9:00")
 		b.until("it says what that touches", `document.querySelector('dialog [data-preview=ready]')`)
-		b.shoot("several")
 		b.click("Schedule 40 blocks")
 		b.until("all are agreed", `document.querySelector('dialog [data-several="40"]')`)
 	})
@@ -176,7 +175,6 @@ func TestSlowAPastedTableAsksForItsColumn(t *testing.T) {
 	b.js(`(document.querySelector('dialog [data-columns] input[value="2"]').click(), true)`, new(bool))
 	b.until("two are ticked, with their rows and the warning", `document.querySelector('dialog [data-chosen="2"] [data-changed-hands]') &&
 		document.querySelector('dialog [data-context]').innerText.includes('1001 guest1') && document.querySelector('dialog [data-warned]')`)
-	b.shoot("table")
 	b.click("Cancel")
 	b.write("#search", addr+" "+then.UTC().Format(time.DateTime)+" UTC")
 	b.until("the seller had it then", `document.querySelector('#search-hits').innerText.includes('seller') &&
@@ -244,7 +242,6 @@ func TestSlowTheLastNightIsOneClickAway(t *testing.T) {
 		b.click("Activity")
 		b.until("the lift is told, with who and why", liftShown)
 	})
-	b.shoot("timeline")
 	b.write("main input[type=search]", "operator")
 	b.until("what somebody else did is not shown", "location.search.includes('operator') && !"+liftShown)
 	b.visit("/vms/" + id(t, l, "guest5"))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -220,30 +221,21 @@ func (b *tab) login(user string) {
 // shown is a JavaScript expression: the page has loaded its data.
 const shown = `document.querySelector('main')?.innerText.trim().length > 20 && !document.querySelector('main [aria-busy=true]')`
 
-// shoot saves a screenshot if PALISADE_SCREENSHOTS is set.
-func (b *tab) shoot(name string) {
-	b.t.Helper()
-	if screenshots != "" {
-		b.picture(name)
-	}
-}
-
-// shootFailure saves a screenshot of the page on which the test is about to fail.
+// shootFailure saves a screenshot of the page on which the test is about to fail, in bin/screenshots.
 func (b *tab) shootFailure() {
-	b.t.Helper()
-	b.picture("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
-}
-
-func (b *tab) picture(name string) {
 	b.t.Helper()
 	var png []byte
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
 	defer cancel()
 	if err := chromedp.Run(ctx, chromedp.CaptureScreenshot(&png)); err != nil {
-		b.t.Logf("no screenshot %s: %v", name, err)
+		b.t.Logf("no screenshot: %v", err)
 		return
 	}
-	if err := os.WriteFile(screenshotPath(b.t, name+".png"), png, 0o644); err != nil {
+	dir := filepath.Join("..", "..", "bin", "screenshots")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		b.t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "failed-"+strings.ReplaceAll(b.t.Name(), "/", "-")+".png"), png, 0o644); err != nil {
 		b.t.Error(err)
 	}
 }

@@ -28,7 +28,6 @@ func TestSlowTypedTimesAreInTheBrowsersZone(t *testing.T) {
 	b.until("half a time is refused", says("#b-end-is", "not understood")+` && document.querySelector('dialog footer .main[aria-disabled]')`)
 	b.write("#b-end", "ys")
 	b.until("the end counts from the start", says("#b-end-is", "09:00 GMT+9"))
-	b.shoot("typed-times")
 	b.clickOn("dialog footer .main:not([aria-disabled])")
 	b.until("the block is planned", button("Undo"))
 	pending := blocks(t, l, "pending")

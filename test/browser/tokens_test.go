@@ -23,7 +23,6 @@ func TestSlowATokenIsRotated(t *testing.T) {
 	b.until("the new secret is shown", `document.querySelector('dialog[open]')?.innerHTML.includes('plt_')`)
 	b.click("Close")
 	b.until("the old secret is listed", `document.querySelector('#main').innerText.includes('old secret:')`)
-	b.shoot("token-rotated")
 	b.click("Revoke old secret shop")
 	b.confirm("Revoke old secret")
 	b.until("the old secret is gone", `!document.querySelector('#main').innerText.includes('old secret:')`)
@@ -46,7 +45,6 @@ func (b *tab) deleteUserWithToken(t *testing.T, l *rig.Rig) {
 	leaver.visit("/access")
 	leaver.click("Create a token")
 	leaver.write("#t-name", "left-behind")
-	leaver.shoot("token-new")
 	leaver.click("Create")
 	leaver.until("the secret is shown", says("dialog", "plt_"))
 	find := func() (found client.Token) {
@@ -66,7 +64,6 @@ func (b *tab) deleteUserWithToken(t *testing.T, l *rig.Rig) {
 
 	b.click("Delete leaver")
 	b.until("it warns of the token", says("dialog", "left-behind")+" && "+says("dialog", "keep working"))
-	b.shoot("user-delete")
 	b.run("delete the token, too", chromedp.Click("dialog input[type=checkbox]", chromedp.ByQuery))
 	b.click("Delete")
 	b.until("the user is deleted", dialogClosed)

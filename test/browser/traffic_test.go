@@ -25,10 +25,8 @@ func TestSlowTheBusiestVMIsBlocked(t *testing.T) {
 	first := fmt.Sprintf(`document.querySelector('tr[data-vm]')?.dataset.vm === %q`, vm)
 	b.until("the busiest VM is at the top, with its curve", first+` && document.querySelector('tr[data-vm] polyline').points.length > 5`)
 	b.until("the incident is shown", `document.querySelector('[data-incidents]')?.innerText.includes('guest5')`)
-	b.shoot("traffic")
 	b.size(360, 740, true)
 	b.fits("/traffic", 360)
-	b.shoot("traffic-phone")
 	b.size(1440, 900, false)
 	b.click("Block guest3")
 	b.until("the dialog has the VM",
@@ -43,11 +41,9 @@ func TestSlowTheBusiestVMIsBlocked(t *testing.T) {
 	b.until("the row says so", fmt.Sprintf(`document.querySelector('tr[data-vm=%q] .badge.blocked')`, vm))
 	b.visit("/vms/" + vm)
 	b.until("the VM's page has a plot of its traffic", `document.querySelector('[data-traffic=known] canvas')`)
-	b.shoot("vm-traffic")
 	b.visit("/nodes/node-1")
 	b.until("the node's page has its load and its cores",
 		`document.querySelector('[data-health=known] canvas') && document.querySelector('[data-health=known] li svg')`)
-	b.shoot("node-health")
 	b.until("there is a choice of times", `(document.querySelectorAll('[data-health] .bar input')[1]?.click(), true)`)
 	b.until("an hour of its load is plotted",
 		`performance.getEntriesByType('resource').some((r) => r.name.includes('/v1/health') && r.name.includes('since=1h')) && document.querySelector('[data-health] input[type=range]')?.max > 1`)

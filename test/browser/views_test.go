@@ -39,7 +39,6 @@ func (b *tab) checkLayout(name string) {
 		if len(broken) > 0 {
 			b.t.Errorf("%s breaks these addresses at %d pixels: %v", name, width, broken)
 		}
-		b.shoot(fmt.Sprint("layout-", name, "-", width))
 	}
 	b.quiet()
 }

@@ -30,7 +30,6 @@ func TestSlowACustomerCallsAtNight(t *testing.T) {
 			b.until("the page says "+what, says("[data-verdict]", what))
 		}
 	})
-	b.shoot("why-blocked")
 	b.job("to unblock it", 2, func() {
 		b.click("Unblock " + made.ID)
 		b.confirm("Unblock")

@@ -25,7 +25,6 @@ func (b *tab) blockWide(wide, within string) string {
 		`[...document.querySelectorAll('dialog footer button')].some(e => e.textContent.trim() === 'Block now' && e.getAttribute('aria-disabled') === 'true' && e.title.includes('65536'))`)
 	b.until("it says so in plain words",
 		fmt.Sprintf(`(s => s.startsWith('%s touches 262144 addresses') && s.includes('auto-revert') && !s.includes('confirm_within'))(document.querySelector('[data-refused]').innerText)`, wide))
-	b.shoot("wide-refused")
 	b.choose("#b-confirm", within)
 	b.click("Block now")
 	b.until("it is in force, and waits for a confirmation",
@@ -76,7 +75,6 @@ func TestSlowAWideBlockIsConfirmedOrTakenBack(t *testing.T) {
 		t.Errorf("the countdown shows %d s, but %s are left", first, least)
 	}
 	b.until("it counts down", fmt.Sprintf(`%s < %d`, left, first))
-	b.shoot("wide-countdown")
 	colleague.visit("/blacklist/" + confirmed)
 	colleague.until("the colleague sees the countdown", left+" > 0")
 	if colleague.js(left, &later); later > first {
@@ -92,7 +90,6 @@ func TestSlowAWideBlockIsConfirmedOrTakenBack(t *testing.T) {
 		t.Errorf("%s before the time to confirm is over, the page already says that the block has ended", early)
 	}
 	alone.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')?.dataset.over`)
-	alone.shoot("wide-taken-back")
 	for _, n := range l.Nodes() {
 		if x := l.Ruleset(t, n.Name); strings.Contains(x, "100.68.0.0") || !strings.Contains(x, "100.64.0.0") {
 			t.Errorf("the kernel of %s should have the confirmed block, and not the one that nobody confirmed", n.Name)
