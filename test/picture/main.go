@@ -60,10 +60,10 @@ func run(args []string) (err error) {
 	}
 	defer func() { err = errors.Join(err, browser.Close()) }()
 	c := camera{base: f.Nodes()[0].API, dir: args[1]}
-	if err := c.login(browser.Page, "demo", password); err != nil { //nolint:contextcheck // the page's context is derived from ctx
+	if err := c.login(browser.Page, "demo", password); err != nil {
 		return err
 	}
-	return takeAll(browser.Page, d, c) //nolint:contextcheck // the page's context is derived from ctx
+	return takeAll(browser.Page, d, c)
 }
 
 // takeAll follows the spammer's incident from the proposal to the block, and then cuts a node off.
