@@ -61,6 +61,9 @@ func (p *plan) chooseAmong(
 		if fault == "" && !isFront {
 			fault = p.lacks(h, left, a)
 		}
+		if p.Contacts[id].Reported.IsZero() {
+			left.Memory = 0 // it is the last choice, because a new leader does not know yet whether it takes apps
+		}
 		switch {
 		case fault != "":
 			why[fault]++

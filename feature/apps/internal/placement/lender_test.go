@@ -332,3 +332,28 @@ func TestASavedVolumeIsNotReusedOnAPausedMachine(t *testing.T) {
 	w.stride(4 * time.Minute)
 	w.want("with the archive of its kept volume", "b:1", "")
 }
+
+// forgetReports leaves a leader that has heard the machine call, but has none of its reports.
+func (w *world) forgetReports(id string) {
+	w.off[id], w.contacts[id] = true, live.Contact{Heard: w.now, From: w.contacts[id].From}
+}
+
+func TestANewLeaderPrefersMachinesThatHaveReported(t *testing.T) {
+	w := withLenders(t)
+	w.lent["a"].settings.Paused = true
+	w.forgetReports("a")
+	w.runShop(false)
+	w.pass(10 * time.Second)
+	w.want("beside a machine that may be paused", "b:1", "")
+}
+
+func TestANewLeaderDoesNotJudgeAnUpdateByAnOutdatedOffer(t *testing.T) {
+	w := withLentVolume(t)
+	w.lent["a"].settings.Offer = hostapi.Offer{CPU: 2, Memory: 8 << 30, Disk: 10 << 30}
+	w.forgetReports("a")
+	w.app(func(a *state.App) { a.Version, a.Limits.Memory = 2, 6<<30 })
+	w.pass(5 * time.Second)
+	w.off["a"] = false
+	w.pass(2 * time.Second)
+	w.want("after the first report", "a:2", "")
+}

@@ -232,6 +232,9 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 	if place.Version == a.Version && sameVolume || !a.Trusts(h) { // then only the next host gets the new variables
 		return
 	}
+	if p.Contacts[h.ID].Reported.IsZero() { // a new leader does not know yet what the owner lends now
+		return
+	}
 	why := p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
 	if !sameVolume && p.Contacts[h.ID].LacksVolumeCare() {
 		why = tooOld
