@@ -113,6 +113,8 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 	for _, place := range p.OnHost[h.ID] {
 		switch {
 		case place.App != a.ID || place.Kept:
+		case p.evicted(place): // a refusal was checked above
+			return "whose owner now lends too little for it"
 		case p.pausedByOwner(place):
 			return "paused by its owner"
 		case p.failsAlone(place):

@@ -357,3 +357,17 @@ func TestANewLeaderDoesNotJudgeAnUpdateByAnOutdatedOffer(t *testing.T) {
 	w.pass(2 * time.Second)
 	w.want("after the first report", "a:2", "")
 }
+
+func TestAnEvictedVolumeWaitsForRoomAndSaysWhy(t *testing.T) {
+	w := withLentVolume(t)
+	w.lent["b"].settings.Refused = []string{"shop"}
+	w.lent["a"].settings.Offer = hostapi.Offer{CPU: 1, Memory: 256 << 20, Disk: 64 << 20}
+	w.stride(20 * time.Minute)
+	w.want("without room", "a:1", "no replica, because the owner of its app host has stopped it; a volume on an app host that it must leave: "+
+		"no other app host can take it: 1 whose owner now lends too little for it, 1 whose owner refuses it")
+	w.lent["a"].settings.Offer = hostapi.Offer{}
+	w.pass(10 * time.Second)
+	if !w.shopIsUp() || len(w.lent["b"].replicas) > 0 {
+		t.Errorf("with the old offer, the app is on %q, and staff is told %q", w.runs(), w.last.reasons["shop"])
+	}
+}

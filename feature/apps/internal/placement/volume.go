@@ -195,6 +195,9 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 		p.unmovable[place.ID] = "the last attempt has failed: " + v.Last.Fault
 	default:
 		if h, why := p.choose(a, false, nil, p.Left); h == nil {
+			if p.withdrawn(place) {
+				p.explain(a, "no replica, because the owner of its app host has stopped it")
+			}
 			p.explain(a, "a volume on an app host that it must leave: "+why)
 			p.unmovable[place.ID] = why
 		} else if v.Made {
