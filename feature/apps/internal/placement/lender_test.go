@@ -42,6 +42,7 @@ var customerEvents = []customerEvent{
 	{name: "run", bringsData: true},
 	{name: "update", do: func(w *world) { w.app(func(a *state.App) { a.Version++ }) }},
 	{name: "copy", needsVolume: true, do: func(w *world) { w.askVolume(func(v *state.Volume, job *state.VolumeJob) { v.Copies.Job = job }) }},
+	{name: "save", needsVolume: true, do: func(w *world) { w.askVolume(func(v *state.Volume, job *state.VolumeJob) { v.Job = job }) }},
 	{name: "restore", needsVolume: true, bringsData: true, do: func(w *world) { w.askLoad(true) }},
 	{name: "remove", do: func(w *world) { w.removeShop() }},
 	{name: "stop", needsVolume: true, do: func(w *world) { w.stopShop() }},
@@ -207,9 +208,14 @@ func TestABlockCutsAStopTimeoutShort(t *testing.T) {
 	}
 }
 
-func TestAnArchiveIsNotLoadedOnAPausedMachine(t *testing.T) {
+func TestSaveAndLoadMoveAnAppOffAPausedMachine(t *testing.T) {
 	w := withLentVolume(t)
 	w.lent["a"].settings.Paused = true
+	w.askVolume(func(v *state.Volume, job *state.VolumeJob) { v.Job = job })
+	w.stride(3 * time.Minute)
+	if v := w.last.Volumes["shop"]; v.Saved.Digest == "" || !strings.Contains(w.last.reasons["shop"], "app volume save") {
+		t.Fatalf("the save has ended with %+v, and the owner is told %q", v.Last, w.last.reasons["shop"])
+	}
 	w.askLoad(false)
 	w.stride(3 * time.Minute)
 	if !w.shopIsUp() || len(w.last.Kept) != 1 {

@@ -103,8 +103,8 @@ const VolumeMoving = "no replica while its volume moves to another app host, whi
 const VolumeLost = `no replica, because the app host with its volume is lost. It waits for that host, or for "palisade app volume restore" or "load"`
 
 // VolumePaused is like VolumeLost for a paused host.
-const VolumePaused = `no replica, because the owner of the app host with its volume has paused it. It waits for that host, or for ` +
-	`"palisade app volume restore" or "load"; staff can move the volume with "palisade host rm"`
+const VolumePaused = `no replica, because the owner of the app host with its volume has paused it. It waits for that host. ` +
+	`To move it with its present data, run "palisade app volume save" and then "load"; staff can also remove the host with "palisade host rm"`
 
 func (p *plan) lostPlace(place *state.Place) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
