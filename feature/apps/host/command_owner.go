@@ -35,9 +35,10 @@ func (f folder) change(c func(w *ownerSettings)) error {
 
 type pauseCmd struct{ folder }
 
-func (c *pauseCmd) Run(context.Context, feature.Terminal) error {
+func (c *pauseCmd) Run(_ context.Context, t feature.Terminal) error {
 	if m, _ := dir(c.State).membership(); m.Role == hostapi.RoleFront { // change returns the error
-		return errors.New(`an entry host can't be paused; "palisade host leave" takes it out of the fleet`)
+		// This is no error, because scripts pause all machines alike.
+		t.Note("An entry host keeps serving during a pause; \"palisade host leave\" takes it out of the fleet.\n")
 	}
 	return c.change(func(w *ownerSettings) { w.Paused = true })
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/apps/container"
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/lender"
@@ -90,8 +92,34 @@ func TestAnOfferIsCheckedBeforeItChanges(t *testing.T) {
 	if err := s.dir.save("membership.json", membership{Role: hostapi.RoleFront}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.offer(); err == nil || (&pauseCmd{c.folder}).Run(t.Context(), nil) == nil {
-		t.Error("an entry host takes settings that have no effect there")
+	if _, err := c.offer(); err == nil {
+		t.Error("an entry host takes an offer, which has no effect there")
+	}
+}
+
+// recorder keeps what a command prints.
+type recorder struct {
+	feature.Terminal
+
+	tables [][]string // their headers
+	notes  string
+}
+
+func (*recorder) JSON() bool                        { return false }
+func (r *recorder) Note(format string, args ...any) { r.notes += fmt.Sprintf(format, args...) }
+
+func (r *recorder) PrintTable(head []string, _ [][]string) error {
+	r.tables = append(r.tables, head)
+	return nil
+}
+
+func TestPausingAnEntryHostOnlyWarns(t *testing.T) {
+	d, out := joinedService(t).dir, &recorder{}
+	if err := d.save("membership.json", membership{Role: hostapi.RoleFront}); err != nil {
+		t.Fatal(err)
+	}
+	if err := (&pauseCmd{folder{State: string(d)}}).Run(t.Context(), out); err != nil || !strings.Contains(out.notes, "keeps serving") {
+		t.Errorf("it says %q, and ends with %v", out.notes, err)
 	}
 }
 
