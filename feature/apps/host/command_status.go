@@ -93,7 +93,10 @@ func (c *statusCmd) Run(ctx context.Context, t feature.Terminal) error {
 		return err
 	}
 	t.Note("\nWhat you lend (\"palisade host limit\" changes it):\n")
-	return t.PrintTable([]string{"RESOURCE", "TAKEN", "LIMIT"}, s.limitRows())
+	for _, row := range s.limitRows() { // as notes, because scripts would take a further table for rows of the previous one
+		t.Note("%s\n", strings.TrimSpace(fmt.Sprintf("%-20s%-12s%s", row[0], row[1], row[2])))
+	}
+	return nil
 }
 
 // notes returns a line for each unusual condition of this machine.
@@ -135,6 +138,7 @@ func (s *ownerStatus) printUsage(t feature.Terminal) error {
 func (s *ownerStatus) limitRows() [][]string {
 	offer, d := s.Limits.Offer, s.Disk
 	return [][]string{
+		{"RESOURCE", "TAKEN", "LIMIT"},
 		{"cores", cores(s.Reserved.CPU), cores(offer.CPU)},
 		{"memory", size(s.Reserved.Memory).String(), size(offer.Memory).String()},
 		{"disk", size(d.total()).String(), size(offer.Disk).String()},

@@ -51,3 +51,14 @@ func TestLeaveSaysEachNewReasonOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestTheStatusKeepsTheLimitsOutOfItsPipedOutput(t *testing.T) {
+	d, out := joinedService(t).dir, &recorder{}
+	if err := d.save(statusFile, Status{Fleet: "no route"}); err != nil {
+		t.Fatal(err)
+	}
+	err := (&statusCmd{folder{State: string(d)}}).Run(t.Context(), out)
+	if err != nil || len(out.tables) != 1 || !strings.Contains(out.notes, "disk: volumes") {
+		t.Errorf("it prints the tables %q and the notes %q: %v", out.tables, out.notes, err)
+	}
+}
