@@ -25,6 +25,7 @@ type ownerStatus struct {
 	Disk     diskUse       `json:"disk"`
 	Leaving  bool          `json:"leaving"`
 	WaitsFor []string      `json:"waits_for,omitempty"` // see hostapi.Departure
+	Sending  []string      `json:"sending,omitempty"`   // apps whose volumes are being saved or moved
 }
 
 func (d dir) status(ctx context.Context) (s ownerStatus, _ error) {
@@ -53,6 +54,14 @@ func (d dir) status(ctx context.Context) (s ownerStatus, _ error) {
 	var want hostapi.Assignments
 	if b, err := os.ReadFile(d.file("assignments.json")); err == nil && json.Unmarshal(b, &want) == nil {
 		s.Reserved, s.Leaving = lender.Needs(want.Backs), want.Leaving
+	}
+	for _, b := range want.Backs {
+		if b.Folders != nil {
+			b.Volume = &b.Folders.Volume
+		}
+		if b.Volume != nil && b.Volume.Save != "" {
+			s.Sending = append(s.Sending, b.App)
+		}
 	}
 	s.Disk = d.diskUse()
 	if s.Fleet != "" { // the fleet does not answer, and asking it would only delay the rest
@@ -113,6 +122,10 @@ func (s *ownerStatus) notes() (text string) {
 		text += "This machine is paused, and takes no apps until \"palisade host resume\".\n"
 	default:
 		text += fmt.Sprintf("This machine is paused, because %s.\n", paused)
+	}
+	if len(s.Sending) > 0 {
+		text += fmt.Sprintf("It is sending the volumes of these apps to the fleet, which a pause does not stop: %s\n",
+			strings.Join(s.Sending, ", "))
 	}
 	if refused := s.Now.Terms.Refused; len(refused) > 0 {
 		text += fmt.Sprintf("It refuses these apps: %s\n", strings.Join(refused, ", "))

@@ -62,3 +62,19 @@ func TestTheStatusKeepsTheLimitsOutOfItsPipedOutput(t *testing.T) {
 		t.Errorf("it prints the tables %q and the notes %q: %v", out.tables, out.notes, err)
 	}
 }
+
+func TestTheStatusNamesTheVolumesThatAreBeingSent(t *testing.T) {
+	d := joinedService(t).dir
+	want := hostapi.Assignments{Backs: []hostapi.Back{
+		{App: "web"},
+		{App: "idle", Volume: &hostapi.Volume{}},
+		{App: "db", Volume: &hostapi.Volume{Save: "j1"}},
+		{App: "wiki", Volume: &hostapi.Volume{Hold: true}, Folders: &hostapi.VolumeFolders{Volume: hostapi.Volume{Save: "j2"}}},
+	}}
+	if err := errors.Join(d.save(statusFile, Status{Fleet: "no route"}), d.save("assignments.json", want)); err != nil {
+		t.Fatal(err)
+	}
+	if s, err := d.status(t.Context()); err != nil || !strings.Contains(s.notes(), "does not stop: db, wiki\n") {
+		t.Errorf("the notes are %q: %v", s.notes(), err)
+	}
+}
