@@ -377,3 +377,22 @@ func TestAnEvictedVolumeWaitsForRoomAndSaysWhy(t *testing.T) {
 		t.Errorf("with the old offer, the app is on %q, and staff is told %q", w.runs(), w.last.reasons["shop"])
 	}
 }
+
+func TestAMoveGoesOnToAThirdMachineIfItsTargetPauses(t *testing.T) {
+	w := withLentVolume(t)
+	third := w.lend("c", 1<<30)
+	w.lent["a"].settings.Refused = []string{"shop"}
+	for end := w.now.Add(5 * time.Minute); w.now.Before(end) && len(w.lent["b"].replicas) == 0; {
+		w.pass(time.Second)
+	}
+	w.lent["b"].settings.Paused = true
+	w.pass(5 * time.Second)
+	if len(w.lent["a"].replicas) != 1 || len(third.replicas) != 1 {
+		t.Fatalf("during the load, the volume is on %q", w.runs())
+	}
+	w.stride(2 * time.Minute)
+	w.want("after the move", "c:1", "")
+	if third.replicas[w.last.Volumes["shop"].Place].wasCreated {
+		t.Error("the app has got an empty volume")
+	}
+}
