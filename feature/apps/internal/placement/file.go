@@ -4,7 +4,12 @@ import (
 	"maps"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 )
+
+// unusedFiles is the group of ops that deletes parts of files. One request can store 21 parts. With a commit for each, a customer could
+// store them faster than the leader deletes them, and delay the plans for all apps.
+const unusedFiles = "unused files"
 
 // forgetFiles deletes the contents of files that no app, earlier version or replica has any more.
 func (p *plan) forgetFiles() {
@@ -33,7 +38,9 @@ func (p *plan) forgetFiles() {
 		}
 	}
 	for id := range unused {
-		p.ops[id] = append(p.ops[id], state.FileParts.Delete(id, 0))
+		if len(p.ops[unusedFiles]) < fsm.MaxBatchOps {
+			p.ops[unusedFiles] = append(p.ops[unusedFiles], state.FileParts.Delete(id, 0))
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -70,7 +69,19 @@ func TestAFileIsStoredWhileAnythingRefersToIt(t *testing.T) {
 	p := plan{Snapshot: w.snapshot(), ops: map[string][]fsm.Op{}}
 	p.Places["p2"].Kept = true
 	p.forgetFiles()
-	if got := slices.Sorted(maps.Keys(p.ops)); !slices.Equal(got, []string{"kept.0", "unused.0"}) {
-		t.Errorf("the plan deletes %q", got)
+	got := p.ops[unusedFiles]
+	if len(got) != 2 || !slices.Contains(got, fsm.Op(state.FileParts.Delete("kept.0", 0))) ||
+		!slices.Contains(got, fsm.Op(state.FileParts.Delete("unused.0", 0))) {
+		t.Errorf("the plan is %v", p.ops)
+	}
+}
+
+func TestUnusedFilesAreDeletedInOneCommit(t *testing.T) {
+	p := plan{Snapshot: newWorld(t).snapshot(), ops: map[string][]fsm.Op{}}
+	for _, id := range (state.File{ID: "unused", Parts: fsm.MaxBatchOps + 1}).PartIDs() {
+		p.FileParts[id] = nil
+	}
+	if p.forgetFiles(); len(p.ops) != 1 || len(p.ops[unusedFiles]) != fsm.MaxBatchOps {
+		t.Errorf("the plan has %d commits, and deletes %d parts in one", len(p.ops), len(p.ops[unusedFiles]))
 	}
 }
