@@ -91,6 +91,31 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	}
 }
 
+func TestAFileWithTheSameContentMakesNoNewVersion(t *testing.T) {
+	b := newBed(t)
+	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
+	one, two := []byte("one"), []byte("two")
+	for _, c := range []struct {
+		what    string
+		request AppRequest
+		version int
+	}{
+		{"a new app", AppRequest{Image: digest, SetFiles: files{"/a": one, "/b": two}}, 1},
+		{"one file again", AppRequest{SetFiles: files{"/a": one}}, 1},
+		{"everything again", AppRequest{Environment: map[string]string{}, SetFiles: files{"/a": one, "/b": two}}, 1},
+		{"the content of another file", AppRequest{SetFiles: files{"/a": two, "/b": two}}, 2},
+	} {
+		if got := call[AppStatus](b, "PUT", "/v1/apps/shop", c.request, 200).Version; got != c.version {
+			t.Errorf("after %s, the version is %d, want %d", c.what, got, c.version)
+		}
+	}
+	b.plan1()
+	b.wantFiles("in the end", files{"/a": two, "/b": two})
+	if n := state.FileParts.Count(b.View()); n != 2 {
+		t.Errorf("%d parts are stored for two small files", n)
+	}
+}
+
 func TestACustomerGivesANewAppAFile(t *testing.T) {
 	b := newBed(t)
 	digest := b.admit("ann", state.AppQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 10 << 30})

@@ -1,8 +1,10 @@
 package hostapi
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"strings"
 
 	"github.com/palisade/palisade/pki"
 )
@@ -19,11 +21,18 @@ type File struct {
 
 const filePurpose = "palisade app file"
 
-// EncryptFile encrypts the content of a file with a new random key.
+// EncryptFile encrypts the content of a file with a new random key. The key ends with a hash of the content, for SameContent. The hash
+// must stay as secret as the key, because it would confirm a guessed password.
 func EncryptFile(content []byte) (encrypted []byte, key string, err error) {
-	secret := pki.NewSecret()
+	secret, hash := pki.NewSecret(), sha256.Sum256(content)
 	encrypted, err = pki.Seal(secret, filePurpose, content)
-	return encrypted, base64.StdEncoding.EncodeToString(secret), err
+	return encrypted, base64.StdEncoding.EncodeToString(secret) + "." + base64.RawStdEncoding.EncodeToString(hash[:16]), err
+}
+
+// SameContent reports whether two keys from EncryptFile belong to files with the same content.
+func SameContent(key, other string) bool {
+	_, hash, _ := strings.Cut(key, ".")
+	return strings.HasSuffix(other, "."+hash)
 }
 
 // DecryptFiles returns the contents of files by their paths. It removes their keys from the environment, so that only variables remain.
@@ -33,7 +42,8 @@ func DecryptFiles(files []File, environment map[string]string) (map[string][]byt
 	}
 	contents := map[string][]byte{}
 	for _, f := range files {
-		key, err := base64.StdEncoding.DecodeString(environment[f.ID])
+		encoded, _, _ := strings.Cut(environment[f.ID], ".")
+		key, err := base64.StdEncoding.DecodeString(encoded)
 		if err == nil {
 			contents[f.Path], err = pki.Open(key, filePurpose, f.Content)
 		}

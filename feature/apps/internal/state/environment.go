@@ -58,17 +58,18 @@ func looksEncoded(name, value string) bool {
 		name != strings.ToUpper(name) && name != strings.ToLower(name)
 }
 
-// Seal replaces the variables and the keys of files that a change of an app has in plain text by its sealed environment.
-func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
+// Seal replaces the variables and the keys of files that a change of an app has in plain text by its sealed environment. previous
+// has the app's files before the change.
+func (a *App) Seal(secrets feature.Secrets, previous []File) (refused *fsm.Error, err error) {
 	if a.Environment == nil && len(a.Set)+len(a.Unset)+len(a.FileKeys) == 0 {
 		return nil, nil
 	}
-	var stored map[string]string
-	if a.Environment == nil || len(a.Files) > len(a.FileKeys) { // a change that replaces everything must work even if the seal key is lost
-		if stored, err = a.OpenEnvironment(secrets); err != nil {
-			return nil, err
-		}
+	stored, err := a.OpenEnvironment(secrets)
+	replacesAll := a.Environment != nil && len(a.Files) == len(a.FileKeys) // such a change must work even if the seal key is lost
+	if err != nil && !replacesAll {
+		return nil, err
 	}
+	a.keepUnchangedFiles(previous, stored)
 	merged := map[string]string{}
 	if a.Environment == nil {
 		maps.Copy(merged, stored)

@@ -91,6 +91,18 @@ func (a *App) SetFile(name string, content []byte) error {
 	return nil
 }
 
+// keepUnchangedFiles undoes the replacement of a file by one with the same content, so that a repeated command does not restart the app.
+// keys has the keys of the previous files. The new parts are then unused, and the leader deletes them.
+func (a *App) keepUnchangedFiles(previous []File, keys map[string]string) {
+	for _, old := range previous {
+		for i, f := range a.Files {
+			if key, isNew := a.FileKeys[f.keyName()]; isNew && f.Path == old.Path && hostapi.SameContent(key, keys[old.keyName()]) {
+				a.Files[i] = old
+			}
+		}
+	}
+}
+
 // FilesFault says why an app can't have these files, "" if it can. sizes has their sizes by their paths.
 func FilesFault(sizes map[string]int) string {
 	if len(sizes) > maxFiles {
