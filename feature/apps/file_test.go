@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -53,6 +54,10 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	environment, err := back.open(hostapi.EnvironmentID(assigned.ID, true), assigned.Environment)
 	if got, _ := hostapi.DecryptFiles(assigned.ConfigFiles, environment); err != nil || !maps.EqualFunc(got, first, bytes.Equal) {
 		t.Errorf("the host gets %.40q (%v)", got, err)
+	}
+	again, err := back.Assignments(t.Context(), hostapi.Refetch(back.want.Revision))
+	if err != nil || !reflect.DeepEqual(again.Backs[0].ConfigFiles, assigned.ConfigFiles) {
+		t.Errorf("a host that has restarted does not get the files again (%v)", err)
 	}
 	b.plan1() // the version becomes the release
 

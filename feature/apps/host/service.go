@@ -42,6 +42,7 @@ type Service struct {
 	uploads uploads
 	execs   map[string]func() // kills a command, by its id
 	unsaved bool              // the files do not have the present assignments
+	fetched bool              // want has come from the fleet, and not from the file
 
 	lock sync.Mutex // for jobs, and for units and want, which only Run's own goroutine changes
 	want hostapi.Assignments
@@ -113,7 +114,11 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 	var refused time.Time // since when the fleet does not know this host
 	pause := loop.Backoff{First: firstRetry, Longest: longestRetry}
 	for {
-		a, err := s.client.Assignments(ctx, s.want.Revision)
+		after := s.want.Revision
+		if !s.fetched { // an earlier build may have saved this revision without the fields that it did not know
+			after = hostapi.Refetch(after)
+		}
+		a, err := s.client.Assignments(ctx, after)
 		if ctx.Err() != nil {
 			return false, nil //nolint:nilerr // the caller sees that ctx has ended
 		}
@@ -147,7 +152,8 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 func (s *Service) take(ctx context.Context, a hostapi.Assignments) {
 	s.cleanImages() // first, so that images that were in use until now count as just used
 	s.dir.reserve()
-	changed := a.Revision != s.want.Revision
+	changed := a.Revision != s.want.Revision || !s.fetched
+	s.fetched = true
 	if len(a.Nodes) > 0 && len(a.Pins) > 0 && changed {
 		s.member.Nodes, s.member.Pins = a.Nodes, a.Pins
 		s.client.Use(s.member.Access)

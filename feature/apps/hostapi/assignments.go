@@ -27,6 +27,10 @@ const WaitFor = 50 * time.Second
 // ReportEvery is the longest time between two reports of a host.
 const ReportEvery = 10 * time.Second
 
+// Refetch changes a revision so that the fleet answers at once, with complete assignments. Unlike an empty revision, it still keeps a node
+// with an older state from answering.
+func Refetch(revision string) string { return revision + "-" }
+
 // Assignments is everything that the fleet wants of a host.
 type Assignments struct {
 	// Revision changes whenever anything else in here does. It is opaque to the host.
