@@ -2,6 +2,7 @@ package apps
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
@@ -10,13 +11,16 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 type files = map[string][]byte
@@ -119,6 +123,26 @@ func TestAFileWithTheSameContentMakesNoNewVersion(t *testing.T) {
 	if n := state.FileParts.Count(b.View()); n != 2 {
 		t.Errorf("%d parts are stored for two small files", n)
 	}
+}
+
+func TestUnchangedAssignmentsHaveNoFiles(t *testing.T) {
+	var polls sync.WaitGroup
+	t.Cleanup(polls.Wait) // it runs after the server has closed, which answers a waiting host at once
+	b, m, _ := annsVolume(t)
+	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{SetFiles: files{"/conf": {}}}, 200)
+	b.plan1(m)
+	if len(m.want.Backs[0].ConfigFiles) != 1 {
+		t.Fatalf("the host is assigned %+v", m.want.Backs)
+	}
+	b.later(time.Second)
+	asked := b.now()
+	polls.Go(func() {
+		a, err := m.Assignments(context.WithoutCancel(t.Context()), m.want.Revision)
+		if err != nil || a.Revision != m.want.Revision || len(a.Backs[0].ConfigFiles) > 0 {
+			t.Errorf("the answer is %+v, %v", a, err)
+		}
+	})
+	wait.Until(t, "the host waits", func() bool { return !b.snapshot().Contacts[m.id].Heard.Before(asked) })
 }
 
 func TestACustomerGivesANewAppAFile(t *testing.T) {

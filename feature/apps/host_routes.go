@@ -132,6 +132,9 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 			return write(w, a)
 		}
 		a.Revision = in.After
+		for i := range a.Backs { // the host has them, and would otherwise download them every minute
+			a.Backs[i].ConfigFiles = nil
+		}
 		select {
 		case <-c.Next:
 		case <-end:

@@ -158,6 +158,9 @@ func (s *Service) take(ctx context.Context, a hostapi.Assignments) {
 		s.member.Nodes, s.member.Pins = a.Nodes, a.Pins
 		s.client.Use(s.member.Access)
 	}
+	if !changed {
+		a = s.want // the answer lacks the files of apps
+	}
 	if changed || s.unsaved {
 		err := errors.Join(s.dir.save("membership.json", s.member), s.dir.save("assignments.json", a))
 		if s.unsaved = err != nil; s.unsaved {

@@ -104,7 +104,7 @@ func Join(ctx context.Context, t Token, r JoinRequest) (JoinAnswer, error) {
 }
 
 // Assignments returns the assignments as soon as their revision differs from after, and the unchanged ones when the fleet has waited for
-// WaitFor.
+// WaitFor. Unchanged assignments have no ConfigFiles.
 func (c *Client) Assignments(ctx context.Context, after string) (*Assignments, error) {
 	ctx, cancel := context.WithTimeout(ctx, WaitFor+20*time.Second)
 	defer cancel()
@@ -215,6 +215,9 @@ func Refused(err error) bool {
 	return ok && p.Status == http.StatusUnauthorized
 }
 
+// maxResponseBytes leaves room for the assignments of a thousand replicas, each with the largest files and environment.
+const maxResponseBytes = 128 << 20
+
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
 	var body []byte
 	if in != nil {
@@ -231,7 +234,7 @@ func (c *Client) call(ctx context.Context, method, path string, in, out any) err
 	if out == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(res.Body, 128<<20)).Decode(out); err != nil {
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxResponseBytes)).Decode(out); err != nil {
 		return fmt.Errorf("read the response of the fleet: %w", err)
 	}
 	return nil
