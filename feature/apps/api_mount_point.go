@@ -3,6 +3,7 @@ package apps
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi"
 )
 
-// checkMountPoints refuses a new volume folder at which the image has a file, and a new file at which it has a folder. It reads the whole
-// image, so it skips the paths that the app has already.
+// checkMountPoints refuses a new volume folder at which the image has a file, and a new file at which it has a folder or below one of its
+// files. It reads the whole image, so it skips the paths that the app has already.
 func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 	before, _ := state.Apps.Decode(a.Stored)
 	mounts := map[string]image.Kind{}
@@ -21,9 +22,13 @@ func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 			mounts[folder] = image.Folder
 		}
 	}
+	parents := map[string]bool{}
 	for _, path := range a.FilePaths() {
 		if !slices.Contains(before.FilePaths(), path) {
 			mounts[path] = image.File
+			for dir := filepath.Dir(path); dir != "/"; dir = filepath.Dir(dir) {
+				parents[dir] = true
+			}
 		}
 	}
 	if len(mounts) == 0 {
@@ -31,7 +36,7 @@ func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	paths := slices.Sorted(maps.Keys(mounts))
+	paths := slices.Concat(slices.Sorted(maps.Keys(mounts)), slices.Sorted(maps.Keys(parents)))
 	found, err := s.images.Lookup(ctx, a.Image.Digest, paths)
 	if err != nil { // this fails open, because the host checks the paths again, and reports why the version does not start
 		s.node.Log.Info("the paths of an app were not compared with its image", "app", a.ID, "error", err)
@@ -43,6 +48,8 @@ func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 			return refuseVolumeOnFile(path, "a file in the image")
 		case mounts[path] == image.File && found[path] == image.Folder:
 			return httpapi.RefuseField("body.set_files", nil, "has %q, which is a folder in the image; add the name of the file", path)
+		case parents[path] && found[path] == image.File:
+			return httpapi.RefuseField("body.set_files", nil, "has a path below %q, which is a file in the image", path)
 		}
 	}
 	return nil

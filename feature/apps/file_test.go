@@ -207,6 +207,7 @@ func TestWrongFilesAreRefused(t *testing.T) {
 		{"shop", at("/etc/hosts"), "written by Palisade"},
 		{"shop", at("/conf/more"), "both as a file and"},
 		{"shop", at("/www"), "a folder in the image"},
+		{"shop", at("/www/index.html/a/b"), `below "/www/index.html"`},
 		{"shop", AppRequest{SetFiles: many}, "at most 16"},
 		{"shop", AppRequest{SetFiles: files{"/more": make([]byte, state.MaxFileBytes)}}, "64 KiB"},
 		{"shop", AppRequest{UnsetFiles: []string{"/cnof"}}, "app's files: /conf"},
@@ -226,6 +227,7 @@ func TestWrongFilesAreRefused(t *testing.T) {
 		t.Error("a request that was refused has written something")
 	}
 	call[any](b, "PUT", "/v1/apps/db", at("/var/data/conf"), 200)
+	call[any](b, "PUT", "/v1/apps/db", at("/www/index.html"), 200)
 	err := new(service).checkUpgrade(t.Context(), upgradingFleet(t, state.FilesFormat-1), new(at("/conf")))
 	if code(err) != wire.CodeUpgrade {
 		t.Errorf("before the upgrade is final, the error is %v", err)
