@@ -75,7 +75,7 @@ type Back struct {
 	Environment []byte `json:"environment,omitempty"`
 	Limits      Limits `json:"limits"`
 	// ConfigFiles are mounted into the container. Environment then has their keys, and is sealed for EnvironmentID.
-	ConfigFiles []File `json:"config_files,omitempty"`
+	ConfigFiles []ConfigFile `json:"config_files,omitempty"`
 	// Addresses of the container in its tunnel, with the prefix length of the network that it shares with its fronts: one for IPv4, and
 	// maybe one for IPv6.
 	Addresses []netip.Prefix `json:"addresses"`

@@ -12,8 +12,8 @@ import (
 // FilesLevel is the Level from which a host knows Back.ConfigFiles.
 const FilesLevel = 4
 
-// File is a read-only file in a container, such as the app's configuration.
-type File struct {
+// ConfigFile is a read-only file in a container, such as the app's configuration.
+type ConfigFile struct {
 	ID      string `json:"id"`      // the name under which Back.Environment has the file's key. No variable can have this name
 	Path    string `json:"path"`    // in the container
 	Content []byte `json:"content"` // encrypted by EncryptFile
@@ -36,7 +36,7 @@ func SameContent(key, other string) bool {
 }
 
 // DecryptFiles returns the contents of files by their paths. It removes their keys from the environment, so that only variables remain.
-func DecryptFiles(files []File, environment map[string]string) (map[string][]byte, error) {
+func DecryptFiles(files []ConfigFile, environment map[string]string) (map[string][]byte, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}

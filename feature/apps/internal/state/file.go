@@ -144,9 +144,9 @@ func filePathFault(name string) string {
 }
 
 // AssignedFiles returns the files of a place for its host. If a part is missing, the host fails to decrypt the file, and says so.
-func (c *Catalog) AssignedFiles(p *Place) (files []hostapi.File) {
+func (c *Catalog) AssignedFiles(p *Place) (files []hostapi.ConfigFile) {
 	for _, f := range p.Files {
-		assigned := hostapi.File{ID: f.keyName(), Path: f.Path}
+		assigned := hostapi.ConfigFile{ID: f.keyName(), Path: f.Path}
 		for _, id := range f.PartIDs() {
 			assigned.Content = append(assigned.Content, c.FileParts[id]...)
 		}

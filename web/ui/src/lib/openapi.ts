@@ -416,7 +416,7 @@ export interface components {
             app: string;
             blocked?: boolean;
             command?: string[] | null;
-            config_files?: components["schemas"]["File"][] | null;
+            config_files?: components["schemas"]["ConfigFile"][] | null;
             dns: string;
             ending?: boolean;
             environment?: string;
@@ -789,6 +789,11 @@ export interface components {
                 [key: string]: unknown;
             };
             tables: components["schemas"]["ConfigTable"][];
+        };
+        ConfigFile: {
+            content: string;
+            id: string;
+            path: string;
         };
         ConfigKey: {
             key: string;
@@ -1194,11 +1199,6 @@ export interface components {
             location: string;
             message: string;
             value?: unknown;
-        };
-        File: {
-            content: string;
-            id: string;
-            path: string;
         };
         FixedClaim: {
             account: string;
@@ -3853,6 +3853,7 @@ export type CodesRequest = components["schemas"]["CodesRequest"];
 export type ComposedMail = components["schemas"]["ComposedMail"];
 export type ConfigChange = components["schemas"]["ConfigChange"];
 export type ConfigExport = components["schemas"]["ConfigExport"];
+export type ConfigFile = components["schemas"]["ConfigFile"];
 export type ConfigKey = components["schemas"]["ConfigKey"];
 export type ConfigPlan = components["schemas"]["ConfigPlan"];
 export type ConfigRequest = components["schemas"]["ConfigRequest"];
@@ -3901,7 +3902,6 @@ export type Explanation = components["schemas"]["Explanation"];
 export type Facts = components["schemas"]["Facts"];
 export type FailedVersion = components["schemas"]["FailedVersion"];
 export type FieldError = components["schemas"]["FieldError"];
-export type File = components["schemas"]["File"];
 export type FixedClaim = components["schemas"]["FixedClaim"];
 export type FixedList = components["schemas"]["FixedList"];
 export type Fleet = components["schemas"]["Fleet"];
