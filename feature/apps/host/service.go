@@ -42,7 +42,7 @@ type Service struct {
 	uploads uploads
 	execs   map[string]func() // kills a command, by its id
 	unsaved bool              // the files do not have the present assignments
-	fetched bool              // want has come from the fleet, and not from the file
+	loaded  bool              // want is from the file, and the fleet has not answered yet
 
 	lock sync.Mutex // for jobs, and for units and want, which only Run's own goroutine changes
 	want hostapi.Assignments
@@ -75,6 +75,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := json.Unmarshal(b, &s.want); err != nil {
 			s.Log.Warn("read the last assignments", "err", err)
 		}
+		s.loaded = true
 		s.apply(ctx)
 	}
 	_, _, _ = s.judge() // so that the first report has the terms; watchSettings logs an error
@@ -115,7 +116,7 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 	pause := loop.Backoff{First: firstRetry, Longest: longestRetry}
 	for {
 		after := s.want.Revision
-		if !s.fetched { // an earlier build may have saved this revision without the fields that it did not know
+		if s.loaded { // an earlier build may have saved this revision without the fields that it did not know
 			after = hostapi.Refetch(after)
 		}
 		a, err := s.client.Assignments(ctx, after)
@@ -152,8 +153,8 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 func (s *Service) take(ctx context.Context, a hostapi.Assignments) {
 	s.cleanImages() // first, so that images that were in use until now count as just used
 	s.dir.reserve()
-	changed := a.Revision != s.want.Revision || !s.fetched
-	s.fetched = true
+	changed := a.Revision != s.want.Revision || s.loaded
+	s.loaded = false
 	if len(a.Nodes) > 0 && len(a.Pins) > 0 && changed {
 		s.member.Nodes, s.member.Pins = a.Nodes, a.Pins
 		s.client.Use(s.member.Access)

@@ -49,7 +49,7 @@ func TestAnUpgradedHostFetchesTheFieldsThatItsEarlierBuildDropped(t *testing.T) 
 
 func TestAnUnchangedAnswerDoesNotReplaceTheSavedFiles(t *testing.T) {
 	d := dir(t.TempDir())
-	s := &Service{Log: slog.New(slog.DiscardHandler), dir: d, images: &images{dir: d}, fetched: true, unsaved: true}
+	s := &Service{Log: slog.New(slog.DiscardHandler), dir: d, images: &images{dir: d}, unsaved: true}
 	s.want = hostapi.Assignments{Revision: "1", Backs: []hostapi.Back{{ID: "p1", ConfigFiles: []hostapi.ConfigFile{{Path: "/conf"}}}}}
 	s.take(t.Context(), hostapi.Assignments{Revision: "1", Backs: []hostapi.Back{{ID: "p1"}}})
 	if saved := savedAssignments(d); len(saved.Backs) != 1 || len(saved.Backs[0].ConfigFiles) != 1 {
