@@ -104,6 +104,12 @@ linters:
         linters: [gochecknoglobals]
       - source: '= (sealed\.)?Declare\((sealed\.)?Kind\{' # and so are kinds of sealed secrets
         linters: [gochecknoglobals]
+      # Existing backups have X25519 recipients, and the age in Debian can't read post-quantum ones.
+      - text: 'SA1019: .*age\.(ParseRecipients|GenerateX25519Identity) is deprecated'
+        linters: [staticcheck]
+      # S2 only compresses data in memory, and comes with the module that we need for zstd. Its successor would be one more dependency.
+      - text: 'SA1019: .*compress/s2\b.* is deprecated'
+        linters: [staticcheck]
       - text: 'Poll` should pass the context' # follow.Feed.Poll never waits
         linters: [contextcheck]
       - path: (^|/)(test|internal/testutil/probe|deploy/fleet)/
