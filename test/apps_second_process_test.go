@@ -3,10 +3,10 @@ package test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -50,26 +50,30 @@ func runSecondProcess(t *testing.T, l *appsLab, host fleet.Lent) {
 		t.Helper()
 		l.Eventually(t, when, func() error {
 			text, err := os.ReadFile(dir + "/volume/disk/data/" + name)
-			got := strings.Join(slices.Sorted(strings.FieldsSeq(string(text))), " ")
-			return errors.Join(err, errorUnless(got == want, got))
+			counts := map[string]int{} // of each line
+			for line := range strings.FieldsSeq(string(text)) {
+				counts[line]++
+			}
+			got := fmt.Sprint(counts)
+			return errors.Join(err, errorUnless(got == "map["+want+"]", got))
 		})
 	}
-	awaitFile("events", "both processes start", "cron web")
-	awaitFile("jobs/user", "cron runs a job as its user", "33")
+	awaitFile("events", "both processes start", "cron:1 web:1")
+	awaitFile("jobs/user", "cron runs a job as its user", "33:1")
 
 	_, err = sh("kill -9 $(cat /cron.pid)")
 	a.check(err)
-	awaitFile("events", "cron is restarted alone", "cron cron web")
+	awaitFile("events", "cron is restarted alone", "cron:2 web:1")
 	a.prints("app logs acme-cloud", "cron has exited with 137")
 
 	_, _ = sh("kill -9 $(cat /web.pid)") // the command may be killed with its container
-	awaitFile("events", "both are restarted after the server has died", "cron cron cron web web")
+	awaitFile("events", "both are restarted after the server has died", "cron:3 web:2")
 
 	a.do("app restart acme-cloud")
-	awaitFile("events", "the server saves when it is stopped", "cron cron cron cron saved web web web")
+	awaitFile("events", "the server saves when it is stopped", "cron:4 saved:1 web:3")
 
 	stopWhileFrozen(a, host, dir)
-	awaitFile("events", "the server saves during a freeze", "cron cron cron cron cron saved saved web web web web")
+	awaitFile("events", "the server saves during a freeze", "cron:5 saved:2 web:4")
 	if logs := a.do("app logs acme-cloud --all"); strings.Contains(logs, "was killed") {
 		t.Errorf("cron has delayed a stop:\n%s", logs)
 	}
