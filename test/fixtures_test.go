@@ -261,6 +261,9 @@ func (a releaseAnswers) compareExemptionsAndGoneVMs(t *testing.T, api fixtureAPI
 		fields["/v1/apps/store"] = []string{"args", "volume_folders", "volume.daily_copy", "volume.copied", "volume.last_copy_job"}
 		fields["/v1/apps/mailer"] = []string{"links.worker"}
 	}
+	if jsonField(a.Answers["/v1/apps/wiki"], "files") != nil { // from format 17 on
+		fields["/v1/apps/wiki"] = []string{"files"}
+	}
 	for path := range a.Answers {
 		if gone, ok := strings.CutPrefix(path, "/v1/vms/"); ok {
 			fields[path] = []string{"state", "gone_at", "owner", "declared", "source_guard"}
