@@ -105,7 +105,7 @@ func TestACopyFailsIfE2imageReportsAnError(t *testing.T) {
 	for script, want := range map[string]string{
 		"exit 0": "<nil>",
 		"exit 1": "exit status 1",
-		"echo 'e2image: Input/output error error reading block 7' >&2": "error reading block 7",
+		"echo 'e2image: Bad file descriptor error reading block 7' >&2": "error reading block 7",
 	} {
 		must(t, os.WriteFile(tools+"/e2image", []byte(banner+script), 0o755))
 		if err := copyUsedBlocks(t.Context(), tools+"/from", tools+"/to"); !strings.HasSuffix(fmt.Sprint(err), want) {
