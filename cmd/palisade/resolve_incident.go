@@ -20,8 +20,8 @@ import (
 // can't redirect a command by naming a VM after an incident.
 var incidentID = regexp.MustCompile(`^\d{8}-\d{6}-`)
 
-// incidentLine is the id and a one-line summary of an incident, or of the response to one. The name of its kind belongs between before
-// and after.
+// incidentLine is the id and a one-line summary of an incident, or of the response to one. The summary is kept in pieces, because a
+// terminal and a pipe get different names for the incident's kind.
 type incidentLine struct{ id, before, kind, after string }
 
 // text returns the summary as a terminal shows it. terminal is nil in the message of an error.

@@ -112,7 +112,7 @@ func (c *limitCmd) offer() (o hostapi.Offer, _ error) {
 		return o, err
 	}
 	machine.Disk += d.diskUse().total()
-	// What is lent already stays allowed, even if the machine has shrunk.
+	// The current offer stays valid, even if the machine has less memory or free disk than when it joined.
 	err = checkOffer(o, hostapi.Offer{
 		CPU: max(machine.CPU, before.CPU), Memory: max(machine.Memory, before.Memory), Disk: max(machine.Disk, before.Disk),
 	})

@@ -16,7 +16,7 @@ import (
 
 type statusCmd struct{ folder }
 
-// ownerStatus adds to the service's file what the command finds out itself.
+// ownerStatus is the result of host status: the service's status file, plus the limits and disk usage that the command reads itself.
 type ownerStatus struct {
 	Status
 

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/loop"
 )
 
-// assigned returns the assignment of a back, and how many backs this host has.
+// assigned returns the assignment with this id, and the number of replicas that are assigned to this app host.
 func (s *Service) assigned(id string) (b hostapi.Back, all int, found bool) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -31,7 +31,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		return place.Orders{Stop: true}, nil
 	}
 	b := place.Back{Back: assignment}
-	w, verdicts, err := s.judge()
+	w, verdicts, err := s.applySettings()
 	if err := errors.Join(err, b.Check()); err != nil {
 		return place.Orders{}, err
 	}
@@ -78,7 +78,7 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		s.state.fetching(id)
 		s.cleanImages()
 	}
-	download, cancel := s.whileAllowed(ctx, id)
+	download, cancel := s.cancelOnUrgentStop(ctx, id)
 	b.Files, b.Config, err = s.images.get(download, b.Image)
 	interrupted := download.Err() != nil && ctx.Err() == nil
 	cancel()
@@ -95,13 +95,13 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 	return place.Orders{Back: &b}, err
 }
 
-// whileAllowed returns a context that ends when the app of a place must stop urgently. A unit gets no orders during a download, so the
-// previous version would run on.
-func (s *Service) whileAllowed(ctx context.Context, id string) (context.Context, context.CancelFunc) {
+// cancelOnUrgentStop returns a context that ends when a replica must stop urgently, as for a pause. Use it for downloads of images: the
+// replica gets no new orders until the download ends, so its previous version would keep running.
+func (s *Service) cancelOnUrgentStop(ctx context.Context, id string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		for loop.Sleep(ctx, time.Second) {
-			if _, verdicts, _ := s.judge(); verdicts[id].Urgent { // watchSettings logs an error
+			if _, verdicts, _ := s.applySettings(); verdicts[id].Urgent { // watchSettings logs an error
 				cancel()
 			}
 		}

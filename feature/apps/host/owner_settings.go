@@ -34,8 +34,8 @@ func (d dir) ownerSettings() (w ownerSettings, err error) {
 	return w, nil
 }
 
-// judge applies the owner's present settings to the assignments, and puts the result into the next report.
-func (s *Service) judge() (ownerSettings, map[string]lender.Verdict, error) {
+// applySettings reads the owner's settings, and decides for each assigned replica whether it may run. The next report tells the fleet.
+func (s *Service) applySettings() (ownerSettings, map[string]lender.Verdict, error) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	w, err := s.dir.ownerSettings()
@@ -43,7 +43,7 @@ func (s *Service) judge() (ownerSettings, map[string]lender.Verdict, error) {
 		return w, nil, err
 	}
 	terms := w.Terms(s.member.Offer, s.state.traffic())
-	verdicts := lender.Judge(terms, s.want)
+	verdicts := lender.Evaluate(terms, s.want)
 	s.state.setTerms(terms, verdicts)
 	return w, verdicts, nil
 }
@@ -56,7 +56,7 @@ func (s *Service) watchSettings(ctx context.Context) {
 	var wasSilent, failed bool
 	deadlines := lender.Deadlines{}
 	for loop.Sleep(ctx, time.Second) {
-		w, verdicts, err := s.judge()
+		w, verdicts, err := s.applySettings()
 		if err != nil && !failed {
 			s.Log.Warn("read the owner's settings", "err", err)
 		}

@@ -57,7 +57,7 @@ func TestAPauseEndsCopiesAndLoads(t *testing.T) {
 func TestARefusalEndsADownloadAndIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := joinedService(t)
-		download, cancel := s.whileAllowed(t.Context(), "p")
+		download, cancel := s.cancelOnUrgentStop(t.Context(), "p")
 		defer cancel()
 		time.Sleep(time.Minute)
 		early := download.Err()

@@ -78,7 +78,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.loaded = true
 		s.apply(ctx)
 	}
-	_, _, _ = s.judge() // so that the first report has the terms; watchSettings logs an error
+	_, _, _ = s.applySettings() // so that the first report has the terms; watchSettings logs an error
 	s.ended.Go(func() { s.state.report(ctx, s.client) })
 	s.ended.Go(func() { s.watchSettings(ctx) })
 	if s.member.Role == hostapi.RoleFront {

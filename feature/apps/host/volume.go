@@ -102,7 +102,7 @@ func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string, refus
 	if b.Volume.Load != "" {
 		run = s.loadVolume
 	}
-	job.stopsApp.Store(b.Volume.Load != "" && !refused) // the other jobs decide that themselves
+	job.stopsApp.Store(b.Volume.Load != "" && !refused) // a save or a copy sets this later, if it must stop the app
 	go func() {
 		state, err := hostapi.VolumeState{Job: id}, errRefused
 		if !refused {

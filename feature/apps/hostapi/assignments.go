@@ -108,7 +108,7 @@ type Back struct {
 	Timeout int `json:"timeout,omitempty"`
 	// Suspended is true while the app must not run because its account is blocked. Its disk stays.
 	Suspended bool `json:"suspended,omitempty"`
-	// Blocked is true while the app's account is blocked. Unlike Suspended, it tells that also of an app that is Ending.
+	// Blocked is true while the app's account is blocked. Unlike Suspended, it is not set just because the replica is Ending.
 	Blocked bool `json:"blocked,omitempty"`
 	// Ending is true if the app is to end for good. Suspended is set with it, so that a host of an earlier build also stops the app.
 	Ending bool `json:"ending,omitempty"`

@@ -45,8 +45,8 @@ func (v Verdict) RefusesJob(volume *hostapi.Volume) bool {
 	return v.Reason != "" && cmp.Or(volume.Copy, volume.Load) != ""
 }
 
-// Judge returns the verdict for each container in the assignments, by its id.
-func Judge(t hostapi.Terms, a hostapi.Assignments) map[string]Verdict {
+// Evaluate returns the verdict for each container in the assignments, by its id.
+func Evaluate(t hostapi.Terms, a hostapi.Assignments) map[string]Verdict {
 	verdicts := map[string]Verdict{}
 	var staying []hostapi.Back
 	for _, b := range slices.SortedStableFunc(slices.Values(a.Backs), func(x, y hostapi.Back) int { return rank(x) - rank(y) }) {

@@ -26,7 +26,7 @@ func TestAnOfferKeepsTheAppsThatAreHardestToMove(t *testing.T) {
 		{hostapi.Offer{CPU: 2, Memory: 2 * gib, Disk: 3 * gib}, []string{"kept"}},
 		{hostapi.Offer{CPU: 2, Memory: 2 * gib, Disk: gib}, []string{"kept", "volume"}},
 	} {
-		verdicts := Judge(hostapi.Terms{Offer: c.offer}, hostapi.Assignments{Backs: backs})
+		verdicts := Evaluate(hostapi.Terms{Offer: c.offer}, hostapi.Assignments{Backs: backs})
 		for id, v := range verdicts {
 			if want := slices.Contains(c.evicted, id); v.Evicted != want || v.Urgent != want {
 				t.Errorf("with the offer %+v, the verdict on %s is %+v", c.offer, id, v)
@@ -50,7 +50,7 @@ func TestOnlyTheCustomersOwnReasonsGetTheWholeStopTimeout(t *testing.T) {
 		"leaving, its volume moves":    {back: hostapi.Back{Volume: &held}, leaving: true, urgent: true},
 		"leaving, its folders are set": {back: hostapi.Back{Volume: &held, Folders: &hostapi.VolumeFolders{}}, leaving: true},
 	} {
-		if v := Judge(hostapi.Terms{}, hostapi.Assignments{Leaving: c.leaving, Backs: []hostapi.Back{c.back}})[""]; v.Urgent != c.urgent {
+		if v := Evaluate(hostapi.Terms{}, hostapi.Assignments{Leaving: c.leaving, Backs: []hostapi.Back{c.back}})[""]; v.Urgent != c.urgent {
 			t.Errorf("%s: %+v", name, v)
 		}
 	}

@@ -20,12 +20,13 @@ func (p *plan) pausedByOwner(place *state.Place) bool {
 	return report.State == hostapi.Paused && !report.Suspended
 }
 
-// withdrawn is pausedByOwner without the guess for earlier builds, whose places also look paused while their volumes are copied.
+// withdrawn reports whether the app host has said that it is paused, or has evicted this replica. Unlike pausedByOwner, it does not infer
+// a pause from the replica's state: on app hosts of earlier releases, a replica also looks paused while its volume is copied.
 func (p *plan) withdrawn(place *state.Place) bool {
 	return p.Contacts[place.Host].Terms.Paused != "" || p.evicted(place)
 }
 
-// evicted reports whether the owner of a host wants a place off the machine.
+// evicted reports whether the app host's owner wants this replica off the machine, because its app is refused or exceeds the limits.
 func (p *plan) evicted(place *state.Place) bool {
 	return p.Contacts[place.Host].Places[place.ID].Evicted
 }
@@ -62,7 +63,7 @@ func (p *plan) chooseAmong(
 			fault = p.lacks(h, left, a)
 		}
 		if p.Contacts[id].Reported.IsZero() {
-			left.Memory = 0 // it is the last choice, because a new leader does not know yet whether it takes apps
+			left.Memory = 0 // this makes it the last choice: until it reports, a new leader can't know whether it is paused
 		}
 		switch {
 		case fault != "":

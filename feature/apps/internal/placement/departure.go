@@ -34,7 +34,7 @@ func (p *plan) summarizeDeparture(h *state.Host, s *summary) {
 		return
 	}
 	for _, place := range p.OnHost[h.ID] {
-		reason, stuck := p.holdsUp(place)
+		reason, stuck := p.departureBlocker(place)
 		s.departures[h.ID] = append(s.departures[h.ID], reason)
 		if stuck {
 			s.stuckHosts = append(s.stuckHosts, fmt.Sprintf("the app host %s (%s) can't leave, because %s", h.Name, h.ID, reason))
@@ -44,8 +44,8 @@ func (p *plan) summarizeDeparture(h *state.Host, s *summary) {
 	s.departures[h.ID] = slices.Compact(s.departures[h.ID])
 }
 
-// holdsUp says why a place is still on a leaving host, and whether waiting alone won't end that.
-func (p *plan) holdsUp(place *state.Place) (reason string, stuck bool) {
+// departureBlocker says why a replica is still on a leaving app host, and whether staff must act before it can move.
+func (p *plan) departureBlocker(place *state.Place) (reason string, stuck bool) {
 	volume, kept := "the volume of "+place.App, p.Kept[place.ID]
 	switch {
 	case place.Volume == 0:

@@ -66,7 +66,7 @@ func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	p.keepAsReplaced(a, before, old)
 }
 
-// keepAsReplaced turns the volume in the place old into a kept one.
+// keepAsReplaced retains the volume of the replaced placement as a kept volume, so that its data is not lost.
 func (p *plan) keepAsReplaced(a *state.App, before *state.Volume, old *state.Place) {
 	kept := before.Keep(a, p.Now)
 	if awaited := p.Kept[old.ID]; awaited != nil { // the app has never run with it

@@ -44,7 +44,7 @@ func (w *world) lend(id string, memory int64) *lentMachine {
 // follow carries out the assignments for one moment, and returns the report.
 func (m *lentMachine) follow(w *world, c *state.Catalog, id string) (hostapi.Terms, map[string]hostapi.Place) {
 	assigned, terms := assign.ForHost(c, id), m.settings.Terms(c.Hosts[id].Offer, m.traffic)
-	verdicts := lender.Judge(terms, assigned)
+	verdicts := lender.Evaluate(terms, assigned)
 	runs := func(id string) bool { return m.replicas[id] != nil && m.replicas[id].running }
 	for _, place := range m.deadlines.Overdue(w.now, verdicts, runs) {
 		m.replicas[place].running = false

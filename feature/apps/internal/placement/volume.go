@@ -114,8 +114,8 @@ func (p *plan) knowsFolders(a *state.App, host string) bool {
 	return len(a.Folders) == 0 || !p.Contacts[host].LacksVolumeCare()
 }
 
-// chooseForVolume is choose for the next place of a volume. It prefers a host that says whether it is paused, then one that can freeze
-// the volume, then one that can at least make the daily copy.
+// chooseForVolume picks the app host that gets a volume next. It prefers one that is new enough to report a pause, then one that can
+// freeze the volume, then one that can at least make the daily copy.
 func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, string) {
 	unfit := func(h *state.Host) string {
 		switch old := p.Places[v.Place]; {
@@ -173,8 +173,8 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 	}
 }
 
-// beginMove has a host hand over its volume if the host is leaving, untrusted or has evicted it, and another host can take it. The app runs
-// on until then, and for a while after a move has failed. A pause moves nothing, because the upload would keep the machine busy.
+// beginMove starts to move a volume off an app host that is leaving, is untrusted or has evicted the app, once another one can take it.
+// After a failed move, it waits before the next attempt. A pause moves no volume, because the upload would keep the lent machine busy.
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host]) && !p.evicted(place)
 	retryAfter := failsFor

@@ -5,7 +5,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
-// redirectLoad gives an archive to another host if the one that is to load it would not run the app afterwards.
+// redirectLoad picks another app host for a load or a move, if the chosen one has been paused or has never confirmed the placement.
 func (p *plan) redirectLoad(a *state.App, v *state.Volume) {
 	target := p.Places[v.Place]
 	if v.Old == "" || target == nil {
@@ -43,7 +43,7 @@ func (p *plan) redirectNew(a *state.App, v *state.Volume) {
 	}
 }
 
-// willNotCreate reports whether a place has no volume, and will not get one soon.
+// willNotCreate reports whether the app host has not created the volume of a placement, and is unlikely to do so soon.
 func (p *plan) willNotCreate(place *state.Place) bool {
 	report, age := p.Contacts[place.Host].Places[place.ID], p.Now.Sub(place.Made)
 	switch {
@@ -62,7 +62,8 @@ func (p *plan) willNotCreate(place *state.Place) bool {
 	return report.State == hostapi.Paused && p.pausedByOwner(place) && age > hostapi.ReportEvery
 }
 
-// neverArrived reports whether a host has fallen silent before it reported a new place. Without its key, the place has had no network.
+// neverArrived reports whether an app host became unreachable before it reported the tunnel key of a new placement. Without that key, the
+// replica has had no network, so no visitor's data can be on it.
 func (p *plan) neverArrived(place *state.Place) bool {
 	return place.Key == hostapi.Key{} && !p.Heard(place.Host)
 }
