@@ -1,6 +1,9 @@
 package cluster
 
-import "testing"
+import (
+	"sync"
+	"testing"
+)
 
 // TestLoadBeforeRun checks that Load restores the state without Run, and that Discard releases the store, so that another Cluster can open
 // it.
@@ -21,7 +24,9 @@ func TestLoadBeforeRun(t *testing.T) {
 	n.c.Discard()
 
 	n.create()
-	go func() { _ = n.c.Load() }()
+	var loading sync.WaitGroup
+	defer loading.Wait() // the cleanup clears n.c, which this goroutine reads
+	loading.Go(func() { _ = n.c.Load() })
 	go func() { n.ended <- n.c.Run(n.ctx) }()
 	f.ready()
 	if owner(n.store, "vm") != "one" {
