@@ -40,21 +40,24 @@
   });
   const waiting = (node: string) => (changes.value ?? []).filter((b) => waitsFor(b).includes(node));
 
-  function words(v: MapVM): string {
+  /** Longer names of VMs are shortened. A link's accessible name must contain the same text, or voice control can't find the link. */
+  const shownLength = 22;
+
+  function words(v: MapVM, nameLength: number): string {
     const w = [...(alarm.byVM.get(v.id) ?? []).map((i) => kindName(i.kind)), t().vmStates[v.state as VMState]];
     const effects = v.level === 'partial' && v.restriction ? stopped(v.restriction).slice(0, 3) : [];
     if (v.unconfirmed) w.push(t().restriction.notYet);
     else if (v.level) w.push([t().restriction[v.level], ...effects].join(': '));
     if (v.planned) w.push(t().vms.pendingHold);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
-    return `${visible(vmTitle(v), 60)}: ${w.join(', ')}`;
+    return `${visible(vmTitle(v), nameLength)}: ${w.join(', ')}`;
   }
 </script>
 
 {#snippet vm(v: MapVM, ghost: boolean)}
   {@const incidents = alarm.byVM.get(v.id)}
-  <a class="vm {lookOf(v)}" class:ghost href={href('vms', v.id)} title={words(v)} aria-label={words(v)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
-    {#if incidents}<Icon name="siren" />{:else if v.unconfirmed}<Icon name="warn" />{:else}<span class="dot"></span>{/if}<Name text={vmTitle(v)} max={22} />{#if v.state === 'migrating'}<Icon name="move" />{/if}
+  <a class="vm {lookOf(v)}" class:ghost href={href('vms', v.id)} title={words(v, 60)} aria-label={words(v, shownLength)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
+    {#if incidents}<Icon name="siren" />{:else if v.unconfirmed}<Icon name="warn" />{:else}<span class="dot"></span>{/if}<Name text={vmTitle(v)} max={shownLength} />{#if v.state === 'migrating'}<Icon name="move" />{/if}
   </a>
 {/snippet}
 
