@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -14,9 +15,12 @@ import (
 func changeFiles(a *state.App, b *AppRequest) error {
 	present := a.FilePaths()
 	for _, path := range b.UnsetFiles {
-		if _, set := b.SetFiles[path]; set || !slices.Contains(present, path) {
-			return httpapi.RefuseField("body.unset_files", nil, "has a path that is also set, or is not one of the app's files: %s",
-				strings.Join(present, ", "))
+		if _, set := b.SetFiles[path]; set {
+			return httpapi.RefuseField("body.unset_files", nil, "has %.200q, which is also being set; either set or remove a file", path)
+		}
+		if !slices.Contains(present, path) {
+			return httpapi.RefuseField("body.unset_files", nil, "has %.200q, which is not one of the app's files. Its files: %s",
+				path, cmp.Or(strings.Join(present, ", "), "none"))
 		}
 		a.UnsetFile(path)
 	}
