@@ -34,7 +34,7 @@ func (p *pager) watch(ctx context.Context, listeners []net.Listener, vrfs *pagen
 	}
 }
 
-// routingError returns the first error that the listeners of page.Listen have had in repairing their routes.
+// routingError returns an error if the last attempt to restore the page's routes has failed, for IPv4 or IPv6.
 func routingError(listeners []net.Listener) error {
 	for _, l := range listeners {
 		if routed, ok := l.(interface{ RoutingError() error }); ok {

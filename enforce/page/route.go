@@ -51,9 +51,10 @@ func deleteRules(h *netlink.Handle, family int) {
 	}
 }
 
-// route makes the kernel deliver all visitors' packets to this node. If an agent is killed, its rules stay until the next page is opened,
-// and match only visitors. Until unroute is called, it keeps repairing the rules, and passes the result of each attempt to repaired.
-func route(family int, repaired func(error)) (unroute func(), err error) {
+// route makes the kernel deliver all visitors' packets to this node. It keeps restoring its routing rules until unroute is called,
+// and reports the result of each attempt to onRepair. A killed agent leaves the rules behind, which is harmless: they match only packets
+// that are marked for the page.
+func route(family int, onRepair func(error)) (unroute func(), err error) {
 	h, err := netlink.NewHandle(unix.NETLINK_ROUTE) // stays in this namespace, whichever thread removes the rules
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func route(family int, repaired func(error)) (unroute func(), err error) {
 			case <-stop:
 				return
 			case <-time.After(repairEvery):
-				repaired(add()) // while that fails, visitors may get no page, but the VM stays blocked
+				onRepair(add()) // while that fails, visitors may get no page, but the VM stays blocked
 			}
 		}
 	})

@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/httpapi"
 )
 
-// checkMountPoints refuses a new volume folder at which the image has a file, and a new file at which it has a folder or below one of its
-// files. It reads the whole image, so it skips the paths that the app has already.
+// checkMountPoints refuses mounts that conflict with the image: a volume on a file, a config file on a folder, or a config file whose
+// parent is a file. The check reads the whole image, so it runs only for paths that the request adds.
 func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 	before, _ := state.Apps.Decode(a.Stored)
 	mounts := map[string]image.Kind{}

@@ -7,7 +7,8 @@ import (
 )
 
 // IncidentName returns the name of a kind of incident in a built-in language. The files texts/*/incidents.toml are the source of these
-// names for customers, notifications, commands and the web page. A kind that they lack has its English name, or else its code.
+// names for customers, notifications, commands and the web page. Without a translation, it returns the English name. For an unknown
+// kind, it returns the code.
 func IncidentName(tag, kind string) string {
 	if tag == "ru" && kind == incident.Reported+"child_abuse" { // customers never learn of this kind, so their texts lack it
 		return "жалоба на насилие над детьми"

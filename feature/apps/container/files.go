@@ -42,7 +42,8 @@ func (c *Container) stageFiles() (mounts []specs.Mount, _ error) {
 		if err := errors.Join(os.WriteFile(file, c.o.Files[path], 0o400), os.Chown(file, Shift, Shift), os.Chmod(file, 0o444)); err != nil {
 			return nil, err
 		}
-		mounts = append(mounts, specs.Mount{Destination: path, Type: "bind", Source: file, Options: []string{"bind", "ro", "nosuid", "nodev"}})
+		options := []string{"bind", "ro", "nosuid", "nodev"}
+		mounts = append(mounts, specs.Mount{Destination: path, Type: "bind", Source: file, Options: options})
 	}
 	return mounts, nil
 }

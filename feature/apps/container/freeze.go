@@ -93,7 +93,8 @@ func (d disk) openMount() (*os.File, error) {
 	return mount, nil
 }
 
-// freeze freezes a disk until it is unmounted. It starts no watchdog, so no app may use the disk.
+// freeze suspends all writes to the disk until it is unmounted. No watchdog limits how long that lasts, so call it only while the app is
+// stopped.
 func (d disk) freeze() error {
 	mount, err := d.openMount()
 	if err != nil {

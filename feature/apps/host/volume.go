@@ -95,7 +95,8 @@ func (s *Service) tooSlowToMove(id string) bool {
 	return s.jobs[id] == nil && mounted && settings.Upload > 0 && 2*use.Used/settings.Upload > uploadSeconds
 }
 
-// startJob starts a job that lasts until endJob. A refused job only reports errRefused. The caller has the lock.
+// startJob starts to save, copy or load a volume in the background; endJob cancels that. If the machine's owner does not allow the job
+// now, it fails with errRefused and does no work. The caller must hold s.lock.
 func (s *Service) startJob(ctx context.Context, b hostapi.Back, id string, refused bool) *volumeJob {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	job, run := &volumeJob{id: id, cancel: cancel, done: make(chan struct{}), unit: s.units[b.ID]}, s.saveVolume

@@ -32,7 +32,7 @@ func (o Offer) Usable() bool {
 	return o.CPU > 0 && o.CPU <= 4096 && o.Memory >= 32<<20 && o.Memory <= 1<<46 && o.Disk >= 64<<20 && o.Disk <= 1<<50
 }
 
-// Departure tells a leaving host why it has not left yet.
+// Departure is the fleet's answer to an app host that has run "host leave": what still has to move before it can be removed.
 type Departure struct {
 	WaitsFor []string `json:"waits_for,omitempty"` // a sentence for each app
 }

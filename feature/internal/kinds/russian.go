@@ -1,6 +1,6 @@
 package kinds
 
-// Russian returns the unit of each kind under "unit " and its id. Package incident has the English ones.
+// Russian returns the Russian units of the kinds of incident, with keys such as "unit mail". The English units are in package incident.
 func Russian() map[string]string {
 	return map[string]string{
 		"unit reflection":      "пакетов/с",

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// FilesFormat is the command format of the first release that knows App.Files.
+// FilesFormat is the data format that introduced App.Files. Requests with files are refused until the fleet's upgrade to it is final.
 const FilesFormat = 17
 
 const (
@@ -46,7 +46,7 @@ func (f File) PartIDs() (ids []string) {
 	return ids
 }
 
-// fileKeyPrefix begins the names of the files' keys in a sealed environment. VariableName does not allow it.
+// fileKeyPrefix marks the entries of a sealed environment that are keys of files. No variable's name can start with it.
 const fileKeyPrefix = "/"
 
 func (f File) keyName() string { return fileKeyPrefix + f.ID }
@@ -103,7 +103,7 @@ func (a *App) keepUnchangedFiles(previous []File, keys map[string]string) {
 	}
 }
 
-// FilesFault says why an app can't have these files, "" if it can. sizes has their sizes by their paths.
+// FilesFault validates the files of an app, given as sizes by path. It returns the reason for a refusal, or "" if they are valid.
 func FilesFault(sizes map[string]int) string {
 	if len(sizes) > maxFiles {
 		return fmt.Sprintf("would give the app %d files; at most %d are allowed", len(sizes), maxFiles)
