@@ -76,6 +76,8 @@ func (n *node) create() {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+	created := time.Now()
+	c.applier.CPUTime = func() time.Duration { return time.Since(created) } // in virtual time, snapshots don't depend on the machine
 	ctx, cancel := context.WithCancelCause(context.Background())
 	n.mu.Lock()
 	n.c, n.ctx, n.kill, n.ended = c, ctx, cancel, make(chan error, 1)

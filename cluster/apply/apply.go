@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"runtime"
 	"runtime/trace"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 // for concurrent use.
 type Applier struct {
 	Store     *fsm.Store
+	CPUTime   func() time.Duration // measures the cost of entries. Tests that run in virtual time replace it
 	members   *Membership
 	committed atomic.Pointer[func(index, term uint64)]
 	newest    func() (*raft.SnapshotMeta, error)
@@ -43,7 +45,7 @@ var _ raft.BatchingFSM = (*Applier)(nil)
 
 // New returns an Applier that keeps the list of raft's members in members.
 func New(store *fsm.Store, members *Membership) *Applier {
-	return &Applier{Store: store, members: members, waiters: map[*waiter]struct{}{}, background: context.Background()}
+	return &Applier{Store: store, CPUTime: threadTime, members: members, waiters: map[*waiter]struct{}{}, background: context.Background()}
 }
 
 // OnCommit sets a function that is called with the last entry of each batch before it is applied; nil for none.
@@ -69,7 +71,9 @@ type NotApplied struct{ Err error }
 // member and can report the reason.
 func (a *Applier) ApplyBatch(logs []*raft.Log) []any {
 	trace.Log(a.background, "block", "committed")
-	began := time.Now()
+	runtime.LockOSThread() // the CPU time is that of a thread
+	defer runtime.UnlockOSThread()
+	began := a.CPUTime()
 	final := logs[len(logs)-1]
 	if f := a.committed.Load(); f != nil {
 		(*f)(final.Index, final.Term)
@@ -101,7 +105,7 @@ func (a *Applier) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	trace.Log(a.background, "block", "in the state")
-	a.cost.applied(time.Since(began))
+	a.cost.applied(a.CPUTime() - began)
 	a.Advance(final.Index)
 	return out
 }

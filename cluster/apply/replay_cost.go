@@ -3,15 +3,17 @@ package apply
 import (
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // A start restores the newest snapshot and applies the entries after it again. Their number says little about how long that takes: one
-// entry can add 10,000 blocks, or rewrite a list of a million prefixes. So each node measures how long it needs for its entries, also for
+// entry can add 10,000 blocks, or rewrite a list of a million prefixes. So each node measures the CPU time of its entries, also of
 // those that it replays at its start.
 const (
-	// batchOverhead is not counted for each batch. It covers an ordinary change that arrives alone, which is much faster in a replay's large
-	// batches. Such changes are limited by their number.
-	batchOverhead = 200 * time.Microsecond
+	// A batch that takes less than minCostly is not counted. That covers an ordinary change that arrives alone, which is much faster in a
+	// replay's large batches. Raft takes snapshots by the number of such changes.
+	minCostly = 500 * time.Microsecond
 	// A snapshot is due once a replay would take minReplay, and replayPerByte for each byte of the last snapshot. That is a fraction of the
 	// time to restore it, and about the time to write it.
 	minReplay     = 100 * time.Millisecond
@@ -25,17 +27,28 @@ const (
 // replayCost decides when a snapshot saves enough time at the next start. It is safe for concurrent use.
 type replayCost struct {
 	mu     sync.Mutex
-	total  time.Duration // of all entries that this process has applied
+	total  time.Duration // of all costly batches that this process has applied
 	saved  time.Duration // the part of total that the newest snapshot covers
 	size   int64         // of the newest snapshot, in bytes
 	paidAt time.Time     // when the debt will be zero
 }
 
-// applied records how long a batch of entries took.
+// threadTime returns the CPU time that the calling thread has used. The wall clock would also count the time in which the thread waits
+// for a core. On a busy hypervisor, that makes every entry look costly.
+func threadTime() time.Duration {
+	var used unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used) // every Linux has this clock
+	return time.Duration(used.Nano())
+}
+
+// applied records the CPU time of a batch of entries.
 func (c *replayCost) applied(took time.Duration) {
+	if took < minCostly {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.total += max(0, took-batchOverhead)
+	c.total += took
 }
 
 // mark returns the value to pass to written for a snapshot of the present state.

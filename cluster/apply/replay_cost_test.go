@@ -20,7 +20,7 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		each    time.Duration
 		want    bool
 	}{
-		{"ordinary changes", 0, 16_000, 150 * time.Microsecond, false},
+		{"ordinary changes", 0, 16_000, 450 * time.Microsecond, false},
 		{"a few costly entries", 0, 4, 20 * time.Millisecond, false},
 		{"more of them", 0, 6, 20 * time.Millisecond, true},
 		{"the same beside a large state", 100e6, 6, 20 * time.Millisecond, false},
@@ -35,6 +35,24 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		if got := cost.due(); got != c.want {
 			t.Errorf("%s: due is %t", c.name, got)
 		}
+	}
+}
+
+func TestOnlyCPUTimeIsACost(t *testing.T) {
+	a := New(fsm.NewStore(), NewMembership())
+	a.OnCommit(func(uint64, uint64) { time.Sleep(minReplay) }) // real time: the thread waits, as it does for a busy core
+	a.Apply(&raft.Log{Index: 1, Type: raft.LogNoop})
+	if cost := a.cost.mark(); cost >= minReplay {
+		t.Errorf("waiting cost %v", cost)
+	}
+	a.OnCommit(func(uint64, uint64) {
+		for began := threadTime(); threadTime()-began < minReplay; {
+			continue
+		}
+	})
+	a.Apply(&raft.Log{Index: 2, Type: raft.LogNoop})
+	if cost := a.cost.mark(); cost < minReplay {
+		t.Errorf("working for %v cost only %v", minReplay, cost)
 	}
 }
 
