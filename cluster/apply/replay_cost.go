@@ -18,6 +18,10 @@ const (
 	// time to restore it, and about the time to write it.
 	minReplay     = 100 * time.Millisecond
 	replayPerByte = 5 * time.Nanosecond
+	// During a burst of costly batches, a snapshot slows the burst down and is outdated at once. So it waits for a pause of burstPause,
+	// or until the replay would take burstFactor times as long.
+	burstPause  = time.Second
+	burstFactor = 10
 	// To spare the disk, each byte of a snapshot adds debtPerByte to a debt that shrinks as time passes. No snapshot is due while the debt
 	// exceeds maxDebt. That allows 1 GB a day, in a burst or evenly.
 	maxDebt     = 24 * time.Hour
@@ -29,6 +33,7 @@ type replayCost struct {
 	mu     sync.Mutex
 	total  time.Duration // of all costly batches that this process has applied
 	saved  time.Duration // the part of total that the newest snapshot covers
+	lastAt time.Time     // when the last costly batch was applied
 	size   int64         // of the newest snapshot, in bytes
 	paidAt time.Time     // when the debt will be zero
 }
@@ -49,6 +54,7 @@ func (c *replayCost) applied(took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.total += took
+	c.lastAt = time.Now()
 }
 
 // mark returns the value to pass to written for a snapshot of the present state.
@@ -80,5 +86,9 @@ func (c *replayCost) due() bool {
 	if time.Until(c.paidAt) > maxDebt {
 		return false
 	}
-	return c.total-c.saved >= max(minReplay, time.Duration(c.size)*replayPerByte)
+	limit := max(minReplay, time.Duration(c.size)*replayPerByte)
+	if time.Since(c.lastAt) < burstPause {
+		limit *= burstFactor
+	}
+	return c.total-c.saved >= limit
 }

@@ -18,23 +18,30 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		size    int64
 		batches int
 		each    time.Duration
+		pause   time.Duration
 		want    bool
 	}{
-		{"ordinary changes", 0, 16_000, 450 * time.Microsecond, false},
-		{"a few costly entries", 0, 4, 20 * time.Millisecond, false},
-		{"more of them", 0, 6, 20 * time.Millisecond, true},
-		{"the same beside a large state", 100e6, 6, 20 * time.Millisecond, false},
-		{"many beside a large state", 100e6, 30, 20 * time.Millisecond, true},
+		{"ordinary changes", 0, 16_000, 450 * time.Microsecond, time.Second, false},
+		{"a few costly entries", 0, 4, 20 * time.Millisecond, time.Second, false},
+		{"more of them", 0, 6, 20 * time.Millisecond, time.Second, true},
+		{"the same while more may follow", 0, 6, 20 * time.Millisecond, 900 * time.Millisecond, false},
+		{"a burst that does not end", 0, 50, 20 * time.Millisecond, 0, true},
+		{"the same beside a large state", 100e6, 6, 20 * time.Millisecond, time.Second, false},
+		{"many beside a large state", 100e6, 30, 20 * time.Millisecond, time.Second, true},
 	} {
-		var cost replayCost
-		cost.applied(time.Hour)
-		cost.restored(c.size)
-		for range c.batches {
-			cost.applied(c.each)
-		}
-		if got := cost.due(); got != c.want {
-			t.Errorf("%s: due is %t", c.name, got)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var cost replayCost
+			cost.applied(time.Hour)
+			cost.restored(c.size)
+			for range c.batches {
+				cost.applied(c.each)
+			}
+			time.Sleep(c.pause)                 // virtual
+			cost.applied(10 * time.Microsecond) // an ordinary change does not prolong a burst
+			if got := cost.due(); got != c.want {
+				t.Errorf("%s: due is %t", c.name, got)
+			}
+		})
 	}
 }
 
@@ -62,8 +69,8 @@ func TestSnapshotsStayWithinTheirBudget(t *testing.T) {
 		var cost replayCost
 		day := func() (written int64) {
 			for range 24 * 60 {
-				time.Sleep(time.Minute) // virtual
 				cost.applied(time.Second)
+				time.Sleep(time.Minute) // virtual
 				if cost.due() {
 					cost.written(cost.mark(), size)
 					written += size
