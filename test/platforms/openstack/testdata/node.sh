@@ -104,6 +104,10 @@ image() {
 
 network() {
   database neutron database /etc/neutron/neutron.conf
+  # At the end of a live migration, Nova activates the new port binding from two threads. If the requests overlap, Neutron fails the
+  # second one with 500, and the server goes into ERROR. With this lock the second one gets 409, which Nova expects.
+  sed -i -e '/^from oslo_config import cfg$/i from oslo_concurrency import lockutils' \
+    -e '/^    def activate(/i \    @lockutils.synchronized("activate")' /usr/lib/python3/dist-packages/neutron/plugins/ml2/plugin.py
   neutron-db-manage --config-file /etc/neutron/neutron.conf upgrade heads
   start neutron-server --config-file /etc/neutron/neutron.conf
 }
