@@ -301,9 +301,12 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 	}
 	a.Sticky, a.OwnHosts = *cmp.Or(b.Sticky, &a.Sticky), *cmp.Or(b.OwnHosts, &a.OwnHosts)
 	for _, name := range b.UnsetVariables {
-		if _, set := b.SetVariables[name]; set || !slices.Contains(a.Variables, name) {
-			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is also set, or is not one of the app's variables: %s",
-				strings.Join(a.Variables, ", "))
+		if _, set := b.SetVariables[name]; set {
+			return httpapi.RefuseField("body.unset_variables", nil, "has %.200q, which is also being set; either set or remove a variable", name)
+		}
+		if !slices.Contains(a.Variables, name) { // the error leaves the name out, because NAME=SECRET may have been given by mistake
+			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is not one of the app's variables. Its variables: %s",
+				cmp.Or(strings.Join(a.Variables, ", "), "none"))
 		}
 	}
 	a.Environment, a.Set, a.Unset, a.StopFirst = b.Environment, b.SetVariables, b.UnsetVariables, b.StopFirst

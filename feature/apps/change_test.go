@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -79,7 +80,15 @@ func TestVariablesAreMerged(t *testing.T) {
 	b.runShop()
 	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetVariables: map[string]string{"DEBUG": "1", "TZ": "UTC"}}, 200)
 	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBUG"}}, 200)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBGU"}}, 422)
+	for want, request := range map[string]AppRequest{
+		"Its variables: PASSWORD, TZ":   {UnsetVariables: []string{"PASSWORD=s3cret"}},
+		`"TZ", which is also being set`: {UnsetVariables: []string{"TZ"}, SetVariables: map[string]string{"TZ": "s3cret"}},
+	} {
+		answer := fmt.Sprint(call[any](b, "PUT", "/v1/apps/shop", request, 422))
+		if !strings.Contains(answer, want) || strings.Contains(answer, "s3cret") {
+			t.Errorf("the answer is %s, want %q", answer, want)
+		}
+	}
 	if got := b.shopVariables(); !maps.Equal(got, map[string]string{"PASSWORD": "s3cret", "TZ": "UTC"}) {
 		t.Errorf("the variables are %v", got)
 	}
