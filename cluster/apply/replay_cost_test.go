@@ -47,7 +47,7 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 
 func TestOnlyCPUTimeIsACost(t *testing.T) {
 	a := New(fsm.NewStore(), NewMembership())
-	a.OnCommit(func(uint64, uint64) { time.Sleep(minReplay) }) // real time: the thread waits, as it does for a busy core
+	a.OnCommit(func(uint64, uint64) { time.Sleep(minReplay) }) // the thread waits, as it does for a busy core
 	a.Apply(&raft.Log{Index: 1, Type: raft.LogNoop})
 	if cost := a.cost.mark(); cost >= minReplay {
 		t.Errorf("waiting cost %v", cost)
