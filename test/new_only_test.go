@@ -38,8 +38,12 @@ func (l *lab) startMirrors(t *testing.T, guest string) []*mirror {
 	all := []*mirror{{server: server4, guest: guest4}, {server: server6, guest: guest6}}
 	for _, m := range all {
 		own := netip.PrefixFrom(m.server.Addr, m.server.Addr.BitLen()).String()
+		args := []string{own, "dev", "lo"}
+		if m.server.Addr.Is6() {
+			args = append(args, "nodad") // otherwise the address is tentative for a moment, even on lo, and can't be bound
+		}
 		address := func(verb string) {
-			if _, err := l.Exec(context.Background(), fleet.Outside, "ip", "addr", verb, own, "dev", "lo"); err != nil {
+			if _, err := l.Exec(context.Background(), fleet.Outside, append([]string{"ip", "addr", verb}, args...)...); err != nil {
 				t.Error(err)
 			}
 		}
