@@ -71,7 +71,7 @@ type NotApplied struct{ Err error }
 // member and can report the reason.
 func (a *Applier) ApplyBatch(logs []*raft.Log) []any {
 	trace.Log(a.background, "block", "committed")
-	runtime.LockOSThread() // the CPU time is that of a thread
+	runtime.LockOSThread() // CPUTime reads a per-thread clock, so the goroutine must stay on one thread
 	defer runtime.UnlockOSThread()
 	began := a.CPUTime()
 	final := logs[len(logs)-1]

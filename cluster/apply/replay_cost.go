@@ -11,8 +11,8 @@ import (
 // entry can add 10,000 blocks, or rewrite a list of a million prefixes. So each node measures the CPU time of its entries, also of
 // those that it replays at its start.
 const (
-	// A batch that takes less than minCostly is not counted. That covers an ordinary change that arrives alone, which is much faster in a
-	// replay's large batches. Raft takes snapshots by the number of such changes.
+	// Batches that need less CPU time than minCostly are ignored. They are single ordinary changes, such as bans. A replay applies those
+	// in bulk and therefore quickly, and raft's own snapshot threshold already limits how many of them it has to apply.
 	minCostly = 500 * time.Microsecond
 	// A snapshot is due once a replay would take minReplay, and replayPerByte for each byte of the last snapshot. That is a fraction of the
 	// time to restore it, and about the time to write it.
