@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // blackHole is an environment in which raft's heartbeats reach the victim, but its other messages do not.
@@ -59,10 +60,15 @@ func TestAVoterThatGetsOnlyHeartbeatsIsBehindAndIsReplaced(t *testing.T) {
 		defer f.stopVirtual()
 		leader := f.start().ready().leader()
 		var stuck *node
-		f.await("a follower that serves a non-voter", func() bool {
+		// The second non-voter may begin below the first. It asks the followers about every 30 s, but they refuse it while they don't know
+		// yet that its last entry is committed. The limit, in virtual time, allows for all of its retries.
+		wait.Poll{Limit: 20 * time.Minute}.Succeeds(t, "a follower that serves a non-voter", func() error {
 			i := slices.IndexFunc(f.nodes, func(n *node) bool { return n != leader && n.votes() && f.served(n) > 0 })
-			stuck = f.nodes[max(i, 0)]
-			return i >= 0
+			if i < 0 {
+				return errors.New("both non-voters are below the leader")
+			}
+			stuck = f.nodes[i]
+			return nil
 		})
 		victim.Store(stuck.id)
 		index := leader.propose(declare("vm", "alice")).Index
