@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"reflect"
 
@@ -13,17 +14,22 @@ import (
 
 // Propose commits an op for the caller, or with DryRun only tries it. An error is the wire.Problem to answer with, or a *preview.
 func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields Fields) (fsm.Result, error) {
+	return s.ProposeWithLazyFields(ctx, in, op, func() Fields { return fields })
+}
+
+// ProposeWithLazyFields is Propose for frequent requests with many fields. Only a refusal or a dry run needs those, and calls fields.
+func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fsm.Op, fields func() Fields) (fsm.Result, error) {
 	if err := Permit(CallerOf(ctx), op, s.Finder(ctx)); err != nil {
 		return fsm.Result{}, err
 	}
 	if in.DryRun {
-		return fsm.Result{}, s.Preview(ctx, op, in.force, fields)
+		return fsm.Result{}, s.Preview(ctx, op, in.force, fields())
 	}
 	_, adds := op.(fsm.AddBlock)
 	blocksMore := adds || canWiden(op)
 	mistakes := s.NewMistakeCheck(ctx, s.Opts.Backend.View())
 	if blocksMore && !s.Fleet().Answered(ctx, in.Key) {
-		if p := mistakes.Refusal(op, in.force, func() Fields { return fields }); p != nil {
+		if p := mistakes.Refusal(op, in.force, fields); p != nil {
 			return fsm.Result{}, p
 		}
 	}
@@ -33,11 +39,10 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 	}
 	noteConflict(ctx, res)
 	if res.Err != nil {
-		if fields == nil {
-			fields = Fields{}
-		}
-		fields["key"] = At("header.Idempotency-Key", in.Key)
-		p := Refusal(mistakes.WithAllReasons(op, res.Err), fields)
+		all := Fields{}
+		maps.Copy(all, fields())
+		all["key"] = At("header.Idempotency-Key", in.Key)
+		p := Refusal(mistakes.WithAllReasons(op, res.Err), all)
 		p.Facts = FactsOf(s.Opts.Backend.View(), op, res.Err)
 		return fsm.Result{}, answeredBefore(res, p)
 	}

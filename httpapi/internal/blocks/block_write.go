@@ -38,7 +38,7 @@ func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutpu
 			return nil, err
 		}
 	}
-	res, err := s.Propose(ctx, in.WriteInput, op, AddFields(&in.Body))
+	res, err := s.ProposeWithLazyFields(ctx, in.WriteInput, op, func() api.Fields { return AddFields(&in.Body) })
 	if err != nil {
 		return nil, err
 	}
