@@ -25,13 +25,10 @@ func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fs
 	if in.DryRun {
 		return fsm.Result{}, s.Preview(ctx, op, in.force, fields())
 	}
-	_, adds := op.(fsm.AddBlock)
-	blocksMore := adds || canWiden(op)
 	mistakes := s.NewMistakeCheck(ctx, s.Opts.Backend.View())
-	if blocksMore && !s.Fleet().Answered(ctx, in.Key) {
-		if p := mistakes.Refusal(op, in.force, fields); p != nil {
-			return fsm.Result{}, p
-		}
+	// A retry gets the answer to the first request, even if the op would be refused now.
+	if p := mistakes.Refusal(op, in.force, fields); p != nil && !s.Fleet().Answered(ctx, in.Key) {
+		return fsm.Result{}, p
 	}
 	res, err := s.Commit(ctx, in.Key, op)
 	if err != nil {
