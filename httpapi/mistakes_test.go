@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -93,5 +94,22 @@ func TestOthersWhoAdministerAreAskedAbout(t *testing.T) {
 	f.Apply(fsm.PutAccount{ID: "a", Note: "moves the fleet's time"})
 	if p := try(`{"target":{"prefix":"198.51.100.7"}}`, ""); p != nil {
 		t.Errorf("a week later: %+v", p)
+	}
+}
+
+// TestARetryIsNotRefusedAsAMistake: the block exists already, so a refusal would tell the caller something wrong.
+func TestARetryIsNotRefusedAsAMistake(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, newFleet(t))
+	block := func(key, from string) *http.Response {
+		return s.do(t, request{method: http.MethodPost, path: "/v1/blocks", body: `{"target":{"prefix":"198.51.100.7"}}`,
+			header: map[string]string{"Idempotency-Key": key}, from: from + ":4711"})
+	}
+	first := decode[wire.Block](t, block("k1", "192.0.2.1"), 201)
+	if retried := decode[wire.Block](t, block("k1", "198.51.100.7"), 201); retried.ID != first.ID {
+		t.Errorf("the retry returns %s, want %s", retried.ID, first.ID)
+	}
+	if p := decode[wire.Problem](t, block("k2", "198.51.100.7"), 409); !strings.Contains(p.Detail, "you work from 198.51.100.7") {
+		t.Errorf("a new request is refused with %+v", p)
 	}
 }
