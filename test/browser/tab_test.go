@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	cdplog "github.com/chromedp/cdproto/log"
@@ -206,7 +207,11 @@ func (b *tab) write(selector, text string) {
 	b.t.Helper()
 	b.until(selector+" takes the focus",
 		fmt.Sprintf(`(f => { f?.focus(); return !!f && f === document.activeElement })(document.querySelector(%q))`, selector))
-	b.run("write into "+selector, chromedp.SendKeys(selector, text, chromedp.ByQuery))
+	// chromedp.SendKeys would do the same, but it reads the field's attributes without their lock, which is a data race.
+	send := func(ctx context.Context, _ runtime.ExecutionContextID, fields ...*cdp.Node) error {
+		return chromedp.KeyEventNode(fields[0], text).Do(ctx)
+	}
+	b.run("write into "+selector, chromedp.QueryAfter(selector, send, chromedp.ByQuery, chromedp.NodeVisible))
 }
 
 // login logs in, and waits for the overview.
