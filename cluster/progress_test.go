@@ -60,8 +60,8 @@ func TestAVoterThatGetsOnlyHeartbeatsIsBehindAndIsReplaced(t *testing.T) {
 		defer f.stopVirtual()
 		leader := f.start().ready().leader()
 		var stuck *node
-		// The second non-voter may begin below the first. It asks the followers about every 30 s, but they refuse it while they don't know
-		// yet that its last entry is committed. The limit, in virtual time, allows for all of its retries.
+		// At first, one non-voter may get the log from the other. It tries to switch to a follower about every 30 s, and is refused
+		// whenever that follower's commit index is behind its own. Twenty minutes of virtual time cover all of these attempts.
 		wait.Poll{Limit: 20 * time.Minute}.Succeeds(t, "a follower that serves a non-voter", func() error {
 			i := slices.IndexFunc(f.nodes, func(n *node) bool { return n != leader && n.votes() && f.served(n) > 0 })
 			if i < 0 {

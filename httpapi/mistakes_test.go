@@ -97,7 +97,8 @@ func TestOthersWhoAdministerAreAskedAbout(t *testing.T) {
 	}
 }
 
-// TestARetryIsNotRefusedAsAMistake: the block exists already, so a refusal would tell the caller something wrong.
+// TestARetryIsNotRefusedAsAMistake retries a request from the address that it has blocked. A new request from there is refused, because
+// the caller would be locked out. The retry must return the existing block, or the caller would believe that nothing was blocked.
 func TestARetryIsNotRefusedAsAMistake(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, newFleet(t))

@@ -11,8 +11,8 @@ import (
 // entry can add 10,000 blocks, or rewrite a list of a million prefixes. So each node measures the CPU time of its entries, also of
 // those that it replays at its start.
 const (
-	// Batches that need less CPU time than minCostly are ignored. They are single ordinary changes, such as bans. A replay applies those
-	// in bulk and therefore quickly, and raft's own snapshot threshold already limits how many of them it has to apply.
+	// A batch that takes less CPU time than minCostly, such as a single ban, does not count towards the next snapshot. Such entries are
+	// quick to replay, and raft limits their number by taking a snapshot after a fixed number of entries.
 	minCostly = 500 * time.Microsecond
 	// A snapshot is due once a replay would take minReplay, and replayPerByte for each byte of the last snapshot. That is a fraction of the
 	// time to restore it, and about the time to write it.

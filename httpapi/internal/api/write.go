@@ -17,7 +17,8 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 	return s.ProposeWithLazyFields(ctx, in, op, func() Fields { return fields })
 }
 
-// ProposeWithLazyFields is Propose for frequent requests with many fields. Only a refusal or a dry run needs those, and calls fields.
+// ProposeWithLazyFields works like Propose, but calls fields only for a refusal or a dry run. The fields tell an error message where in
+// the request a value came from. Building them for each request would slow down frequent requests, such as those for new blocks.
 func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fsm.Op, fields func() Fields) (fsm.Result, error) {
 	if err := Permit(CallerOf(ctx), op, s.Finder(ctx)); err != nil {
 		return fsm.Result{}, err
@@ -26,7 +27,7 @@ func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fs
 		return fsm.Result{}, s.Preview(ctx, op, in.force, fields())
 	}
 	mistakes := s.NewMistakeCheck(ctx, s.Opts.Backend.View())
-	// A retry gets the answer to the first request, even if the op would be refused now.
+	// A retry of a committed request is not refused here, because its change is already made. Commit returns the stored result for it.
 	if p := mistakes.Refusal(op, in.force, fields); p != nil && !s.Fleet().Answered(ctx, in.Key) {
 		return fsm.Result{}, p
 	}
