@@ -64,7 +64,7 @@ linters:
       forbid:
         - pattern: ^print(ln)?$
         - pattern: ^feature\.(GetObject|Objects)$
-          msg: declare the kind with internal/objects, which decodes each object once
+          msg: declare the kind with internal/state/objects, which decodes each object once
         - pattern: ^panic$
           msg: an agent that dies on a peer's input takes the fleet with it; return an error
     govet:
@@ -100,7 +100,7 @@ linters:
       - path: _test\.go
         linters: [gochecknoglobals, noctx, forbidigo, unparam, bodyclose]
       # Kinds of objects and their indexes are declared as variables.
-      - path: (/kinds\.go$|internal/objects/shared/)
+      - path: (/kinds\.go$|internal/state/objects/shared/)
         linters: [gochecknoglobals]
       - source: '= (sealed\.)?Declare\((sealed\.)?Kind\{' # and so are kinds of sealed secrets
         linters: [gochecknoglobals]

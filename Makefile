@@ -38,12 +38,12 @@ build-emulate:
 
 package: go ## build the packages for Debian and RHEL in dist, for amd64 and arm64, with the lists of their libraries, and what billing systems install (needs only Go)
 	@deploy/debian/build.sh
-	@$(GO) run ./billing/zip dist $(VERSION)
+	@$(GO) run ./deploy/billing/zip dist $(VERSION)
 
 release: go ## build what a release consists of in dist/release: the packages, archives with the program and the manual, what billing systems install, the lists of libraries, SHA256SUMS (needs only Go)
 	@rm -rf dist/release && mkdir -p dist/release
 	@BINARY= DIST=dist/release PACKAGERS="deb rpm tar" deploy/debian/build.sh > dist/release/SHA256SUMS
-	@$(GO) run ./billing/zip dist/release $(VERSION) >> dist/release/SHA256SUMS
+	@$(GO) run ./deploy/billing/zip dist/release $(VERSION) >> dist/release/SHA256SUMS
 	@cat dist/release/SHA256SUMS
 
 demo: go ## start three nodes and six VMs with sample data on this machine, with or without root, or in a container

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/certs"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

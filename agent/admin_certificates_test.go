@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/certs"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 func TestAFailedRenewalIsReported(t *testing.T) {

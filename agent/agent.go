@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/cluster"
-	"github.com/palisade/palisade/internal/logs"
-	"github.com/palisade/palisade/internal/memory"
+	"github.com/palisade/palisade/internal/util/logs"
+	"github.com/palisade/palisade/internal/util/memory"
 )
 
 // Agent is the agent of this node.

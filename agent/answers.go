@@ -8,10 +8,10 @@ import (
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/trail"
 	"github.com/palisade/palisade/agent/watchdog"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // answers maps topics to the functions that answer other nodes' questions.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/manual"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 // backend implements httpapi.Backend.

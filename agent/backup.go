@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 // backups writes backups of this node's copy of the state, and of the fleet's durable files.

@@ -12,12 +12,12 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/internal/passive"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/ruleset"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 func (c *Config) bootDir() string { return filepath.Join(c.DataDir, "boot") }

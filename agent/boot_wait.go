@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cluster"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bootwait"
+	"github.com/palisade/palisade/internal/linux/bootwait"
 )
 
 // Enforces reports whether a node is meant to block VMs: it belongs to a fleet, and is neither bypassed nor in watch-only mode. It only

@@ -23,8 +23,8 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/logs"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/util/logs"
 )
 
 const (

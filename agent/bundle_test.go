@@ -24,8 +24,8 @@ import (
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/enforcing/kerneltest"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/logs"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/internal/util/logs"
 )
 
 // TestTheConfigOfABundleHasNoSecrets: the config in a bundle has every value that was set, except secrets and hashes of secrets.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/palisade/palisade/audit"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // Config is the agent's config file. Unknown keys are errors.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 const defaultAuditDays = 400

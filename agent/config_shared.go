@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"maps"
 
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/sharedconfig"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // SharedKeys returns the keys that must be equal on all nodes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 

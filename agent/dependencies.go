@@ -4,9 +4,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/dependency"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/state/dependency"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // dependencies returns the outside servers that the agent needs apart from its features.

@@ -14,15 +14,15 @@ import (
 	"github.com/palisade/palisade/agent/internal/configwatch"
 	"github.com/palisade/palisade/agent/internal/lifecycle"
 	"github.com/palisade/palisade/agent/internal/supervisor"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/cluster"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // section returns a pointer to a struct that the whole config file can be decoded into: the fields of Config and one field for each feature

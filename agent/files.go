@@ -4,9 +4,9 @@ import (
 	"maps"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // filesFormat is the first format whose releases keep copies of other nodes' files, and read backups with files.

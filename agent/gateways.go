@@ -10,8 +10,8 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/netdump"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/netdump"
+	"github.com/palisade/palisade/internal/linux/routes"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/guests"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/inventory/libvirt"
+	"github.com/palisade/palisade/internal/inventory/libvirt"
 )
 
 // libvirtHook returns the function that answers libvirt's hook; nil if this node does not use libvirt as an inventory.

@@ -11,8 +11,8 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // cutOff is the fleet of a node that has no contact with a leader.

@@ -10,16 +10,16 @@ import (
 	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/agent/internal/pagenet"
 	"github.com/palisade/palisade/agent/internal/passive"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/links"
 	"github.com/palisade/palisade/agent/ruleset"
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/canary"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	netlinks "github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	netlinks "github.com/palisade/palisade/internal/node/links"
 )
 
 // kernelTables are the connections to this node's nftables tables. The tables keep their rules when the connections are closed.

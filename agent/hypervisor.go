@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // hypervisor implements feature.Hypervisor. Features are created before the inventory, so driver is set later.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
-	"github.com/palisade/palisade/inventory/openvz"
-	"github.com/palisade/palisade/inventory/proxmox"
+	"github.com/palisade/palisade/internal/inventory/openvz"
+	"github.com/palisade/palisade/internal/inventory/proxmox"
+	"github.com/palisade/palisade/internal/state/idscope"
 )
 
 // IDScopes returns the scopes of the configured drivers that make ids from numbers. It reads files of the hypervisor.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/datadir"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/linux/datadir"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // identityDir is the directory of the identity below data_dir.

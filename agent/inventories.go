@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/platform"
-	"github.com/palisade/palisade/inventory"
-	"github.com/palisade/palisade/inventory/exec"
-	"github.com/palisade/palisade/inventory/incus"
-	"github.com/palisade/palisade/inventory/libvirt"
-	"github.com/palisade/palisade/inventory/openvz"
-	"github.com/palisade/palisade/inventory/proxmox"
-	"github.com/palisade/palisade/inventory/static"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/inventory/exec"
+	"github.com/palisade/palisade/internal/inventory/incus"
+	"github.com/palisade/palisade/internal/inventory/libvirt"
+	"github.com/palisade/palisade/internal/inventory/openvz"
+	"github.com/palisade/palisade/internal/inventory/proxmox"
+	"github.com/palisade/palisade/internal/inventory/static"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/util/platform"
 )
 
 // InventoryConfig says how this node learns which VMs it runs.

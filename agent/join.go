@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/datadir"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/linux/datadir"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // InitOptions are options of "palisade init" that are not in the config.

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TokenAddresses returns the members' peer addresses that a join token contains. The error wraps ErrToken.

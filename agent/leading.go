@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // catchUpPause is the interval at which a new leader checks whether its state is complete.

@@ -9,9 +9,9 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sealed"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // member is this node as a member of its fleet.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // assignableGatewaysFormat is the format that added fsm.Node.AssignableGateways.

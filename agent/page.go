@@ -18,9 +18,9 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // pager serves the web page to which blocks of kind redirect send visitors. Its port is open only while the kernel has such redirects. If

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/internal/bridgevlan"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/internal/pagenet"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/ufw"
+	"github.com/palisade/palisade/internal/linux/ufw"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // pageWatchInterval is how often a node that serves the page looks for new VRFs and for visitors without an answer.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/datadir"
+	"github.com/palisade/palisade/internal/linux/datadir"
 )
 
 // RecoverPlan describes what its method Do would do, for people to check.

@@ -16,9 +16,9 @@ import (
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/netdump"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/netdump"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // registrar keeps this node's entry in the registry up to date: its addresses, gateways and hardware addresses, which no node may block. It

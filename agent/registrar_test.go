@@ -16,7 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/nstest"

@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/agent/internal/statecheck"
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // newExchange creates the part that sends this node's reports to the leader, and keeps those of all nodes while this node leads.

@@ -10,16 +10,16 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/agent/recovery"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/canary"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/datadir"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/recovery"
+	"github.com/palisade/palisade/internal/linux/datadir"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // RestorePlan describes what a restore would do, for people to check. Do carries it out.

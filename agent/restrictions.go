@@ -9,13 +9,13 @@ import (
 
 	"github.com/palisade/palisade/agent/internal/passive"
 	"github.com/palisade/palisade/agent/internal/proxyports"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // loadRestrictions brings the saved restrictions of all features into the kernel. One that fails does not stop the others.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/cluster"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // service tells the service manager that the agent is ready and alive, and sends it a status line. Without NOTIFY_SOCKET it does nothing.

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TestWhoIsNoMemberChangesNothing: a node with a valid certificate may connect even if this node's state does not list it, because that

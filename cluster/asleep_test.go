@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 // TestSlowAllCertificatesEndWhileTheFleetIsOff: no node could renew its certificate in time. After the start, the nodes accept each other's

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/identity"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 func TestTheOnlyVoterReplacesACertificateFromTheFuture(t *testing.T) {

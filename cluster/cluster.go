@@ -22,7 +22,7 @@ import (
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/cluster/transport"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // Cluster is this node's part in the fleet. All methods are safe for concurrent use. Before Run has started raft, and after it has ended,

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/cluster/logstore"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // After a restart, raft does not know how much of its log is committed until it hears from a leader. A node that starts alone would show no

@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/harm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 // TestSlowRetiredVotersLearnOfTheRecovery: two of three voters were retired after a recovery. They come back, and are a majority in their

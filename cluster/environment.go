@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/cluster/gossip"
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
-	"github.com/palisade/palisade/internal/hclogslog"
 )
 
 // environment is the disk and the network of a Cluster. Tests replace both by memory, so that the same code runs in virtual time.

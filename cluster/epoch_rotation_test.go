@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TestRecoveryAfterAMissedRotation: one node is down while all keys are rotated. Then the fleet is recovered, on that node or on another.

@@ -23,8 +23,8 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 func (n *node) dataDir() string { return filepath.Dir(n.dir()) }

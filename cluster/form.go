@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // FormOptions configures Form.

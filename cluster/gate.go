@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // A node is gated while it may lack entries that it has acknowledged or votes that it has given. That is so after its store was lost,

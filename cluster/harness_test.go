@@ -21,10 +21,10 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // node is a node of a fleet under test. It can be stopped and started again.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 const (

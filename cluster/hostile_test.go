@@ -23,8 +23,8 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 // besiege attacks a running fleet and checks three things: the fleet goes on to write, the heap and stacks of the process grow by at most

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // greet contacts the other nodes before this one does anything else, so that a copy of a node is refused before it does harm. It waits

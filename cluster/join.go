@@ -21,7 +21,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // JoinOptions configures Join.

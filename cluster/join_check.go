@@ -16,10 +16,10 @@ import (
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
-	"github.com/palisade/palisade/internal/sharedconfig"
-	"github.com/palisade/palisade/internal/wan"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/idscope"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // A machine that wants to join can first ask a member to call it back. That is a request for admission without a key, so nothing is

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/joining"
+	"github.com/palisade/palisade/internal/state/joining"
 )
 
 // A machine with an unused token can also ask what joining would do to its VMs. The request is one for a call back, with the VMs added.

@@ -20,8 +20,8 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 // formed returns a fleet that Form has created, with its first node running.

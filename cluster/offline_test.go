@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/cluster/logstore"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TestSlowFoundOnASurvivor: two of three nodes are gone for good. The state of the third becomes that of a fleet with one node.

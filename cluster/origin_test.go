@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sender"
 	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/internal/util/sender"
 )
 
 // recordedNode returns the node in the last audit record of an actor.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/transport"
-	"github.com/palisade/palisade/internal/hclogslog"
 )
 
 func (c *Cluster) raftConfig(t *leadership) *raft.Config {

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sender"
+	"github.com/palisade/palisade/internal/util/sender"
 )
 
 // ReadIndex returns a log index that covers every write acknowledged anywhere before the call, and blocks until this node's own Store has

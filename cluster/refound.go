@@ -16,9 +16,9 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sealed"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // RefoundOptions configures Refound.

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 // TestWhoIsAdmittedAgainIsNoCopy: a node joins and runs, and then loses its identity except for the key. It joins again with the same

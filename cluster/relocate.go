@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // relocation is the part of a Cluster that announces this node's new address and receives the announcements of others.

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // shedBeats is the number of heartbeats between two disconnections when a node serves too many non-voters.

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/pki"
 )
 
 // busy writes on every node until stop is called, which returns the number of writes and the errors.

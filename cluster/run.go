@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/stream"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Settings of raft, and of the batches of proposals.

@@ -11,9 +11,9 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sealed"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // The seal key is replaced in two phases. The leader first stages the new key on the disks of a majority of the voters, and then commits

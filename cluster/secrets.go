@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/cluster/quorum"
 	"github.com/palisade/palisade/cluster/stream"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // secretsAgain is the pause before a node asks again for gossip keys that no other node could give.

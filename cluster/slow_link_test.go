@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/stall"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
+	"github.com/palisade/palisade/internal/util/stall"
 )
 
 // slowListener limits each of its connections to 250 kB/s.

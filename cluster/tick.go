@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // onTick shortens a pause so that it ends when keepCommitted wakes the process anyway. Waking up costs more than most periodic checks.

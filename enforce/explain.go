@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/addrscope"
-	"github.com/palisade/palisade/internal/gateallow"
+	"github.com/palisade/palisade/internal/state/addrscope"
+	"github.com/palisade/palisade/internal/state/gateallow"
 )
 
 const (

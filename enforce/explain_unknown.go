@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // whyUnknown returns why a packet that no block matches by its addresses may be stopped all the same, or "". A VM is blocked at its

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/state/idscope"
 )
 
 // linksOf returns the taps and MAC addresses by which this node recognizes a VM. once has only one of them for each NIC, if possible the

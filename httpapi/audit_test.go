@@ -16,11 +16,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/node/audit"
 )
 
 // answered reads an answer of 200.

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // sealing implements Secrets with a key of its own.

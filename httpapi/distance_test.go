@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 func TestReadsWaitByTheDistanceOfEachNode(t *testing.T) {

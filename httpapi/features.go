@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // BlockOp converts a request into the op that adds the block. It refuses force, and invalid values; the problem names the field of the

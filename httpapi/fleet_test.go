@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 func TestJoinTokensAreShownOnceAndPinTheFleet(t *testing.T) {

@@ -29,7 +29,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // heap returns the memory that the heap and the stacks use after a garbage collection.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/deploy/fleet/mariadb"
 )
 
 // phpShop keeps logins in files. Each visit of a user who has logged in adds a row, and shows how many there are. It keeps its connection

@@ -31,8 +31,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/testenv"
-	"github.com/palisade/palisade/pki"
 )
 
 const (

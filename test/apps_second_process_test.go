@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	appcontainer "github.com/palisade/palisade/apphost/container"
+	"github.com/palisade/palisade/apphost/place"
 	"github.com/palisade/palisade/deploy/fleet"
-	appcontainer "github.com/palisade/palisade/feature/apps/container"
-	"github.com/palisade/palisade/feature/apps/place"
 	"github.com/palisade/palisade/test/internal/command"
 )
 

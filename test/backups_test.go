@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/overview"
+	"github.com/palisade/palisade/internal/state/overview"
 )
 
 // TestSlowAScheduledBackupRestores follows docs/guides/backups.md on three voters that share a folder.

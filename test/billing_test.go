@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/billing/whmcstest"
+	"github.com/palisade/palisade/deploy/billing/whmcstest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/probe"
 )

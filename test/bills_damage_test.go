@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/node/backup"
 )
 
 // TestBillsSurviveADowngradeAndDamage lets the last release and this one write the same ledger in turns. Once the upgrade is final,

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/probe"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // contactProblems are the problems that distance could cause. Others depend on the machine that runs the test.

@@ -21,11 +21,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/palisade/palisade/audit"
-	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/boot"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/apps"
@@ -36,7 +34,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )

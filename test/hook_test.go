@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
 )
 
 // TestSlowTheHookIsQuick measures how long libvirt waits before a blocked guest migrates to a node: for the agent's answer, and for the

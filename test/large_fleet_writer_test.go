@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // fleetWriter adds blocks and quotas through all running nodes in turn. A write that fails may or may not take effect, so only the

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/testenv"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 const roleLeader, roleVoter, roleNonVoter = "leader", "voter", "non-voter"

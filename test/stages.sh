@@ -45,7 +45,7 @@ tagged() { # 'FILTER' 'PACKAGES' FLAG...: runs the tests that have the filter's 
 by_pool=-parallel=100 # the pool limits how many tests run, not go test
 
 fleet="./test ./test/soak/..."
-kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/..."
+kernel="./enforce/nft/... ./enforce/page/... ./feature/sense/count ./deploy/demo/... ./deploy/fleet"
 rigs="./test/matrix ./test/bench/... ./test/isolation ./test/readme ./test/platforms"
 qemu=./test/qemu
 networks=./test/networks
@@ -187,9 +187,9 @@ long_others() { # the other stages of this tier run all slow tests of their pack
 
 for_release() { isolated -run=^TestRelease "$@"; }
 release_race() { # the quick tests that CI runs only without the race detector
-	local others="./test/... ./deploy/... ./cmd/... ./billing/..." # they mostly drive other programs. The storm's agents have the detector
-	others+=" ./enforce/nft"                                       # minutes of packets through the kernel. agent/enforcing runs its code
-	others+=" ./internal/testutil/probe"                           # it sends floods for other tests
+	local others="./test/... ./deploy/... ./cmd/..." # they mostly drive other programs. The storm's agents have the detector
+	others+=" ./enforce/nft"                         # minutes of packets through the kernel. agent/enforcing runs its code
+	others+=" ./internal/testutil/probe"             # it sends floods for other tests
 	CGO_ENABLED=1 tagged 'quick -race -norace' "$(go list ./... | grep -vxF "$(go list $others)")" -race -p 3
 }
 oldest_go() { GOTOOLCHAIN=go$(sed -n 's/^go //p' go.mod) nice go build ./...; }

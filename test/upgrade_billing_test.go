@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/billing"
-	"github.com/palisade/palisade/billing/whmcstest"
+	"github.com/palisade/palisade/deploy/billing"
+	"github.com/palisade/palisade/deploy/billing/whmcstest"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"

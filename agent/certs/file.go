@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // TLS returns the TLS configuration of the API. get returns the certificate for each handshake.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Renewer renews two certificates: the one that identifies this node to its peers, and the one of its API. It renews them after two thirds

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 const testFleet = "0123456789abcdef"

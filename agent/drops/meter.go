@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/follow"
+	"github.com/palisade/palisade/internal/state/follow"
 )
 
 const (

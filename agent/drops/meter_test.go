@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bans"
+	"github.com/palisade/palisade/internal/state/bans"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 

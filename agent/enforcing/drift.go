@@ -8,8 +8,8 @@ import (
 
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // lookInterval is the time between two checks for changes by other programs. A check takes 8 us if nothing has changed, otherwise a

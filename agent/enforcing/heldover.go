@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // unknownElements has elements in the kernel that the state does not know.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // inForce records since when each block has been in this node's kernel. It is guarded by the mu of the struct that embeds it.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Files in the directory of the boot ruleset, with the times since when the kernel has held each block.

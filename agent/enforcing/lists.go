@@ -16,9 +16,9 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // ListKernel is the driver of the tables of lists; see nft.Lists.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
 // openNICs returns which interface of a blocked VM on this node still passes packets, and why; "" if none does. here has the VMs on this

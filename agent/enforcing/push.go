@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/state/idscope"
 )
 
 // push applies what is pending to the kernel and records the receipt. Until the state has caught up with the leader, it removes only

@@ -5,12 +5,12 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // reconciler keeps the kernel tables of one feature equal to the state.

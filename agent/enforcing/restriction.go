@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Restrict is Reconcile for a restriction. It sets Floor and Wake in the options.

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // syncLoop keeps tables in this node's kernel equal to the state. Blocks, lists and features each have one, so that a list

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Announcer announces guests to bridges and switches once their hardware addresses are no longer blocked. A guest that migrates while it

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // arrivals has the guests that migrate to this node or start here, and what is known about them before the hypervisor reports it: that they

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // newReviewBed has an upgraded fleet, whose observers have each taken the report of one VM.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // want checks the owner of the VM with the reused id, whether it is cut off, and that nobody is asked.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/idscope"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // managedByFormat is the first data format with fsm.NIC.ManagedBy.

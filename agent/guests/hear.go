@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
 // listenFor waits until the guest announces itself from its tap, which shows that it runs: with the RARP request that QEMU sends at the end

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // An inventory.Hint is an address that the customer of a VM may have invented. hints decides which of these addresses are shown for the VM.

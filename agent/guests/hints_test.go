@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // hintBed is a registry with two observers: n1 runs "mallory", and n2 runs "victim".

@@ -14,14 +14,14 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/internal/lifecycle"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
-	"github.com/palisade/palisade/inventory"
 )
 
 // hosting is one node in virtual time, with the real observer, state machine, compiler, and the leader's loops for successors and objects.

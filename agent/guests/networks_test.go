@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // TestAnInterfaceThatIsNotHere: if a guest runs with an interface that its node does not have, the network can't be enforced. That is not

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/wan"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // Observer passes on what the hypervisor reports: at once to this node's kernel, by gossip to all nodes as a hint, and as proposals to

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/platform"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/platform"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // decide compares the VMs in dirty with the state and returns the ops to propose; see inventory.Driver for the rules. The caller holds mu.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/harm"
-	"github.com/palisade/palisade/internal/joining"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/harm"
+	"github.com/palisade/palisade/internal/state/joining"
 )
 
 // withJoinHarm adds to the ops of a node's first report those that record which of its running VMs are blocked by surprise. They share a

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/harm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 func TestOnlyANodesFirstReportRecordsSurprisingBlocks(t *testing.T) {

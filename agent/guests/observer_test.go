@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
-	"github.com/palisade/palisade/inventory"
 )
 
 // TestANodeWithoutAnInventory: such a node waits for no guests, so the kernel may unblock interfaces that an earlier agent blocked.

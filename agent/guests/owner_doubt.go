@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/platform"
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/platform"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // doubtsOwner reports whether the hypervisor's owner of a VM may be a former one that a rollback has brought back. Such an owner is

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 var contestedPrefix = netip.MustParsePrefix(contested + "/32")

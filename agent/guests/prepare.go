@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // preparation says how far the features are ready for a guest that migrates to this node. The mu of the Observer guards it.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // preparer is a feature that is asked about arriving guests. It returns an error until the test makes it ready.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 func TestARestoredOwnerTagDoesNotSellTheVM(t *testing.T) {

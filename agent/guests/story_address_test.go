@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 // addressEvents give the machine another address, and its old one to a paying newcomer.

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 func (p *play) vm(id string) *fsm.VM {

@@ -19,9 +19,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/internal/lifecycle"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/billing"
 	"github.com/palisade/palisade/feature/customer"
@@ -33,9 +34,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
-	"github.com/palisade/palisade/inventory"
 )
 
 // storyFleet is one node in virtual time, with the real observer, API and features. Many stories share it, each with its own VMs, clients

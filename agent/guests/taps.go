@@ -9,8 +9,8 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Binder finds out which interface of this node belongs to which guest, and passes that to the enforcer. The hypervisor's report is

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // tapBench has a Binder that writes to local instead of to an enforcer. The test tells it which interfaces come, change and go.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // twiceAfter is how long a guest may run on both nodes of its migration. libvirt needs about two seconds to end it at the source.

@@ -16,10 +16,10 @@ import (
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 var yearSeeds = flag.Int("year-seeds", 1, "number of seeds for TestAYearWithoutAnAdmin")

@@ -9,8 +9,8 @@ import (
 
 	"github.com/palisade/palisade/enforce/canary"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Bridges keeps track of the ports of this node's bridges. The kernel needs them to answer in the name of a blocked guest.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )

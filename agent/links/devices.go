@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Devices finds the interfaces of guests whose packets reach neither a bridge nor this node's own network stack: macvtap, Open vSwitch and

@@ -12,8 +12,8 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // flowtableInterval is the shortest time between two searches for flowtables.

@@ -3,7 +3,7 @@ package links
 import (
 	"log/slog"
 
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 type (

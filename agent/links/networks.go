@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // Networks returns the kind of network (fsm.NetworkBridge and so on) of each interface by name, nil if it is not known yet.

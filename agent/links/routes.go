@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // maxRouteInterval is the longest time between two searches for the routes of an interface that has none so far.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 func TestATapIsRoutedOnlyOnceARouteLeadsToIt(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/idscope"
+	"github.com/palisade/palisade/internal/state/idscope"
 )
 
 // Loaded says what Load did.

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/enforce/nft"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Saver stores on disk what the kernel enforces. The agent passes it every change that the kernel has confirmed. The Saver writes in its

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // forgetInterval is the time between two searches for VMs to forget.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // TestGoneVMsAreForgotten: a VM is forgotten only if it has been gone for the time in the settings, and only if its account is not blocked.

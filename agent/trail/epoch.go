@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/node/audit"
 )
 
 // asideSuffix is followed by the time in the name of a directory that was set aside.

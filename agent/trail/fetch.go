@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/stall"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/util/stall"
 )
 
 // fill fetches from other nodes the records between those on the disk and those in the state. When it returns nil, the disk has all of

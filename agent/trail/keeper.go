@@ -16,9 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Options are what a Keeper needs of the node.

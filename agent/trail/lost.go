@@ -9,10 +9,10 @@ import (
 	"sort"
 	"time"
 
-	"github.com/palisade/palisade/audit"
+	"github.com/palisade/palisade/agent/recovery"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/harm"
-	"github.com/palisade/palisade/recovery"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 // unreviewedMark is a file in a directory that was set aside. It stays until the fleet knows which changes only that directory has.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/canary"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Prober sends test packets; see package enforce/canary. Open may be called again after Close.

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/manual"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/manual"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 func (v *Vitals) noQuorum(now time.Time) string {

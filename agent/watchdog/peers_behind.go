@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // peerLagLimit is how long a node may take to report that it has applied a change. Nodes report every 15 s, so one report may be lost.

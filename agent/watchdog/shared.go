@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/follow"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/follow"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // sharedInterval is the shortest time between two comparisons, which cost a few lookups for each VM on this node.

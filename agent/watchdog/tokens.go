@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // tokenNotice is how long before its expiry a token is reported. A token counts as in use for the same time after its last use.

@@ -18,10 +18,10 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
 	"github.com/palisade/palisade/cluster/internal/throttle"
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/internal/hclogslog"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 const (

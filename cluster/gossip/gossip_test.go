@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TestQueueIsBounded: anyone with the gossip key can send any number of messages.

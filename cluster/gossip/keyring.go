@@ -15,9 +15,9 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sealed"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // keyringFile is the name of the file with the keys, in a node's identity directory.

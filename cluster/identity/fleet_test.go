@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // testFleet is a fleet of the nodes n1, n2 and n3.

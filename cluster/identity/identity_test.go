@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 func mustDirectory(t testing.TB, self string, r members.Roster) *members.Directory {

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // stagedSuffix follows SealName in the name of the file with the staged keys.

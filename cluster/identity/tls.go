@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // The purposes of a connection to the peer port, as ALPN names.

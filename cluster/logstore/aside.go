@@ -13,7 +13,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // A store that can't be relied on is set aside: it is kept under a new name, which ends with asideMark and the time. The new store is

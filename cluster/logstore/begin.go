@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // ErrInUse is the error for a store that an agent has open.

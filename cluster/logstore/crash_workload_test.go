@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
-	"github.com/palisade/palisade/pki"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/hclogslog"
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 const (

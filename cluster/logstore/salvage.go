@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
-	"github.com/palisade/palisade/internal/hclogslog"
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
 )
 
 // Damaged reports whether an error means that the content of a store is wrong, and not that the disk has failed to return it.

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Keys in raft's stable store. They can't change, because data directories of earlier builds have them.

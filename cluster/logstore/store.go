@@ -21,8 +21,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/hclogslog"
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 const (

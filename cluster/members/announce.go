@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // relocations maps node ids to announced addresses that are newer than those in the replicated state. A signed one is kept until the state

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // TestOnlyTheNodeItselfAnnouncesItsAddress: whoever could send peers to another address could cut a node off.

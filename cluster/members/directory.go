@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Directory knows the members of the fleet. It starts with the roster that was saved last, and then follows the replicated state. While the

@@ -11,8 +11,8 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // Peer is one node of the fleet as the others reach it.

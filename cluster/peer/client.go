@@ -19,7 +19,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/identity"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/stall"
+	"github.com/palisade/palisade/internal/util/stall"
 )
 
 // keepIdle is how long a connection without calls stays open. One request, such as a block that waits for its receipts, can connect this

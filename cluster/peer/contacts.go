@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/identity"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Witnesses is the number of peers that a starting node contacts first, and the number that must refuse it before it believes them. A

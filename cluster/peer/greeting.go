@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/cluster/identity"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Greeting has the epoch and the incarnation that a node sends with each contact.

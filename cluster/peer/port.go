@@ -29,9 +29,9 @@ import (
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/internal/throttle"
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/wan"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // Limits for everyone who reaches the peer port.

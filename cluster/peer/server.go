@@ -15,9 +15,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/palisade/palisade/cluster/internal/hclogslog"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/hclogslog"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Limits of peer calls.

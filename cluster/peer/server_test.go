@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // A common name has at most 64 bytes, and an id up to 255. So peerOf must return the id that the handshake has checked, not the common

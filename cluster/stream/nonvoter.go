@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/cluster/logstore"
 	"github.com/palisade/palisade/cluster/peer"
 	"github.com/palisade/palisade/cluster/quorum"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 const (

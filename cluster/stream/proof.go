@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
 	"github.com/palisade/palisade/cluster/peer"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // prover asks the leader, through the upstreams, for its present commit index. The stream itself is not enough: if this node is too slow,

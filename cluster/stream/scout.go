@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster/internal/peerpb"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // scout looks for a better upstream. If the present one does not hear the leader, or does not send what the leader has confirmed, any

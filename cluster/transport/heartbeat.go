@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // hedgeAfter is how long a heartbeat may be unanswered before it is sent again. Raft's pause between heartbeats (up to 250 ms), this delay

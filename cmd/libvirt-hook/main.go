@@ -9,7 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
 )
 
 func main() { os.Exit(mainCode()) }

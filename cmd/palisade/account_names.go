@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // accountNames looks up customers' names by account. It is nil unless the output is a terminal, because programs expect bare ids.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/internal/networks"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/networks"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // addressTable has all cells of the rows in which a file has its addresses.

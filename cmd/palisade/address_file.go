@@ -12,12 +12,12 @@ import (
 
 	"go4.org/netipx"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/listfile"
-	"github.com/palisade/palisade/internal/networks"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/networks"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // The limits of a bulk request.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/internal/logs"
+	"github.com/palisade/palisade/internal/util/logs"
 )
 
 // AgentCmd runs the agent until it is told to stop.

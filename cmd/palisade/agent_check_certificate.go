@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // noteOwnCertificate says which clients of the API get the admin's certificate instead of the fleet's.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // checkOptionalParts refuses secrets, certificates and ports that the agent would start without, with the problem start_incomplete.

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/dnsupdate"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/dnsupdate"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // openNamedFiles reads each file that the config of the agent and its features names. The agent itself reads many of them only when it

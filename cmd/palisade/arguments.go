@@ -9,8 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/configtype"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // checkEncoding refuses arguments that are not UTF-8, as a terminal or a script with an old code page sends them. All their special letters

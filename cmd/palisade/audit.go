@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/audit"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/node/audit"
 )
 
 // AuditCmd has the commands for the audit.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // BackupCmd has the commands for backups.

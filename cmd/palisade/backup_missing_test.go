@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 func TestABackupThatLacksFilesIsNotCalledWhole(t *testing.T) {

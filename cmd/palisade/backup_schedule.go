@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/overview"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/state/overview"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const backupSchedulePath = "/v1/backup-schedule"

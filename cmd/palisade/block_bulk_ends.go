@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text/table"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/text/table"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // blockEnd is the end that a line of a file gives a block. If neither duration nor at is set, the block has no end.

@@ -11,10 +11,10 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
-// keysOfANode has the config keys that may differ between nodes, by the reason. All others must be compared; see internal/sharedconfig.
+// keysOfANode has the config keys that may differ between nodes, by the reason. All others must be compared; see internal/state/sharedconfig.
 var keysOfANode = map[string]string{
 	"its identity and addresses": `node.id node.name cluster.listen cluster.gossip cluster.advertise api.listen api.advertise api.socket
 		api.tls_cert api.tls_key api.oidc.redirect_url move.address move.port redirect.port`,

@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/relay"
+	"github.com/palisade/palisade/deploy/fleet/relay"
 )
 
 // DemoCmd has the commands for the demo fleet: nodes, agents and guests on this one machine.

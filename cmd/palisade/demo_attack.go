@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
-	"github.com/palisade/palisade/feature"
 )
 
 type demoAttackCmd struct {

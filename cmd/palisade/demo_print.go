@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/manual"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 func printDemo(t feature.Terminal, s fleet.Status) error {

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature"
 )
 
 type demoUpCmd struct {

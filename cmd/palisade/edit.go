@@ -13,9 +13,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/agent/kit/edit"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/edit"
 )
 
 // editOf returns the command whose tag "edits" names n, or nil.

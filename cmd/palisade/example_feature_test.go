@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/recovery"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/recovery"
 	"github.com/palisade/palisade/test/reminder"
 )
 

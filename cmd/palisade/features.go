@@ -13,7 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"

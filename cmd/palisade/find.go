@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // findTimeout is short, because the word may only be a mistyped command.

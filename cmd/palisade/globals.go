@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/edit"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/edit"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // Globals has the flags of every command, and the command's input and outputs.

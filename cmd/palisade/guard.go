@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net"
 	"os"
 
-	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/inventory/incus"
+	"github.com/palisade/palisade/internal/inventory/incus"
+	"github.com/palisade/palisade/internal/linux/hook"
 )
 
 // HookCmd has the commands that other programs of the node call.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/internal/bootwait"
+	"github.com/palisade/palisade/internal/linux/bootwait"
 )
 
 // HookWaitCmd is the program of palisade-wait.service. Hypervisors start when it has ended, whatever its result.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // JoinCmd joins this node to a fleet.

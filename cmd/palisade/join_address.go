@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/feature"
 )
 
 // relocate gives a member its own new address, the address of another member, or both.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/feature"
 )
 
 // pickPrefixes keeps the ids of a new node's VMs apart from those of other clusters. It writes the config before the node is admitted:

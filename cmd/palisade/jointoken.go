@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/lockout"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/lockout"
 )
 
 // JoinTokenCmd has the commands for join tokens.

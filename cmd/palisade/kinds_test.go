@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // storedKinds are the names of the kinds that releases have written. None may be renamed or dropped.

@@ -13,11 +13,11 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/edit"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // ListCmd has the commands for lists.

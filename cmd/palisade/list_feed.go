@@ -3,10 +3,10 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/edit"
 )
 
 // defaultFeedBytes is what the API stores if a request has no max_bytes.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // setUpListing puts --since and -o csv into effect for the parsed command.

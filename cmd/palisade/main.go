@@ -19,8 +19,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 

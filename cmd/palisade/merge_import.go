@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // MergeImportCmd enters a mergeFile through the API, so each write is checked and audited as usual. It can be repeated.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // TestEveryKindThroughSaleReinstallAndReuse fails for a new kind that belongs to a VM, until somebody has decided what a buyer and the next

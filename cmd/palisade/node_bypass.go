@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // NodeBypassCmd takes Palisade out of this node's packet path.

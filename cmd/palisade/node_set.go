@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 

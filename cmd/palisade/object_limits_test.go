@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // TestSlowAllKindsOfObjectsFitTogether fills one state with every kind up to its limit. If that failed, one kind could crowd out another.

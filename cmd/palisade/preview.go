@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 )
 

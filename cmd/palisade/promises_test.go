@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/test/cards"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/networks"
+	"github.com/palisade/palisade/internal/util/networks"
 )
 
 // rangeParts returns the prefixes that cover a range such as 203.0.113.10-203.0.113.19. It returns nil for all other targets.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // RecoverCmd makes a surviving node the only voter of its fleet.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // TestEverySettingOfAVMFollowsIt finds the routes that write something about one VM. What they store must follow the VM through a

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/networks"
+	"github.com/palisade/palisade/internal/util/networks"
 )
 
 var blockOrExceptionID = regexp.MustCompile(`^[be][0-9]+(-[0-9a-f]+)?$`)

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/answer"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // incidentID matches the prefix of an incident's id. An argument with this prefix is never looked up as a VM's name, so that a customer

@@ -11,12 +11,12 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/backup"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/datadir"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/linux/datadir"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
 // RestoreCmd brings a fleet back from a backup.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/internal/testutil/texttest"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {

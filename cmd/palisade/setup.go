@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/datadir"
+	"github.com/palisade/palisade/internal/linux/datadir"
 )
 
 // newNodeFlags are the flags of the commands that prepare a machine.

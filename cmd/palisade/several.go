@@ -16,7 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // repeatedArgument returns the argument that the tag "several" of a command names, by default its first. It is nil without the tag.

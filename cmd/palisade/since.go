@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // sinceFilter implements --since for all lists. It works on the documents of the API, so text, JSON and CSV have the same items.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // TestSpellings: a value means the same on the command line, in the API, in a bulk file and in the config file, or is refused by all.

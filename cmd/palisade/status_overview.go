@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/overview"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/overview"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // overviewTimeout limits how long "palisade status" waits for one feature's document.

@@ -9,12 +9,12 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // clean replaces control characters in text that comes from elsewhere, so that it can't control the terminal. Line breaks stay.

@@ -3,10 +3,10 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/lockout"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/lockout"
 )
 
 // TokenRotateCmd gives a token a new secret. Only the secret goes to standard output.

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // UninstallCmd removes Palisade from this node.

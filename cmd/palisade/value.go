@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // moment is a time on the command line: relative to now, or absolute.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // VMCmd has the commands for VMs.

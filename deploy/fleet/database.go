@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/deploy/fleet/mariadb"
 )
 
 // databaseDir is the directory with the files of the fleet's database server.

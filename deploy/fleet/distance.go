@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/relay"
+	"github.com/palisade/palisade/deploy/fleet/relay"
 )
 
 // Distance is the delay and loss on a machine's uplink. The zero value is none. Between two distant machines, both apply.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
 // addLight makes a light guest on its node, and announces it.

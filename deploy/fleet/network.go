@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
 )
 
 // sysctls returns the settings of every namespace, which are set before it has an interface. With them, addresses are usable at once,

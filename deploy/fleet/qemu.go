@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/cloudkernel"
+	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 )
 
 // guestInit is the first process of a QEMU guest.

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/inventory/libvirt"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/inventory"
-	"github.com/palisade/palisade/inventory/libvirt"
 )
 
 // sighting is one report of a driver, with its time.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/inventory/static"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/inventory"
-	"github.com/palisade/palisade/inventory/static"
 )
 
 // TestToldUnnoticed reports a guest to a node in such a way that only a rescan finds it.

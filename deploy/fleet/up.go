@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/deploy/fleet/mariadb"
 )
 
 // Up builds a fleet, and returns when every agent is ready and knows its guests. It needs root. If it fails or ctx ends, the caller must

@@ -17,7 +17,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // ErrNone is returned if nothing was ever saved.

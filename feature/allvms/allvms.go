@@ -3,9 +3,9 @@
 package allvms
 
 import (
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // New returns the feature.

@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // printOtherExemptions prints the exemptions that free somebody from an open block, unless they are listed already. They get a table of

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
 // blocksOnAll says what the blocks on all VMs mean for one VM.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // claimTime is how long a new tap or veth is treated as a VM's interface while the hypervisor has not reported it.

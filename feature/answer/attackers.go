@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // attackers drops packets from the sources of an attack at the interface of the attacked VM, on the VM's node. The sources still reach

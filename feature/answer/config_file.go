@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/palisade/palisade/internal/fleetconfig"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 var _ = objects.Configure(objects.Section{

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 const limitThenDrop = `{"mode":"act","steps":[{"kind":"limit","rate":{"bits_per_second":10000000}},{"kind":"drop","after":"5m"}]}`

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // machineOf returns the id of the VM to which an incident applies now. Only a case follows its VM to another id. sold is true if the VM's

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 func TestAPolicyForAllKindsOnlyProposesForLaterOnes(t *testing.T) {

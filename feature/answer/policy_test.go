@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // TestTheMostSpecialPolicyCounts: a policy for the VM counts before one for its account, and so on.

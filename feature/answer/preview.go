@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // PolicyPreview is the body of POST /v1/policies/{id}/preview.

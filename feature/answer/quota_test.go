@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // TestAnAccountAboveItsTrafficIsSlowedDown: the policy limits the account as a whole until the month is over, but only if it names this

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 )
 
 // synTable lets this node answer TCP connection requests (SYN) in the place of VMs. The kernel answers with a cookie, and connects to the

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 const reported = `{"on":["report_guessing"],"mode":"act","lasts":"24h","trial":true,"steps":[{"kind":"abused","after":"2h"}]}`

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // terms has the addresses that the registry has for a VM. Those that its hypervisor reports are allowed, too.

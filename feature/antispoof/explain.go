@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // explainWindow is how long after its last packet a source matters for explanations.

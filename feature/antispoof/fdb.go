@@ -11,8 +11,8 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // askPorts asks a node on which ports its bridges have learned a MAC address.

@@ -6,9 +6,9 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // grantsOf returns the allowed MAC addresses of a VM. Those of an earlier customer do not count, even before the leader has deleted them.

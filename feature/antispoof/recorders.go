@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // The kinds of violations, as the API names them.

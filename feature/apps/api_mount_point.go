@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/image"
+	"github.com/palisade/palisade/apphost/image"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/httpapi"
 )

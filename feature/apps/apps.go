@@ -12,7 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
@@ -24,9 +25,8 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // service has the parts of the feature on one node.

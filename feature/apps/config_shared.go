@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/domain"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
 // SharedKeys implements sharedconfig.Section.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	fronts "github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/domain/domaintest"
-	fronts "github.com/palisade/palisade/feature/apps/front"
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 const cleanEvery = time.Minute

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"

@@ -15,13 +15,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // invitation is the prefix of the ids of callers that have only a join token.

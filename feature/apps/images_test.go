@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )

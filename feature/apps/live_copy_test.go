@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 )
 
 func TestAVolumeThatIsTooSlowToFreezeSaysSo(t *testing.T) {

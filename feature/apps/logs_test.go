@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 )
 
 // TestTheLastTenMegabytesAreKept lets one copy write 15 MB, while its clock is set back again and again. Page by page, the API must return

@@ -1,8 +1,8 @@
 package backups
 
 import (
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 var _ = objects.Configure(objects.Section{

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/backup"
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/overview"
-	"github.com/palisade/palisade/internal/supervise"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/state/overview"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/supervise"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

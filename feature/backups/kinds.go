@@ -1,8 +1,8 @@
 package backups
 
 import (
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/overview"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/overview"
 )
 
 // scheduleID is the id of the only object in shared.BackupSchedules.

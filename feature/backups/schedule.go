@@ -12,12 +12,12 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 const (

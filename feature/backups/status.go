@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/overview"
+	"github.com/palisade/palisade/internal/state/overview"
 )
 
 // maxDelay is how late a backup may be before it is overdue, unless the interval is shorter.

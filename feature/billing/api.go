@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 const path = "/v1/billing-limit"

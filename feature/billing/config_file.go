@@ -2,8 +2,8 @@ package billing
 
 import (
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 var _ = objects.Configure(objects.Section{

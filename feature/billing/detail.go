@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // vmBilling is the document "billing" in the details of a VM.

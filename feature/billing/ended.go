@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // deletionTime is how long a panel may take to stop or delete the VM of a service that has ended.

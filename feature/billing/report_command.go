@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // The exit codes of "billing report" mean the same as those of "block sync".

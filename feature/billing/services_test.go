@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // newShop returns a fleet with the VMs a, b and c, which have no owners.

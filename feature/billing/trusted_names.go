@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 const trustedNamesPath = "/v1/billing/trusted-names"

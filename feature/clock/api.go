@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/harm"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 const showPath, resetPath = "/v1/clock", "/v1/clock/reset"

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/harm"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 // tolerance exceeds the difference between two correct clocks.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 const languagesPath = "/v1/languages"

@@ -9,8 +9,8 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const maxLanguageFileBytes = 512 << 10

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

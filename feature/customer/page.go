@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // maxListed is the number of VMs, and of incidents, that a page lists.

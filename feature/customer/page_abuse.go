@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // addBlocks lists the blocks that apply to the account, or will. It leaves out those that the cards of incidents have described.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // addExemptions lists the exemptions of the account, its VMs and their addresses. It reports whether a restriction awaits the end of one,

@@ -8,8 +8,8 @@ import (
 	bcp47 "golang.org/x/text/language"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // chooseLanguage takes the visitor's choice, else the language of the account's mails, else the browser's. account is "" if the link is

@@ -14,14 +14,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 const (

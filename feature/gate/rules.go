@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // learnTime is how long a VM's connections are learned before its gate closes. Connections that are busy during that time lose no packet.

@@ -1,4 +1,4 @@
-// Package harms shows the records of internal/harm in "palisade status" and "palisade harm". A record is shown until its cause is fixed,
+// Package harms shows the records of internal/state/harm in "palisade status" and "palisade harm". A record is shown until its cause is fixed,
 // or an admin dismisses it.
 package harms
 
@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/harm"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/state/harm"
 )
 
 // keepDismissed is how long a dismissed harm can't be recorded again.

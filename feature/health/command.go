@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type commands struct {

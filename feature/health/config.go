@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // Config is the section [health] of the config file.

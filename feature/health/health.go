@@ -6,11 +6,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // New returns the feature.

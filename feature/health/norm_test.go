@@ -9,7 +9,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // TestAProblemBeginsAndEndsOnce judges a value each second. judge returns a problem at once, and the agent reports it only after it has

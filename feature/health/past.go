@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // load is how busy the cores were in a step, in percent. Item 0 is the average of all cores, and item 1+n is core n, or NaN if it was

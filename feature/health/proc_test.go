@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // textFile returns a parser whose result is JSON, so that results with pointers can be compared.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // between computes the figures of the time between two readings. If there is no earlier reading, rates and shares are unknown.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // reading has the values from one look at the kernel's files. Those that could not be read are empty, and listed in unknown.

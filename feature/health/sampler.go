@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 const (

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // machine simulates the readings of a node with two cores.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/lockout"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/lockout"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 type commands struct {

@@ -1,5 +1,5 @@
 // Package keys replaces every key that a voter's disk or a backup holds, and lists the secrets that only the admin can change.
-// internal/sealed/DESIGN.md explains the design.
+// internal/state/sealed/DESIGN.md explains the design.
 package keys
 
 import (
@@ -9,12 +9,12 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 // New returns the feature.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/sealed"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // askStatus goes to the leader, because only voters can tell which key has sealed a secret.

@@ -4,8 +4,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 var (

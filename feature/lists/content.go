@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/lists/forms"
+	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/listfile"
+	"github.com/palisade/palisade/internal/util/networks/forms"
 )
 
 // read parses the body of a request.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bans"
+	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // isEmptyJSON reports whether the whole text is null or [], by which a server says that its list is empty. A text without any content does

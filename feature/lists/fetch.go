@@ -13,10 +13,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/listfile"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // fetch reads the content of a feed, and notes in f how the server answered. changed is false if the content is the same as the last time.

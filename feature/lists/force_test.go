@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/dependency"
+	"github.com/palisade/palisade/internal/state/dependency"
 )
 
 const wideNetwork = "198.18.0.0/15"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // handoverTimeout is how long a new leader waits for what other nodes know of feeds.

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/dependency"
+	"github.com/palisade/palisade/internal/state/dependency"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/internal/testutil/wait"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/networks"
+	"github.com/palisade/palisade/internal/util/networks"
 )
 
 // parser is an fsm.ListParser that also reads ranges, and the other forms in which people write networks.

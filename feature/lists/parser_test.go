@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/listfile"
 )
 
 // parse reads a list with an address or CIDR on each line, and comments after # or ;.

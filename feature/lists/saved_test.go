@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/listfile"
+	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 )
 

@@ -2,7 +2,7 @@ package lists
 
 import (
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 // The kinds of sealed secrets.

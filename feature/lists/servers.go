@@ -10,13 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/dependency"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/dependency"
+	"github.com/palisade/palisade/internal/util/supervise"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/dependency"
+	"github.com/palisade/palisade/internal/state/dependency"
 )
 
 func (b *bed) askSelf(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // renewAfter is the age at which a link is renewed before a VM uses it again. The leader deletes no link that was renewed less than

@@ -7,15 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/follow"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/platform"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/state/follow"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/platform"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // A node whose firewall tracks connections (strict rules, br_netfilter, Proxmox VE's firewall) may drop packets of connections that it did

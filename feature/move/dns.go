@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/dnsupdate"
+	"github.com/palisade/palisade/internal/util/dnsupdate"
 )
 
 // DNSConfig is the section [move.dns] of the config file. It says how the DNS names of VMs are pointed at their second addresses, and back.

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/netdev"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Test frames begin and end at a bridge, and are not IP. A node's firewall may let them pass and still drop what the bridge of a link

@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is

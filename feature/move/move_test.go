@@ -3,7 +3,7 @@ package move
 import (
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // TestANodeWithoutLinksServesTheFleet: a node that makes no links can be the leader, which removes links of other nodes and carries out

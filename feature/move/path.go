@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/supervise"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

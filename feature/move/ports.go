@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bridgeport"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
 // portCache has the settings of the node's bridge ports. Nothing reports when they change, and hypervisors set them just after a port has

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // home answers protocol.AskHome.

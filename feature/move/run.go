@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/feature/move/internal/retry"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // checkInterval is the longest time between two comparisons of links and interfaces.

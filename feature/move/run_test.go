@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )

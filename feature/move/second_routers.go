@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // repeatTime is the time in which a VM repeats an ARP request that nobody has answered. Linux and Windows do so after a second.

@@ -12,9 +12,9 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 const (

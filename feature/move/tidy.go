@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/cleanup"
 	"github.com/palisade/palisade/feature/move/internal/state"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // runTidy calls tidy every checkInterval while this node is the leader.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bans"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // liftBansOfVMs runs on the leader until ctx ends. It lifts a ban when a VM gets the banned address. Otherwise a token of the scope blocker

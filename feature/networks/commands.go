@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type commands struct {

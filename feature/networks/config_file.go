@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // Networks are never pruned: without its entry, a private range would count as shared, and blocks would hit other customers.

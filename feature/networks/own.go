@@ -8,9 +8,9 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // privateRanges returns the ranges that anybody may use in a network of his own: RFC 1918, RFC 6598 and RFC 4193.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // maxAccountAddresses fit into an object. A report about one of the others still goes to a person, because its prefix is the hoster's.

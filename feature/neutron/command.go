@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
-	"github.com/palisade/palisade/internal/edit"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type commands struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/util/platform"
 )
 
 // checkComplete refuses a snapshot that shows only a part of the cloud. Neutron does not refuse a credential that has lost its role: it

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // deriver decides who holds each address of a snapshot. It does no I/O.

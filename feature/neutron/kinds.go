@@ -1,9 +1,9 @@
 package neutron
 
 import (
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 // source is the name of Neutron in assignments, and the id of its connection and its coverage.

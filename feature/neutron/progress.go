@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // maxWait is how long a question waits for the next round.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/platform"
 )
 
 // topology indexes a snapshot.

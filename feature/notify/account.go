@@ -7,10 +7,10 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // This file confines a recipient that belongs to an account to the events of that account. DESIGN.md has the reasons.

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/manual"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/util/manual"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/edit"
+	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // setupObject describes a channel, a recipient or a rule to edit.Save. collection is its part of the path, such as "rules". find returns

@@ -1,8 +1,8 @@
 package notify
 
 import (
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // SharedKeys implements sharedconfig.Section. Any node may have to send notifications.

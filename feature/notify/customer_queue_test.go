@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // blockCustomers makes an account with a VM for each address, turns their mails on, and blocks the first ones.

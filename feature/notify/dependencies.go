@@ -3,13 +3,13 @@ package notify
 import (
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/chat"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/dependency"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/state/dependency"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // dependencies returns the servers through which notifications reach staff. Those with sealed addresses are known only on voters.

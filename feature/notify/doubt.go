@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/problemcodes"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/problemcodes"
 )
 
 // isIncident reports whether events of this type are about incidents, so that rules can name a kind of incident.

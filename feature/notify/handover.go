@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // When a leader loses its leadership, it may be sending a message, or may have sent one without having been able to write that down. The

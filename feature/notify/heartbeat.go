@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/outbound"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 const (

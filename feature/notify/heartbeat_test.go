@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // TestTheHeartbeatEndsWithTheLeader: a node calls the watchdog only while it has a leader, and errors never have the URL.

@@ -1,8 +1,8 @@
 package notify
 
 import (
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // private hides addresses and the texts of messages from auditors.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func TestStaffAreToldOfAMoveAndThatTheVMIsStillAway(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/problemcodes"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/problemcodes"
 )
 
 const (

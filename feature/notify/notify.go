@@ -8,14 +8,14 @@ import (
 	"time"
 	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/notify/internal/customermail"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/configtype"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/outbound"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/configtype"
+	"github.com/palisade/palisade/internal/util/outbound"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // Config is the section [notify] of the config file.

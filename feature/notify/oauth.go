@@ -8,7 +8,7 @@ import (
 	"net/textproto"
 	"net/url"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"

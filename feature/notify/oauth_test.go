@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // storedPace tells the next leader a channel's measured pace. Without it, that leader would use the rate limit up again, and alerts would

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // storedPause tells the next leader that a recipient is paused. It lacks the server's answer, because a node with an earlier release does

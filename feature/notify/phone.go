@@ -11,10 +11,10 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // phone sends SMS through gammu-smsd. With "service = files" in its config, that program sends each file that appears in its outbox.

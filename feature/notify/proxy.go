@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // checkProxy checks the config keys of the proxy. Its errors do not repeat the URL, which may have a password.

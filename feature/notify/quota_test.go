@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // TestAnAccountAboveItsTrafficIsTold: the staff and the customer are told when an account exceeds its monthly traffic. Messages about the

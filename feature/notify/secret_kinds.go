@@ -1,6 +1,6 @@
 package notify
 
-import "github.com/palisade/palisade/internal/sealed"
+import "github.com/palisade/palisade/internal/state/sealed"
 
 // The kinds of sealed secrets.
 var (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // ofBlock describes a change of a block to the staff, in whole sentences.

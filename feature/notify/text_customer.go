@@ -9,8 +9,8 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // customerFacts has what a message to a customer says beyond the stored event. It is read from the state when the message is sent.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // withBlocks returns a copy of a message whose events have their blocks. What a block does is not stored in the event, because webhooks get

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/problemcodes"
+	"github.com/palisade/palisade/internal/util/problemcodes"
 )
 
 // namedNodes is the largest number of nodes that a subject names. More are only counted.

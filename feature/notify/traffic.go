@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 const (

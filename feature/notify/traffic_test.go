@@ -8,8 +8,8 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 func TestReportsReadTheLedgerWhileItCounts(t *testing.T) {

@@ -3,11 +3,11 @@ package notify
 import (
 	"maps"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/kinds"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/problemcodes"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/problemcodes"
 )
 
 func english() words {

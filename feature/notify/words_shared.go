@@ -1,6 +1,6 @@
 package notify
 
-import "github.com/palisade/palisade/internal/language"
+import "github.com/palisade/palisade/internal/state/language"
 
 // Text implements customers.Texts with the shipped texts.
 func (w words) Text(key string, nameValuePairs ...string) string {

@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // inheritedBlocks finds blocks on addresses that have gone to another customer since the block was added. It runs on the leader.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // journal finds the changes that the stored history does not have yet.

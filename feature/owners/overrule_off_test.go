@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 func TestADeclarationStaysOverruledWhileTheNextHolderIsOff(t *testing.T) {

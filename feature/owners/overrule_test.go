@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 func (b *bed) assign(vm, source string, use fsm.AddressUse, prefix string) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // Limits of the history, see docs/design/performance.md. The present owner, name and addresses of a VM are never forgotten.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 type commands struct {

@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type importCmd struct {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature/profiles/internal/clientlist"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // importFile is the checked content of a file.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // profile is a shared.Profile with the origin of its values. A field that is in none of the lists comes from billing.

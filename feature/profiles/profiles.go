@@ -6,9 +6,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // batchSize is the largest number of profiles in one request and in one log entry.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/language"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // The actor, reason and note of the block for a quota that is used up.

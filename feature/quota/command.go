@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/edit"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type commands struct {

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // quotaPeriod is the public traffic of one period.

@@ -7,17 +7,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/follow"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/follow"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -7,16 +7,16 @@ import (
 	"slices"
 	_ "time/tzdata" // nodes may have no time zones installed, and all must agree on them
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/quota/internal/archive"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/metering"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // New returns the feature.

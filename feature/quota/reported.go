@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // usedSection puts each node's shares of the quotas into its report.

@@ -1,6 +1,6 @@
 package recipes
 
-import "github.com/palisade/palisade/internal/objects"
+import "github.com/palisade/palisade/internal/state/objects"
 
 var kindRecipe = objects.Declare(objects.Spec[Recipe]{
 	Name:  "recipe",

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // example returns the SQL query that comes after the given sentence in docs/guides/database.md.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
 const keepKey, keepLayout = "record.keep_days", "%d %d %d %d"

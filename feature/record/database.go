@@ -11,8 +11,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/manual"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 const (

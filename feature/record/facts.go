@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // facts are rows made of the replicated state. Version is the log index of the change, which grows also when the fleet is restored from a

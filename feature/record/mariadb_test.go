@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/mariadb"
+	"github.com/palisade/palisade/deploy/fleet/mariadb"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )

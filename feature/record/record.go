@@ -10,12 +10,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/dependency"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/state/dependency"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // New returns the feature.

@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // spool keeps samples in files until they are in the database, also across restarts of the agent. Its methods are safe for concurrent use.

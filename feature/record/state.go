@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // state has the errors of this node's loops, and counts the rows that were written or lost. Its methods are safe for concurrent use.

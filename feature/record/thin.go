@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 )
 
 // databaseDeadline is the deadline for progress of a round that works through a backlog in the database.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // TestSlowOldTrafficIsJoined writes two days of traffic of two nodes, and lets time pass. No byte may get lost or be counted twice.

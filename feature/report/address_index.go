@@ -6,8 +6,8 @@ import (
 
 	"go4.org/netipx"
 
-	"github.com/palisade/palisade/feature/tenancy"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // addressIndex finds the VMs that have ever had an address. History.Had reads all VMs, which is too slow for each row of a table.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // shareDivisor sets a sender's share of a pool: at most a quarter of the free space, which is a fifth of the pool for a single sender.

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const maxCandidates = 5

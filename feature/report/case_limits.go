@@ -1,8 +1,8 @@
 package report
 
 import (
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 const (

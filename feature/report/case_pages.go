@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // maxPageBytes keeps the URLs of a case within fsm.MaxObjectBytes, even if JSON escapes each byte.

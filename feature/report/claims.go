@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

@@ -13,14 +13,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 type commands struct {

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"regexp"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 var reportID = regexp.MustCompile(`^[0-9a-f]{16}(?:-[0-9a-f]{8})?$`)

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // clockError is how wrong the clock of a reporter may be. If an address changed hands that near to a report's time, a person decides.

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/memory"
-	"github.com/palisade/palisade/internal/sandbox"
+	"github.com/palisade/palisade/internal/linux/sandbox"
+	"github.com/palisade/palisade/internal/util/memory"
 )
 
 // The functions in this file handle a whole mail. They avoid copies of it, because mail may add only 100 MiB to the agent.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // A hypervisor need not know its VMs' addresses. So only the hoster's list of networks shows that an address is somebody else's.

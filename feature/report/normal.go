@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/internal/usage"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // original is what was handed in, byte for byte. Of a notice of child abuse, it is only the subject and the text.

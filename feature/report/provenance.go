@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // onlyByBilling reports whether nothing but a billing system's report gives an address to the VM of a period. The history starts no new

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // assign has a source give a VM its addresses.

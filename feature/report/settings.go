@@ -5,11 +5,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // settingsID is the id of the only object with reportSettings.

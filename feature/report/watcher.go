@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // Ceilings maps kinds of incidents to their ceilings, the values at which traffic becomes an incident. 0 disables a kind. A missing kind

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // ceilingSets are all ceilings that somebody has set. The most specific one counts for a VM. The order is: the VM itself, its account, the

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // Details has the facts about an incident that the list of incidents does not show. They are stored in the replicated state with the

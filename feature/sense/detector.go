@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/follow"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/state/follow"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // adoptEvery is the number of steps between two searches for open incidents of this node's VMs that it does not track yet.

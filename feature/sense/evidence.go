@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/sense/capture"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/addrscope"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/state/addrscope"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // Seen is what a look at the packets of an incident has shown.

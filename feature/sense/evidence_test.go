@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // TestAnIncidentKeepsItsEvidenceWhenItsVMMoves: the node where the incident began has looked at packets, the VM was blocked there, and then

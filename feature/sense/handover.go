@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // handover has the data about a VM that its new node gets from the previous one: the values that are usual for the VM, and its traffic of

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type incidentCmd struct {

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // saveEvery is the interval at which a kept file is written. An agent that is killed loses at most what it has learned since the last time.

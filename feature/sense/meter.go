@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/manual"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 // reading has the counters of one spot, where a VM's packets are counted. In is to the VM, and Out is from it.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 )
 

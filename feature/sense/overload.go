@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/sense/count"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // Uplink is the traffic of a network card or bond that connects a node to its network.

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const overridesPath = "/v1/threshold-overrides"

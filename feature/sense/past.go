@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // The traffic of the past is kept in the same steps as dropped packets, so that plots of both fit together.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 type pastInput struct {

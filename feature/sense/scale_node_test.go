@@ -12,9 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/schedule"
 	"github.com/palisade/palisade/agent/watchdog"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"
@@ -38,10 +39,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
-	"github.com/palisade/palisade/internal/series"
+	"github.com/palisade/palisade/internal/util/series"
 )
 
 // A VM's traffic with an expected or ignored destination is counted at a spot of its own, a split. The VM's totals are still the sum of its

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // keepPackets is how long the packets of an incident are kept at most: they show who communicated with whom.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // uplinksEvery is the interval at which a node looks for its uplinks: administrators rarely change them, and to list all interfaces takes

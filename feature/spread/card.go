@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // card is a network interface with receive queues.

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/palisade/palisade/internal/cores"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/linux/cores"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // memory stores which masks the agent has set. A mask says over which cores the packets of a queue are spread. Even after a restart, the

@@ -3,7 +3,7 @@ package spread
 import (
 	"os"
 
-	"github.com/palisade/palisade/internal/cores"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 // meter measures the packets and the load of each core, from one reading to the next.

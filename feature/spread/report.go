@@ -3,12 +3,12 @@ package spread
 import (
 	"context"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/cores"
-	"github.com/palisade/palisade/internal/fanout"
+	"github.com/palisade/palisade/internal/linux/cores"
+	"github.com/palisade/palisade/internal/node/fanout"
 )
 
 // Report says which cores of a node process packets.

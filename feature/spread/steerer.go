@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/cores"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/internal/linux/cores"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // newTestSteerer returns a steerer that finds its interfaces below sys.

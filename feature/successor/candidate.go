@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // heir returns the new VM that has most likely replaced one that is gone, and what both have in common. It returns nil if there is

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // A VM can get a new id while the registry still has the old one: "qm remote-migrate" leaves the source stopped, and a VM that was lost

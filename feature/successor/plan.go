@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // maxFormers is how many VMs that are gone are remembered. If there are more, the oldest ones without a successor are forgotten.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // answerTime is how long a question without blocks is left to the leader and the billing system, before people are asked.

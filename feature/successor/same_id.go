@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // A new VM can also have the id of the old one. The state machine then compares the owners (fsm.Reuse), because a block must neither open

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // ofNode describes that a node has joined or left.

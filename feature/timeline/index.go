@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/bans"
+	"github.com/palisade/palisade/internal/state/bans"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/bans"
+	"github.com/palisade/palisade/internal/state/bans"
 )
 
 func ban(prefix string) fsm.Op {

@@ -1,6 +1,6 @@
 package timeline
 
-import "github.com/palisade/palisade/internal/objects"
+import "github.com/palisade/palisade/internal/state/objects"
 
 // What is wrong with nodes is not in the replicated state, and so would not be in the audit. The leader writes it into these objects.
 var (

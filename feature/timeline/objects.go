@@ -7,8 +7,8 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // readerOf returns the method that describes changes of a kind of object of another feature, nil if they are not in the time line.

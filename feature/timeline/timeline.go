@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/bans"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/bans"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // New returns the feature.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/bans"
+	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // A page ends when its work has reached maxCost, however few moments it has.

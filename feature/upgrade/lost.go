@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // lost describes what would stop working if all nodes went back to the release with the fleet's present format.

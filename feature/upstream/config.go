@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // Config is the section [upstream] of the config file. Only nodes that have it speak BGP.

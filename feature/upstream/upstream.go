@@ -6,10 +6,10 @@ package upstream
 import (
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/dependency"
+	"github.com/palisade/palisade/internal/state/dependency"
 )
 
 // New returns the feature.

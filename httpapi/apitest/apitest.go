@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 // Fleet is a Backend that applies each write at once to one real state machine. Its members exist only in the script.

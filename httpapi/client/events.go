@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/configtype"
+	"github.com/palisade/palisade/internal/util/configtype"
 )
 
 // Rate is what a block of kind limit or gate lets pass in one direction: exactly one field is set.

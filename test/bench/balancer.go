@@ -6,10 +6,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/place"
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature/apps/front"
-	"github.com/palisade/palisade/feature/apps/place"
-	tuning "github.com/palisade/palisade/internal/memory"
+	tuning "github.com/palisade/palisade/internal/util/memory"
 )
 
 // balancerAlone starts the balancer of a front on another machine, in the same position as NGINX alone: no tunnel leads to the backs.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/rig"
 )

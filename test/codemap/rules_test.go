@@ -15,12 +15,25 @@ type rule struct {
 // An exception lets a folder, with its subfolders, import one package.
 type exception struct{ from, to string }
 
+// topFolders lists the top folders in groups. None imports one of an earlier group, or another of its own.
+var topFolders = []string{"test", "cmd", "deploy feature", "apphost", "agent", "httpapi web", "cluster enforce", "internal", "fsm"}
+
 var rules = []rule{
+	{
+		text:   "Top folders import one way: `cmd`, `deploy` and `feature`, `apphost`, `agent`, `httpapi` and `web`, `cluster` and `enforce`, `internal`, `fsm`",
+		reason: "the list of folders then shows the architecture. Packages for tests may import any folder",
+		forbids: func(from, to pkg) bool {
+			if from.isOf(tests) || from.top() == to.top() {
+				return false
+			}
+			return positionIn(topFolders, to.top()) <= positionIn(topFolders, from.top())
+		},
+		except: []exception{{"internal/node/fanout", "httpapi/wire"}}, // it names silent nodes as the API does
+	},
 	{
 		text:    "No layer imports a higher one",
 		reason:  "each layer can then be read and built without those above it, and no test helper gets into the product",
 		forbids: func(from, to pkg) bool { return to.layer < from.layer },
-		except:  []exception{{"internal/listfile", "feature/lists/forms"}}, // bulk blocks accept the same formats as lists
 	},
 	{
 		text:    "Features never import each other",
@@ -28,10 +41,10 @@ var rules = []rule{
 		forbids: func(from, to pkg) bool { return differ(from.feature(), to.feature()) },
 	},
 	{
-		text:   "The agent, the API and the drivers import no subfolder of `feature`",
-		reason: "they must work with any set of features. Kinds of objects that they need are in `internal/objects/shared`",
+		text:   "The agent, the API and the drivers import nothing from `feature` or `apphost`",
+		reason: "they must work with any set of features. Kinds of objects that they need are in `internal/state/objects/shared`",
 		forbids: func(from, to pkg) bool {
-			return from.isOf(agent, api, drivers) && to.partOf("feature") != ""
+			return from.isOf(agent, api, drivers) && to.isIn("feature", "apphost")
 		},
 	},
 	{
@@ -42,10 +55,12 @@ var rules = []rule{
 		},
 	},
 	{
-		text:    "The agent's parts don't import each other",
-		reason:  "they communicate through the replicated state, and through interfaces that package `agent` connects",
-		forbids: func(from, to pkg) bool { return differ(from.partOf("agent"), to.partOf("agent")) },
-		except:  []exception{{"agent/enforcing", "agent/drops"}, {"agent/enforcing", "agent/watchdog"}},
+		text:   "The agent's parts don't import each other",
+		reason: "they communicate through the replicated state, and through interfaces that package `agent` connects",
+		forbids: func(from, to pkg) bool {
+			return from.isOf(agent) && to.isOf(agent) && differ(from.partOf("agent"), to.partOf("agent"))
+		},
+		except: []exception{{"agent/enforcing", "agent/drops"}, {"agent/enforcing", "agent/watchdog"}},
 	},
 	{
 		text:   "No resource of the API imports another",
@@ -64,7 +79,7 @@ var rules = []rule{
 			if !from.isIn("cmd/palisade") || from.isIn("cmd/palisade/internal/setup") {
 				return false
 			}
-			return to.isOf(api) || to.isIn("fsm", "internal/objects", "cluster", "enforce")
+			return to.isOf(api) || to.isIn("fsm", "internal/state/objects", "cluster", "enforce")
 		},
 	},
 	{
@@ -73,7 +88,7 @@ var rules = []rule{
 		forbids: func(from, to pkg) bool {
 			return from.isOf(appHosts, clients, deployment) && !to.isOf(from.layer, clients, helpers)
 		},
-		except: []exception{{"feature/apps/host", "feature"}}, // its commands print through feature.Terminal
+		except: []exception{{"apphost/host", "agent/kit/feature"}}, // its commands print through feature.Terminal
 	},
 	{
 		text:    "libvirt's hook imports only helpers",
@@ -81,11 +96,11 @@ var rules = []rule{
 		forbids: func(from, to pkg) bool { return from.isIn("cmd/libvirt-hook") && !to.isOf(helpers) },
 	},
 	{
-		text:   "`fsm`, `pki` and `cluster/quorum` import none of our other packages",
+		text:   "`fsm`, `internal/pki` and `cluster/quorum` import none of our other packages",
 		reason: "they do no I/O, and a change elsewhere must not alter their decisions",
 		forbids: func(from, to pkg) bool {
 			leaves := func(dir string) bool { return from.isIn(dir) && !to.isIn(dir) }
-			return leaves("fsm") || leaves("pki") || leaves("cluster/quorum")
+			return leaves("fsm") || leaves("internal/pki") || leaves("cluster/quorum")
 		},
 	},
 	{
@@ -140,33 +155,33 @@ const (
 
 // adapters lists the only folders that may import each of these libraries.
 var adapters = map[string][]string{
-	"github.com/hashicorp/raft":          {"cluster", "internal/hclogslog", "test/bench"},
+	"github.com/hashicorp/raft":          {"cluster", "cluster/internal/hclogslog", "test/bench"},
 	"github.com/hashicorp/memberlist":    {"cluster", "test/bench"},
 	"github.com/google/nftables":         {"enforce/nft", "test/bench", "test/rig", "cmd/palisade/internal/uninstall"},
-	"github.com/digitalocean/go-libvirt": {"inventory/libvirt"},
-	"libvirt.org/go/libvirtxml":          {"inventory/libvirt"},
+	"github.com/digitalocean/go-libvirt": {"internal/inventory/libvirt"},
+	"libvirt.org/go/libvirtxml":          {"internal/inventory/libvirt"},
 	"github.com/danielgtaylor/huma":      {"httpapi"},
-	"github.com/coder/websocket":         {"inventory/incus"},
+	"github.com/coder/websocket":         {"internal/inventory/incus"},
 	"github.com/go-chi/chi":              {"httpapi"},
 	"github.com/coreos/go-oidc":          {"httpapi/login"},
 	"golang.org/x/oauth2":                {"httpapi/login", "feature/notify/internal/oauth"},
 	"github.com/alecthomas/kong":         {"cmd/palisade"},
 	"github.com/coreos/go-systemd":       {"agent", "feature/health"},
-	"github.com/vishvananda/netlink": {"agent", "deploy/fleet", "enforce/canary", "enforce/nft", "feature/apps/tunnel", "feature/move",
-		"feature/sense", "feature/quota", "internal/netdump", "feature/networks", "enforce/page", "cmd/palisade/internal/uninstall",
+	"github.com/vishvananda/netlink": {"agent", "deploy/fleet", "enforce/canary", "enforce/nft", "apphost/tunnel", "feature/move",
+		"feature/sense", "feature/quota", "internal/linux/netdump", "feature/networks", "enforce/page", "cmd/palisade/internal/uninstall",
 		"feature/antispoof"},
 	"google.golang.org/protobuf":     {"fsm", "cluster"},
 	"github.com/gopacket/gopacket":   {"feature/sense/capture", "internal/testutil/replay"},
-	"filippo.io/age":                 {"backup"},
+	"filippo.io/age":                 {"internal/node/backup"},
 	"github.com/go-sql-driver/mysql": {"feature/record"},
 	"github.com/wneessen/go-mail":    {"feature/notify/gateway/email"},
 	"github.com/linxGnu/gosmpp":      {"feature/notify/gateway/sms", "feature/notify/gateway/smsctest"},
 	"github.com/osrg/gobgp":          {"feature/upstream/speaker"},
 
-	"github.com/google/go-containerregistry": {"feature/apps/image", "feature/apps/internal/registry"},
-	"github.com/miekg/dns":                   {"feature/apps/domain", "feature/move", "internal/dnsupdate"},
+	"github.com/google/go-containerregistry": {"apphost/image", "feature/apps/internal/registry"},
+	"github.com/miekg/dns":                   {"feature/apps/domain", "feature/move", "internal/util/dnsupdate"},
 	"golang.org/x/crypto/acme":               {"feature/apps/domain"},
-	"github.com/moby/profiles":               {"feature/apps/container"},
-	"github.com/opencontainers":              {"feature/apps/container"},
-	"golang.zx2c4.com/wireguard":             {"feature/apps/tunnel"},
+	"github.com/moby/profiles":               {"apphost/container"},
+	"github.com/opencontainers":              {"apphost/container"},
+	"golang.zx2c4.com/wireguard":             {"apphost/tunnel"},
 }

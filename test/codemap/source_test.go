@@ -27,9 +27,6 @@ type pkg struct {
 // locate finds the nearest row at or above a package.
 func locate(name string) (pkg, bool) {
 	for dir := name; dir != "."; dir = path.Dir(dir) {
-		if dir == "feature" && name != dir {
-			break
-		}
 		row := slices.IndexFunc(folders, func(f folder) bool { return f.path == dir })
 		if row < 0 {
 			continue
@@ -48,6 +45,12 @@ func (p pkg) isIn(dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return within(p.path, dir) })
 }
 
+// top returns the top folder that has the package.
+func (p pkg) top() string {
+	top, _, _ := strings.Cut(p.path, "/")
+	return top
+}
+
 func (p pkg) isOf(candidates ...layer) bool { return slices.Contains(candidates, p.layer) }
 
 // partOf returns the name of the subfolder of parent that has the package, or "". It skips a level named internal.
@@ -62,10 +65,14 @@ func (p pkg) partOf(parent string) string {
 
 // feature returns the name of the feature to which the package belongs, or "".
 func (p pkg) feature() string {
-	if row, _ := locate(p.folder); !row.isOf(features, appHosts) {
+	switch row, _ := locate(p.folder); row.layer {
+	case features:
+		return p.partOf("feature")
+	case appHosts:
+		return "apps"
+	default:
 		return ""
 	}
-	return p.partOf("feature")
 }
 
 func (e exception) allows(from, to pkg) bool { return from.isIn(e.from) && to.path == e.to }

@@ -44,7 +44,7 @@ func newSite(t *testing.T) *site {
 	first, second := packTwo(t)
 	must(t, "cp", first, filepath.Join(s.shared, "first.deb"))
 	must(t, "cp", second, s.shared)
-	must(t, "cp", "testdata/guides.sh", "testdata/webhook.py", "../../billing/Palisade.php", s.shared)
+	must(t, "cp", "testdata/guides.sh", "testdata/webhook.py", "../../deploy/billing/Palisade.php", s.shared)
 	s.addNamespace(siteSwitch)
 	s.ip("-n %s link add sw up type bridge", siteSwitch)
 	s.office = s.newServer("office", "10.0.0.5")

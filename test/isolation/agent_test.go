@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/logs"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/logs"
 	"github.com/palisade/palisade/test/rig"
 )
 

@@ -20,11 +20,11 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 

@@ -12,15 +12,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // The test arms a callback by writing one of these into a file with the callback's name.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/agent/links"
 	"github.com/palisade/palisade/enforce/page"
 	"github.com/palisade/palisade/fsm"
-	netlinks "github.com/palisade/palisade/internal/links"
+	netlinks "github.com/palisade/palisade/internal/node/links"
 )
 
 // TestAnswersOnBridges visits the web sites of redirected and of rejected guests on bridges, from other guests and from outside.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 

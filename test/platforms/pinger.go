@@ -13,8 +13,8 @@ import (
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/loop"
 	"github.com/palisade/palisade/internal/testutil/nstest"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const pingInterval = 50 * time.Millisecond

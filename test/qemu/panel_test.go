@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/billing/whmcstest"
+	"github.com/palisade/palisade/deploy/billing/whmcstest"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
 )

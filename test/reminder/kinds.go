@@ -3,7 +3,7 @@ package reminder
 import (
 	"time"
 
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 type reminder struct {

@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // New returns the feature.

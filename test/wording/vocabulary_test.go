@@ -67,10 +67,10 @@ func TestTextsUseStandardTerms(t *testing.T) {
 		"docs/*/*.md":                 wholeFile,
 		"docs/openapi.json":           apiDescription,
 		"deploy/debian/palisade.toml": configComment,
-		"internal/language/texts/*/incidents.toml": wholeFile,
-		"web/ui/src/texts/*.ts":                    scriptString,
-		"web/ui/src/features/*/??.ts":              scriptString,
-		"web/ui/src/features/*/texts.ts":           scriptString,
+		"internal/state/language/texts/*/incidents.toml": wholeFile,
+		"web/ui/src/texts/*.ts":                          scriptString,
+		"web/ui/src/features/*/??.ts":                    scriptString,
+		"web/ui/src/features/*/texts.ts":                 scriptString,
 	} {
 		paths, err := fs.Glob(repository, files)
 		if err != nil || len(paths) == 0 {

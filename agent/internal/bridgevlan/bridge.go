@@ -10,8 +10,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/bridgeport"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // Each VLAN has a filter, whose handle is the VLAN's id. Its name records who made the bridge a member, so that a later agent process

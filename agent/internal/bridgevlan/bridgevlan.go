@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/internal/bridgeport"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // interval is how often the bridges are checked while the node answers for VMs.

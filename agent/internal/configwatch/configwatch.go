@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
 // New returns a feature that every agent runs.

@@ -17,10 +17,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/files"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

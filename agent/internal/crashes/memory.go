@@ -8,7 +8,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // suspectBytes is the size from which the agent may be leaking: over three times what it needs for 100,000 blocks and 10,000 VMs.

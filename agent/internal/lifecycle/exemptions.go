@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // exemptionLoop removes exemptions at their end. Paused blocks don't depend on it: they return at their own due times.

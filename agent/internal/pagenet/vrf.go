@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // VRFListener accepts the page's connections in all VRFs. The kernel delivers a VRF's packets only to sockets that are bound to it. Its

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
 // terms are those of a block. Without ports and rate, it drops everything.

@@ -10,14 +10,14 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/internal/vmdevice"
 )
 
 func TestMain(m *testing.M) {

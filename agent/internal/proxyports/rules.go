@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
 // priority is before the chains of blocks, which give the answers of the suspension page the source port 80.

@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // groups keeps this node in the multicast groups to which IPv6 neighbour solicitations are sent. Bridges and switches that snoop multicast

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // callback describes one of a feature's functions.

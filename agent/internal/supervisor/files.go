@@ -5,9 +5,9 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // sharedStores returns the stores for the replicator. They are copied and backed up whatever happens to the feature.

@@ -5,11 +5,11 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // Enforcing passes proxies of the feature's restrictions and reconcilers to the functions that return their loops. The result runs these

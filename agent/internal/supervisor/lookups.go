@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // askTime is the time for a callback that asks other nodes during a request to one of the core's routes.

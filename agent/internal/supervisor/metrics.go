@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // registerer is the prometheus.Registerer of one instance. Its collectors end with the instance, so that the next can register its own.

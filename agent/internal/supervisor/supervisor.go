@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 const (

@@ -15,11 +15,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // start runs a feature until the test ends.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/palisade/palisade/internal/dnsupdate"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/dnsupdate"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Records writes TXT records. Their names end with a dot.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // Cause returns the abuse behind a kind of incident. Measured and reported abuse have the same cause, and so have all outgoing floods.

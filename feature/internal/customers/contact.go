@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // WritesFrom reports whether an e-mail address is a contact of an account: its recipient belongs to the account, or belongs to none and

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 

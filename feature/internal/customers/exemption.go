@@ -3,12 +3,12 @@ package customers
 import (
 	"slices"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // ExemptOwner returns the customer who benefits from the exemption of a VM or of its address. It returns "" if the exemption was, or may

@@ -3,10 +3,10 @@ package customers
 import (
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // KindSite and KindKey have one object each, with the id Fleet.

@@ -8,7 +8,7 @@ import (
 	_ "time/tzdata" // a node may have no time zones installed
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // Voice returns the texts and the time zone with which the hoster writes to an account.

@@ -1,8 +1,8 @@
 package customers
 
 import (
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // Account decides what one customer may learn about blocks and exemptions.

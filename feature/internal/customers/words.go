@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // Texts is the part of language.Texts that the shared sentences need.

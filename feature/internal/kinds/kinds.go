@@ -5,9 +5,9 @@ package kinds
 import (
 	"slices"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // generations has the kinds that each release has added. A release that adds kinds appends a line.

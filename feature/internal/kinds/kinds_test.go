@@ -3,7 +3,7 @@ package kinds
 import (
 	"testing"
 
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 func TestEachKindHasAGeneration(t *testing.T) {

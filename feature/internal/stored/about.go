@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // CopyKey is reported by the nodes that have a copy of an origin's ledger of traffic, and do not answer from it.

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 const attackKind = "attack"

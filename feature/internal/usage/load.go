@@ -3,7 +3,7 @@ package usage
 import (
 	"iter"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 const loadKind = "usual_load"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"regexp"
 
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // maxAnswer is how much of an answer is read.

@@ -20,7 +20,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
 
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 const (

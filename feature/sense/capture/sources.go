@@ -3,7 +3,7 @@ package capture
 import (
 	"net/netip"
 
-	"github.com/palisade/palisade/feature/incident"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // bySource returns the packets of each source. Addresses of one network count as one source if none of them has a main share, and all

@@ -17,7 +17,7 @@ import (
 	"github.com/cilium/ebpf/link"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/addrscope"
+	"github.com/palisade/palisade/internal/state/addrscope"
 )
 
 //go:generate bpf/generate.sh

@@ -13,7 +13,7 @@ import (
 	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )

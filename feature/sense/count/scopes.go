@@ -10,7 +10,7 @@ import (
 	"github.com/cilium/ebpf"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/addrscope"
+	"github.com/palisade/palisade/internal/state/addrscope"
 )
 
 // SetNetworks takes the result of fsm.View.Networks, which defines private traffic. Before the first call, all traffic counts as public.

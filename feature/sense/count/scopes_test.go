@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/addrscope"
+	"github.com/palisade/palisade/internal/state/addrscope"
 )
 
 // TestPrivateTraffic compares the eBPF programs with package addrscope, before and after a change of the networks. The frames only cross

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Options describe the session.

@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/sealed"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 var codesKind = sealed.Declare(sealed.Kind{

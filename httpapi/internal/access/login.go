@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/manual"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 // Limits for login attempts, besides the one for each address. There is none for a user as such, because anyone who knows the name could

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // A caller with the scope billing may read and write blocks with the reason unpaid on VMs and accounts, and set the owners of VMs. It may

@@ -13,9 +13,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // Each converts all elements of a list.

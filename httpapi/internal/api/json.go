@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // maxDepth is how deep a document may be nested; the deepest of the API has five levels.

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/platform"
+	"github.com/palisade/palisade/internal/util/platform"
 )
 
 // AccountLabel returns the name of a platform's account. After a rename its VMs disagree for a while, so the one that changed last counts.

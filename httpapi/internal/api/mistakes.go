@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // MistakeCheck refuses blocks that are probably a mistake, unless the request has force or a confirmation period. Apply can't check that,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // One flag overrides several checks. So a refusal has the reasons of all of them, and so has the response to a write with that flag.

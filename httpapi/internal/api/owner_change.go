@@ -9,9 +9,9 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // WarnOfOwnerChange adds to the answer to an op what it ends, if it replaces or removes a VM's owner. before is the state without the op.

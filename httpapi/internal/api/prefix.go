@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/networks"
+	"github.com/palisade/palisade/internal/util/networks"
 )
 
 // ParsePrefix parses one network in any form that a list may have: an address, a CIDR, a range, or an address with its netmask. A range

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // UsersOf returns the sorted accounts whose VMs have a known address in a prefix. A VM without an owner is listed by itself.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // The state machine writes the audit records of commands. This file covers requests whose effect is not a command. See DESIGN.md.

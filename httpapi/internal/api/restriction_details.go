@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/vmdevice"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
 // maxCauses limits each list of causes.

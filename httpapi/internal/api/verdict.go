@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // maxBlocksNamed limits the lists of blocks in a restriction.

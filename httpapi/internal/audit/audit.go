@@ -12,14 +12,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/audit"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/bans"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/state/bans"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // Bounds of one answer.

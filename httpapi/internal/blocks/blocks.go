@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/bans"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/bans"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // ListBlocksInput is the request of GET /v1/blocks.

@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/services"
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // servicesPerEntry keeps a log entry below chunkBytes, even with the most addresses, and if JSON escapes every character of the names.

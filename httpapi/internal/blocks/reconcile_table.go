@@ -8,8 +8,8 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/services"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // readLines takes the report's services from JSON lines.

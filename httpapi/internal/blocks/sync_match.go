@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // syncMatch decides which target each line of a sync means, or refuses the line. It has no I/O.

@@ -7,8 +7,8 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/httpapi/internal/api"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // maxTitles is how many lines above a list can be titles, as in lists of networks.

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
+	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // unblock is a request to unblock, with its names resolved.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fleetconfig"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
 )
 
 // describe compares the draft with the state from which it began. conflicts has the changes that undo somebody else's.

@@ -1,6 +1,6 @@
 package config
 
-import "github.com/palisade/palisade/internal/objects"
+import "github.com/palisade/palisade/internal/state/objects"
 
 // lastApplied says what an entry was after the last apply that named it.
 type lastApplied struct {

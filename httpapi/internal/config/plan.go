@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fleetconfig"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // planner finds the ops that make a state match a file. It serves one request.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/fleetconfig"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
 )
 
 // maxEntries leaves room in one batch for the up to four ops of each entry.

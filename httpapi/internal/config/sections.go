@@ -3,9 +3,9 @@ package config
 import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
-	"github.com/palisade/palisade/internal/fleetconfig"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // These sections belong to no feature.

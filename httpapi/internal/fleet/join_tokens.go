@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/pki"
+	"github.com/palisade/palisade/internal/pki"
 )
 
 func (s *Resource) listJoinTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.JoinToken]], error) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // countVMs counts the VMs and blocks outside the archive, the VMs that lack an owner or an address, and gone VMs with settings.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func TestARenamedAccountIsFoundOnlyByItsNewName(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/api"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // VMSearch is the text that a person typed: words that must all match, each anywhere in the id, name, owner, labels, a MAC or an address,

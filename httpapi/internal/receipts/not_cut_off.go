@@ -9,8 +9,8 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/vmdevice"
-	"github.com/palisade/palisade/internal/wan"
+	"github.com/palisade/palisade/internal/state/vmdevice"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // Reasons why a node possibly does not enforce what the state says.

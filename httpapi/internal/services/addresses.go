@@ -3,8 +3,8 @@ package services
 import (
 	"encoding/json"
 
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // addressList is the field "addresses" of a line. It accepts any JSON, so that a wrong list does not keep a payment from counting.

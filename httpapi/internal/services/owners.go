@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/platform"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/platform"
 )
 
 // fewTransfers is how many services can always move to other clients at once.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

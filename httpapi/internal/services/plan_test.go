@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // needsOwner reports whether a service matches a VM only by a private address, so that an admin must set the VM's owner first. Several

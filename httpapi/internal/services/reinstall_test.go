@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func TestANewerVMWithTheSameID(t *testing.T) {

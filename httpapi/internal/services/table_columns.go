@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // columns has the position of each column of a table of services, or -1.

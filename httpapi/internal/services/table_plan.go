@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/internal/syncstate"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // tablePlanner does for a table what a module does for its database: it finds the services that have vanished, and reports them as ended.

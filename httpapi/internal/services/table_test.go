@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 func parseText(text string) (*Table, error) {

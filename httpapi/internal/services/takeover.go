@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/retention"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // A client takes over a running VM with a new order. For a while, the VM then has services of two clients.

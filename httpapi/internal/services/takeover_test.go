@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // twice sends a cron run, and the same one when its new orders are old enough for a transfer.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // want is a step that compares a value with the expected one.

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 type parseTimeInput struct {

@@ -11,10 +11,10 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/idscope"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/idscope"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // ListVMsInput is the request of GET /v1/vms.

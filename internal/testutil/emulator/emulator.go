@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/internal/cloudkernel"
+	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 )
 
 // initScript is the first program of the VM. The kernel loads most modules by itself once it finds modprobe. Container runtimes call

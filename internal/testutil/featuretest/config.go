@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
 // ShareConfig changes the state as if nodes had started with these config keys; all members if none is named.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // Open connects a restriction to the kernel in the options. The other options have defaults.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/cloudkernel"
+	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 	"github.com/palisade/palisade/internal/testutil/emulator"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )

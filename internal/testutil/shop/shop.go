@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/palisade/palisade/billing/whmcstest"
+	"github.com/palisade/palisade/deploy/billing/whmcstest"
 )
 
 // Options describe a fleet and one run against it.

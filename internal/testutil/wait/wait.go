@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // Patience is how long a test waits for something that must happen, also as the timeout of a context or a connection. It is long, because

@@ -21,7 +21,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/ports"
 	"github.com/gophercloud/gophercloud/v2/openstack/networking/v2/subnets"
 
-	"github.com/palisade/palisade/internal/cloudkernel"
+	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 	"github.com/palisade/palisade/test/internal/command"
 	"github.com/palisade/palisade/test/platforms"
 )

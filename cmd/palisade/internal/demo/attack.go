@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // The flood is small, so that emulated VMs on a laptop survive it. The VM's threshold is lowered to match.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/internal/fleetconfig"
+	"github.com/palisade/palisade/internal/state/fleetconfig"
 )
 
 // SampleVMs is the number of light VMs that AddSample needs.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // TrafficPause returns how long the demo's traffic generators wait between requests. Under emulation they wait ten times as long, to

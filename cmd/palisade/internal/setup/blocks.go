@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // blocks checks whether the fleet's existing blocks would apply to these running VMs once the node has joined.

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/internal/manual"
-	"github.com/palisade/palisade/internal/ufw"
+	"github.com/palisade/palisade/internal/linux/ufw"
+	"github.com/palisade/palisade/internal/util/manual"
 )
 
 // Finding is the result of one check.

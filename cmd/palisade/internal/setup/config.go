@@ -16,7 +16,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
 )
 
 // Values are what a new node's config needs.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // hypervisor reads the VMs through each configured driver. root has the machine's files.

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/sense/count"
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
 )
 
 // kernelProbe tries one feature of the kernel. The kernel's version does not tell, because distributions backport features and omit others.

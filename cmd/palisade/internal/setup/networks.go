@@ -10,8 +10,8 @@ import (
 
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/namespace"
+	"github.com/palisade/palisade/internal/linux/namespace"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // userspaceDatapath is the tap that Open vSwitch creates for its userspace datapath.

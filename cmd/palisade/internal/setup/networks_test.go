@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 func TestNetworkLimits(t *testing.T) {

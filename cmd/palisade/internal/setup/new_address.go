@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/hook"
+	"github.com/palisade/palisade/internal/linux/hook"
 )
 
 func tryAddress(ctx context.Context, a netip.Addr) error {

@@ -15,9 +15,9 @@ import (
 	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/hook"
-	"github.com/palisade/palisade/internal/idscope"
-	"github.com/palisade/palisade/inventory"
+	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/state/idscope"
 )
 
 // PickPrefixes asks the fleet which prefixes the ids of this machine's VMs need. It returns, by driver, those that the config lacks. A

@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/backup"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/cluster/members"
-	"github.com/palisade/palisade/internal/files"
+	"github.com/palisade/palisade/internal/node/backup"
+	"github.com/palisade/palisade/internal/util/files"
 )
 
 // storeDir is the directory of the replicated state, below the data directory.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/palisade/palisade/internal/datadir"
+	"github.com/palisade/palisade/internal/linux/datadir"
 )
 
 // packageDataDir is the directory that the package creates, and deletes when it is purged.

@@ -13,8 +13,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // Step is one part of the removal.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/palisade/palisade/internal/cloudkernel"
+	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 	"github.com/palisade/palisade/internal/testutil/emulator"
 )
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // Dropper attaches a drop-all program to interfaces whose frames are read from packet sockets. XDP comes before packet sockets, also in

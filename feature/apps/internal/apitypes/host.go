@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 )
 
 // HostList is the body of GET /v1/hosts.

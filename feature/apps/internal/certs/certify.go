@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/domain"
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 // The kinds of sealed keys. The issuer replaces them after a rotation of the seal key: first the account, then the certificates.

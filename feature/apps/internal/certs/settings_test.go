@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/sharedconfig"
+	"github.com/palisade/palisade/internal/state/sharedconfig"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // The syntax of Docker Compose's env_file. The web page has the same in variables.ts; both are tested with testdata/env_files.json.

@@ -18,12 +18,12 @@ import (
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/execstream"
+	"github.com/palisade/palisade/apphost/tarball"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/execstream"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/feature/apps/internal/tarball"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 type execCmd struct {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 var linkForm = regexp.MustCompile(`^(?:([^=]+)=)?([^=@]+)(?:@([0-9.]+))?:([0-9]+)$`)

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps"
-	"github.com/palisade/palisade/feature/apps/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/httpapi"

@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 type taskCmd struct {

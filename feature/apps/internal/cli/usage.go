@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/host"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/host"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/feature/apps/image"
-	"github.com/palisade/palisade/internal/sandbox"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/image"
+	"github.com/palisade/palisade/internal/linux/sandbox"
 )
 
 // maxConversions is how many archives a node converts at once. An account uploads one at a time, so it can't take all slots.

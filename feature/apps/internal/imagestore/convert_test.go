@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // Each of these three-byte entries takes 72 bytes when it is decoded.

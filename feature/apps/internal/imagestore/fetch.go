@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/stall"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/stall"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // AskPart asks a node for a piece of a file.

@@ -20,11 +20,11 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/feature/apps/image"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/sandbox"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/image"
+	"github.com/palisade/palisade/internal/linux/sandbox"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

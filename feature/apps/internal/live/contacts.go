@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/fanout"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // Contact is what a node knows of a host that calls it. It stays in memory: the load, health and home addresses of hosts are not in the

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 )
 
 // TestTheLastReportOfAHostCounts: after a node was restarted, a host may report to one node and ask another for assignments.

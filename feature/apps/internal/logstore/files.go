@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // The folder of an app has a current file for each place, PLACE.log, and full ones, PLACE.NUMBER.log.old, with the number of their last

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // AskDepartures asks the leader what each leaving host waits for.

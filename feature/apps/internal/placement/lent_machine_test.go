@@ -5,9 +5,9 @@ import (
 	"maps"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/lender"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
-	"github.com/palisade/palisade/feature/apps/internal/lender"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 

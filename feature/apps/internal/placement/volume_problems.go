@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 func (p *plan) summarizeVolume(a *state.App, s *summary) {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/feature/apps/host"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/host"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/wire"

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // App is a container image, and how many hosts run it.

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // Cache keeps the catalog of this node up to date.

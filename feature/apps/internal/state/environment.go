@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/sealed"
+	"github.com/palisade/palisade/internal/state/sealed"
 )
 
 var sealEnvironment = sealed.Declare(sealed.Kind{

@@ -9,7 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
 

@@ -6,8 +6,8 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // The kinds that other packages read as well, for example for restore plans. Package shared has their rules.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // MaxLedgers is enough for 1,000 hosts in the months that are kept. If there are more ledgers, those of the oldest month are deleted

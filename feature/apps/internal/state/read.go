@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
-	"github.com/palisade/palisade/internal/objects"
+	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // ReadAll returns the catalog of the whole fleet. It copies every object, so it is only for loops and for lists of everything.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/apphost/hostapi"
 )
 
 // FailedAfter is how long a new version may fail until the app goes back to the one before. Hosts start it again meanwhile.

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/tunnel"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
-	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
 )
 

@@ -12,17 +12,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/feature/apps/hostapi"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/tunnel"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
-	"github.com/palisade/palisade/feature/apps/tunnel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.

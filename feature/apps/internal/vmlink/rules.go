@@ -6,11 +6,11 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // linkRules drop the packets that a VM sends to a linked app, so that they never leave the node without encryption. The link still

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/packetsock"
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/linux/packetsock"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // Options say whose packets a Relay passes.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
 // To find out whether two bridges are in the same segment, one node broadcasts a frame in its bridge, and the other listens in its own.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/palisade/palisade/internal/packetsock"
+	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
 // Listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.

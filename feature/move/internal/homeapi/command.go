@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 )
 
 // Command is `palisade vm home`.

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // The MAC addresses of two VMs.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
 )
 
 // Gateway describes the host interface of a VM that this node routes, and returns the interface's MTU.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
-	"github.com/palisade/palisade/internal/bridgeport"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
 // Kernel makes and removes the interfaces of links. It needs CAP_NET_ADMIN, and writes no file below /proc/sys. It lists routes in

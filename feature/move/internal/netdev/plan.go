@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bridgeport"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
 // Device is a network interface that a link needs on a node.

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // learned reports whether a routing daemon made a route that it has learned from other routers.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/routes"
+	"github.com/palisade/palisade/internal/linux/routes"
 )
 
 // Routes to VMs that have left their home node are in a table of their own, which the kernel reads before the main table. So the routes

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 // Tasks are things to do for a VM that need other nodes and are tried until they succeed.

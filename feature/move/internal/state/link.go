@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bridgeport"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
 // Link connects a VM with its home segment while the VM runs on a node in another segment. A VM with interfaces in several bridges needs a

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bridgeport"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
 // HomeNote says which cards of a VM are to get a link, and which links have ended.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/bridgeport"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/linux/bridgeport"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // Interfaces has the network interfaces of a node, by name and by index.

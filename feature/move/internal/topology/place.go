@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // A place is where a node is connected to a segment: a bridge, or one VLAN of a bridge that filters VLANs. It is written "br0" or

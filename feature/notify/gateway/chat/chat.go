@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // Chat is a channel, group or topic of a service.

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // Server is a mail server.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // Loopback returns a network in which a channel may call servers on loopback addresses, where tests start them.

@@ -15,7 +15,7 @@ import (
 	"github.com/linxGnu/gosmpp/pdu"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/loop"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (

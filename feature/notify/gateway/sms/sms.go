@@ -6,7 +6,7 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // Provider is a server that sends SMS to phones.

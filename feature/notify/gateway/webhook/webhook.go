@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 // Key returns the key in the secret of a webhook.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/language"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // A budget is a token bucket: it holds budgetMails mails, and regains one in each refillTime. It is stored as the time at which it is full

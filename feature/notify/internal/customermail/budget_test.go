@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // The longest time for which the final state can wait: a new date needs its reserve and one more mail in an empty budget.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/feature"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // Commands is "palisade notify customers".

@@ -2,8 +2,8 @@ package customermail
 
 import (
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/causes"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // impliedBlocks returns, by VM, the restrictions that View.Restriction and View.Planned leave out: planned blocks of a network, blocks

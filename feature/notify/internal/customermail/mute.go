@@ -6,8 +6,8 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/retention"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // mutePolicy says what is not mailed: secrets, debts that billing announces, and anything about a VM with a case of child abuse.

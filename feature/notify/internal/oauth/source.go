@@ -14,7 +14,7 @@ import (
 	"golang.org/x/oauth2/jwt"
 
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/internal/outbound"
+	"github.com/palisade/palisade/internal/util/outbound"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // dialect says how a text is cut into rows and cells.

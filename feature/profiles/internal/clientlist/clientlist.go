@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/internal/text"
-	"github.com/palisade/palisade/internal/text/table"
+	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // maxTitleLines is how many lines, such as a title and a date, can be above the header.

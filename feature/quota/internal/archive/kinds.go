@@ -1,6 +1,6 @@
 package archive
 
-import "github.com/palisade/palisade/internal/objects"
+import "github.com/palisade/palisade/internal/state/objects"
 
 // kindBatch lists the committed batches. The ids sort by number.
 var kindBatch = objects.Declare(objects.Spec[Batch]{Name: "statement_batch", Limit: 100_000})

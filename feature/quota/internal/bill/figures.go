@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // Figures is what an invoice line and its statement have in common.

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // AskUsed asks a node what it has counted for each quota in the present period, and AskRows for its rows of one quota.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // Gap is a time in which traffic may be missing from the ledger.

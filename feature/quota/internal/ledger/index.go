@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/nodereport"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
 // pagesPerReport limits how many pages are read for one report, so that a year of pages does not delay the first one.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // DurableFormat is the first format whose releases copy their ledgers, read several pages of one day, and count without a quota.

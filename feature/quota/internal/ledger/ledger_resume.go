@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // ReplicaWait is how long a starting agent waits for a replica of its newest page, if that is damaged. The kernel counts on meanwhile.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // Sums are small, and needed in every round. Rates are large, and stay only for the next lines of the same invoice.

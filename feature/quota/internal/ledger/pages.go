@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 )
 
 // pageFiles returns the pages in a directory, the oldest first.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/replay"
 	"github.com/palisade/palisade/internal/testutil/testnet"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // An address is a VM's own for sourceTime after the VM has sent from it. A node remembers sourceSize addresses of each family.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/supervise"
+	"github.com/palisade/palisade/internal/util/supervise"
 )
 
 func TestTheTimeInWhichTheFeatureIsOffIsAGap(t *testing.T) {

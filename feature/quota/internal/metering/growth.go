@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/reconcile"
 )
 
 // A node reports early when its share of a quota has grown by the allowance divided by reportSteps.

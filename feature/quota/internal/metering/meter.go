@@ -10,15 +10,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/filestore"
-	"github.com/palisade/palisade/internal/loop"
-	"github.com/palisade/palisade/internal/reconcile"
-	"github.com/palisade/palisade/internal/restrict"
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/util/loop"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // ReadEvery is the time between two readings of the kernel's counters.

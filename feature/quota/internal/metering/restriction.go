@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // ruleTerms are those of a block of a VM's public traffic. A measure for all VMs has neither rate nor ports, and counts their traffic.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/netdump"
+	"github.com/palisade/palisade/internal/linux/netdump"
 )
 
 // readShapers returns the statistics of the interfaces with a configured root qdisc, by name. Hypervisors limit a NIC's rate that way. The

@@ -6,10 +6,10 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
-	"github.com/palisade/palisade/internal/links"
-	"github.com/palisade/palisade/internal/restrict"
+	"github.com/palisade/palisade/internal/node/links"
 )
 
 // startupBytes may pass an interface before it is counted, without a gap. A guest that starts or arrives sends ARP, DHCP and neighbour

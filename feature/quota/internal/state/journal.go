@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
-	"github.com/palisade/palisade/internal/objects/shared"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // The values of JournalEntry.Event.

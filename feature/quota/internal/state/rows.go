@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
-	"github.com/palisade/palisade/feature/tenancy"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/nodereport"
-	"github.com/palisade/palisade/internal/syncstate"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // KeptTime is how long the ledger keeps rows. It covers KeptPeriods.

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/objects/shared"
-	"github.com/palisade/palisade/internal/reconcile"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // The values of QuotaTerms.Counts and QuotaTerms.Then.

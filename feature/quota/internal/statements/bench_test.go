@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/internal/filestore"
+	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/restrict"
 )
 
 // Losses says what is missing in the answers of the nodes, besides the gaps in rows.

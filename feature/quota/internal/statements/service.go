@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
-	"github.com/palisade/palisade/feature/tenancy"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // serviceTimes returns, for the chosen lines, the times in which their accounts had one of their VMs.

@@ -10,7 +10,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 const (

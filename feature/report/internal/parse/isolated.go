@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/sandbox"
+	"github.com/palisade/palisade/internal/linux/sandbox"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/internal/sandbox"
+	"github.com/palisade/palisade/internal/linux/sandbox"
 )
 
 func TestTheChildReadsTheSame(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // stamp is a time in a report, or a range such as 10:00-10:05.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/internal/text"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // xarf has the fields of both versions that are read. Evidence and samples are left out: they can be anything.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/internal/when"
+	"github.com/palisade/palisade/internal/util/when"
 )
 
 // zone is what a report says about the zone of a time.

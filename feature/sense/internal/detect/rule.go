@@ -3,8 +3,8 @@ package detect
 import (
 	"net/netip"
 
-	"github.com/palisade/palisade/feature/incident"
 	"github.com/palisade/palisade/feature/sense/count"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // Moment has the public traffic by which a VM is judged. Private traffic is only in the fields of Second whose names say so.

@@ -1,4 +1,4 @@
-// Generated from internal/language/texts by go test ./internal/language -update. Do not edit.
+// Generated from internal/state/language/texts by go test ./internal/state/language -update. Do not edit.
 
 export const incidentNames: Record<'en' | 'ru', Record<string, string>> = {
   en: {

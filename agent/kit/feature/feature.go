@@ -1,0 +1,313 @@
+// Package feature defines the interface between the agent and its features. A feature is a capability, such as traffic monitoring, that the
+// agent runs without knowing what it does. Features never import each other; they exchange data through the replicated state and its
+// events. cmd/palisade lists them.
+package feature
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"log/slog"
+	"net/url"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/palisade/palisade/enforce/restrict"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/util/supervise"
+	"github.com/palisade/palisade/internal/util/wan"
+)
+
+// Feature is one capability.
+type Feature struct {
+	// Name is the name of the feature's folder and of its section in the config file.
+	Name string
+	// Config points to a struct with toml tags that holds the defaults. The section of the config file is decoded into it. nil: no section.
+	Config Config
+	// New returns the parts of the feature. It must not start anything, and must accept an empty Node: the OpenAPI document is generated
+	// that way. The agent calls it again after a failure of the feature, so it must return the same set of parts each time, and they must
+	// share no mutable state with earlier ones.
+	New func(n Node) Parts
+	// Commands points to a struct whose fields are commands for the command line, with kong tags and a method Run(context.Context,
+	// Terminal) error. nil: no commands.
+	Commands any
+	// Describe returns the lines that "palisade vm show" prints about the feature's document on a VM, see Parts.VMDetail; date formats a time.
+	// nil: nothing.
+	Describe func(document json.RawMessage, date func(time.Time) string) []Fact
+	// Subcommands are structs like Commands, by the group of commands that they extend: "vm" for "palisade vm NAME". The groups are account,
+	// block, keys, node and vm.
+	Subcommands map[string]any
+}
+
+// Fact is a line of text about a VM. Name has at most 10 letters.
+type Fact struct{ Name, Text string }
+
+// Terminal lets a feature's command call the API of the node that the flags name, and print in the format that they select.
+type Terminal interface {
+	Get(ctx context.Context, path string, query url.Values, out any) error
+	// Download writes the answer of a GET request to w as it is.
+	Download(ctx context.Context, path string, w io.Writer) error
+	// Put sends body with PUT and decodes the answer into out, unless out is nil.
+	Put(ctx context.Context, path string, body, out any) error
+	// Send is Put with another method: http.MethodPost or http.MethodDelete. body may be nil.
+	Send(ctx context.Context, method, path string, body, out any) error
+	// Upload sends a file with POST as it is read, and decodes the answer into out. A failed upload is not retried.
+	Upload(ctx context.Context, path string, file io.Reader, out any) error
+	JSON() bool
+	PrintJSON(v any) error
+	PrintTable(head []string, rows [][]string) error
+	PrintText(text string) error
+	Note(format string, args ...any) // beside the output, to standard error
+}
+
+// Arguments are the words of the command line as they were typed. The method Run of a command may have them as a third parameter, to
+// find out which of them follow "--".
+type Arguments []string
+
+// Show gets a document. It prints the document if the flags select JSON, and calls show otherwise. Empty values of query are left out.
+func Show[T any](ctx context.Context, t Terminal, path string, query map[string]string, show func(*T) error) error {
+	q := url.Values{}
+	for name, value := range query {
+		if value != "" {
+			q.Set(name, value)
+		}
+	}
+	var out T
+	if err := t.Get(ctx, path, q, &out); err != nil {
+		return err
+	}
+	if t.JSON() {
+		return t.PrintJSON(out)
+	}
+	return show(&out)
+}
+
+// Output is the answer of a route that returns only a body.
+type Output[T any] struct{ Body T }
+
+// VMID returns the id of the VM that a request names in a field, or "" if the field is empty.
+func VMID(f httpapi.Fleet, field, name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	vm, err := f.ResolveVM(field, name)
+	if err != nil {
+		return "", err
+	}
+	return vm.ID, nil
+}
+
+// Config is a feature's section of the config file.
+type Config interface {
+	// Validate returns an error that begins with the key that is wrong, for example "counters: want …".
+	Validate() error
+}
+
+// Node gives a feature access to the node that it runs on. All functions are safe for concurrent use.
+type Node struct {
+	ID      string
+	DataDir string // where the agent keeps its files
+	Log     *slog.Logger
+	Metrics prometheus.Registerer
+	// Scope ends when this instance of the feature has failed. From then on, its writes to the state, to files and to tables are refused.
+	// It is nil outside an agent.
+	Scope *supervise.Scope
+
+	// View returns the replicated state that this node has now. Watch returns a watcher of all changes after a log index.
+	View  func() *fsm.View
+	Watch func(from uint64) *fsm.Watcher
+	// Propose changes the replicated state. It blocks until the outcome is known, or ctx ends.
+	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
+	// Ask asks another node; see fsm.Question.
+	Ask func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
+	// Distance extends the timeout of a question if the fleet spans a WAN, as in Distance.Call(time.Second).
+	Distance wan.Distance
+	// Reports has, on the leader, the last report of each node. Loops read these reports instead of asking all nodes; see Parts.Reported.
+	Reports *nodereport.Exchange
+	// Now returns the time by the voters' clocks, as far as it is known. Take the times that you put into the state from Now: other nodes act
+	// by them, and this node's own clock may be wrong.
+	Now func() time.Time
+	// ConfirmedNow is like Now, but never falls back to this node's clock. It returns false from the agent's start until a majority of the
+	// voters first agrees on the time. Use it for records that a wrong date would spoil for good.
+	ConfirmedNow func() (time.Time, bool)
+	// CaughtUp is closed once this node has caught up with the leader's state. Before that, the state may lack changes that this node itself
+	// has proposed.
+	CaughtUp <-chan struct{}
+	// Doubt returns why this node's state may be old or wrong now: there is no contact with a leader, entries are missing, or the leader's
+	// state differs. It returns "" if there is no such reason.
+	Doubt func() string
+	// Leaderless iterates over the periods in which the fleet had no leader, the latest first: their start and end. after is a log index:
+	// periods that ended before it are left out, and so are those shorter than least. Only the leader should call it.
+	Leaderless func(after uint64, least time.Duration) iter.Seq2[time.Time, time.Time]
+	// Guests iterates over the VMs on this node: id and network interfaces.
+	Guests func() iter.Seq2[string, []fsm.NIC]
+	// Links knows this node's network interfaces and reports their changes.
+	Links *links.Monitor
+	// Logged iterates over the newest lines of the agent's log from a time on, oldest first, without secrets.
+	Logged func(since time.Time) iter.Seq2[time.Time, string]
+	Tables Tables
+	// Discarded returns what blocks and features have discarded of a VM's packets on this node. The numbers grow until a block ends.
+	Discarded func(ctx context.Context, vm string) ([]Discarded, error)
+	// Connections gives access to the connection tracking (conntrack) of this node, and Proxied only to the connections that its SYN proxy has
+	// accepted for a VM.
+	Connections, Proxied Connections
+	Hypervisor           Hypervisor
+	// Publish passes samples to every feature of this node that takes them, see Parts.Samples. Nobody may change them afterwards.
+	Publish func(*Samples)
+	// Secrets encrypts values that only voters may read. All nodes have the replicated state, so such a value must be encrypted there.
+	Secrets Secrets
+	// Voters returns the ids of the nodes that vote, sorted.
+	Voters func() []string
+	// Backups makes backups of the fleet. It returns errors on a node that does not vote.
+	Backups httpapi.Backups
+	// Steps returns the kinds of steps that the features of this build add to policies. It must not be called before the agent has started.
+	Steps func() []Step
+	// SettingKinds returns the kinds of objects that the features of this build store by routes of httpapi.Put. Such an object is a setting of
+	// a VM if its id is OfVM and the VM's id, or if its field "vm" has that id. It then follows the VM through a reinstallation. SettingKinds
+	// must not be called before the agent has started.
+	SettingKinds func() []string
+}
+
+// Commit changes the replicated state by several ops at once, or by none of them if one is refused. The result has an item for each.
+func (n *Node) Commit(ctx context.Context, actor string, ops ...fsm.Op) (fsm.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	res, err := n.Propose(ctx, fsm.Command{Actor: actor, Op: fsm.Batch{Ops: ops, Atomic: true}})
+	if err != nil {
+		return res, err
+	}
+	if res.Err != nil {
+		return res, res.Err
+	}
+	for _, item := range res.Items {
+		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
+			return res, item.Err
+		}
+	}
+	if len(res.Items) != len(ops) {
+		return res, fmt.Errorf("%d ops have %d results", len(ops), len(res.Items))
+	}
+	return res, nil
+}
+
+const commitTimeout = 5 * time.Second
+
+// Secrets encrypts with a key that only voters have; on other nodes it returns errors. kind and id say what the secret belongs to. Open
+// fails if they differ from those given to Seal.
+type Secrets interface {
+	// Seal gives the same result for the same secret.
+	Seal(kind, id string, secret []byte) (sealed []byte, err error)
+	Open(kind, id string, sealed []byte) (secret []byte, err error)
+}
+
+// Parts is everything that a feature adds to the agent. Every field is optional.
+type Parts struct {
+	Loops   []Loop // run on every node, once the state has been read from the disk
+	Leading []Loop // run on the node that leads, while it does
+	// Restrictions are rules for the packets of VMs, which the agent enforces with the promises of a block.
+	Restrictions []restrict.Any
+	Reconcilers  []Reconciler       // for tables that restrict no VM
+	Stores       []*filestore.Store // the agent keeps their files, and Blobs, on three nodes and in backups
+	Blobs        []filestore.Blobs
+	Answers      map[string]fsm.Answerer
+	Reported     nodereport.Contribution // which of the Answers each node sends to the leader by itself
+	Problems     []Problem
+	Routes       []httpapi.Route
+	VMDetail     *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name
+	Past         httpapi.Past      // who had VMs and addresses before; only one feature sets it
+	Upstream     httpapi.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
+	Services     *httpapi.Services // things that accounts have besides VMs
+	Steps        []Step            // kinds of steps that policies can have
+	// Callers are machines or people who have keys of the feature's own. They may use the routes that it gives them, and nothing else of
+	// the API.
+	Callers *httpapi.Callers
+	// Listen is the address of a listener that serves only the routes of Callers, with a certificate of the fleet's authority. It comes from
+	// the key listen of the feature's section in the config file. "": only the API's own listeners serve them.
+	Listen    string
+	Customers *httpapi.Customers // the listener for the hoster's customers; only one feature sets it
+	// NeededBy returns, for each node, the VMs on other nodes whose packets pass through it. Admins see them before they stop the node.
+	NeededBy func(v *fsm.View) map[string][]string
+	// Discarded returns what the feature has discarded of a VM's packets on this node.
+	Discarded func(ctx context.Context, vm string) ([]Discarded, error)
+	// Samples is called with what features of this node publish, for example to store it. It must not block.
+	Samples func(*Samples)
+	// Arriving prepares this node for a guest that migrates here. It is called when libvirt's hook announces the guest or, without that hook,
+	// when the hypervisor has the guest. It returns nil once everything that the guest needs from the feature is ready. If libvirt's hook
+	// receives an error, it refuses the migration, whatever hook_strict says. Without the hook, the guest arrives anyway: the error is a
+	// problem in "palisade status", and Arriving is called again until it returns nil or the guest has left. It is also called again when
+	// interfaces of the guest appear. Calls for different guests run at the same time. ctx ends after some seconds.
+	Arriving func(ctx context.Context, g Guest) error
+	// Screen is called on the leader with each op before it is appended to the log. It returns an op to append instead, or nil to keep the
+	// given one; refused if the op is not allowed; or err if that can't be decided now.
+	Screen func(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
+	// Screened limits Screen to the ops that put objects of these kinds; see also ScreenedFeeds. While the feature is unavailable on the
+	// leader, these ops are refused. If it is empty, Screen gets all ops, and so delays blocks.
+	Screened []string
+	// Private lists the kinds of the feature's objects whose content auditors must not see. The audit, which they read, has each version of
+	// every object.
+	Private []string
+	// MaxObjects has the largest number of objects by kind, where it is not fsm.MaxObjectsOfKind. The leader refuses more.
+	MaxObjects map[string]int
+}
+
+// ScreenedFeeds stands in Parts.Screened for the ops that set the feed of a list.
+const ScreenedFeeds = "feeds of lists"
+
+// Guest is a VM that migrates to this node.
+type Guest struct {
+	ID   string
+	Name string
+	NICs []fsm.NIC // as announced: Tap is empty while the interface does not exist here
+	From string    // id of the other node on which the registry has the VM, "" if there is none
+}
+
+// Discarded counts packets of a VM that this node's kernel has discarded.
+type Discarded struct {
+	Kind           fsm.Kind      // of the blocks
+	Direction      fsm.Direction // of the blocks; fsm.Both: of packets in both directions together
+	Packets, Bytes uint64
+
+	// Sampled is set by a gate, which judges what it drops by what it lets through. ClientShare is then the part of its latest drops that
+	// the VM would have served, and SYNFloodShare the part that are SYNs without a handshake, each from 0 to 1.
+	Sampled                    bool
+	ClientShare, SYNFloodShare float64
+}
+
+// Loop is a goroutine that runs until ctx ends. If it panics or returns an error, or one of Parts.Loops returns earlier, the agent
+// restarts the feature.
+type Loop struct {
+	Name string
+	Run  func(ctx context.Context) error
+}
+
+// Problem is a check of the node's health. While Look returns a text, the problem is shown in "palisade status", on the web page and in the
+// metrics. docs/problems.md documents every problem.
+type Problem struct {
+	Code     string
+	Severity fsm.Severity
+	After    time.Duration              // how long it must have lasted before it is reported
+	Advice   string                     // what to do
+	Look     func(now time.Time) string // "" if nothing is wrong; must not block
+}
+
+// Samples are what a feature measured on this node over a span of time: figures of each VM, or of the node itself.
+type Samples struct {
+	Kind    string // the name of the measurement, for example "traffic"
+	Begin   time.Time
+	Length  time.Duration
+	Figures []string // the names of the values in each row
+	Rows    []Sample
+}
+
+// Sample has the figures of a VM or of the node.
+type Sample struct {
+	ID     string    // of the VM or the node
+	Values []float64 // NaN where unknown
+}

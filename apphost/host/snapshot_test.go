@@ -1,0 +1,113 @@
+package host
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/apphost/container"
+	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/internal/testutil/testenv"
+)
+
+// withVolume calls f with the mount point of a new volume in the folder of a place.
+func withVolume(t *testing.T, dir string, f func(mount string) error) {
+	t.Helper()
+	testenv.NeedRoot(t)
+	v := container.Volume(dir)
+	t.Cleanup(func() { _ = v.Unmount() })
+	if err := v.Replace(t.Context(), 16<<20, func(string) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if err := v.Use(t.Context(), func(folder string) error { return f(strings.TrimSuffix(folder, "/data")) }); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestACopyThatAnUpdateInterruptsDoesNotStopTheNewVersion(t *testing.T) {
+	s, tools := &Service{dir: dir(t.TempDir()), Log: slog.New(slog.DiscardHandler)}, t.TempDir()
+	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+	withVolume(t, s.dir.place("p1"), func(mount string) error {
+		thawsOnce := "#!/bin/sh\nrm $0; fsfreeze --unfreeze " + mount + "\n"
+		if err := os.WriteFile(tools+"/e2image", []byte(thawsOnce+`touch "$3"`), 0o755); err != nil {
+			return err
+		}
+		job := &volumeJob{unit: newUnit("", nil)}
+		_, err := s.snapshot(t.Context(), hostapi.Back{ID: "p1", Volume: &hostapi.Volume{Freeze: true}}, job)
+		if len(job.unit.woken) > 0 {
+			t.Error("the app was stopped for the copy")
+		}
+		return err
+	})
+}
+
+func TestTheServiceThawsAVolumeOnlyForOrdersThatStopTheApp(t *testing.T) {
+	t.Chdir(t.TempDir()) // a socket's path must be short
+	withVolume(t, ".", func(mount string) error {
+		process, err := net.Listen("unix", place.Socket)
+		if err != nil {
+			return err
+		}
+		defer process.Close()
+		u, versions := newUnit(".", nil), make(chan int, 1)
+		u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
+		u.prepare = func(context.Context) (place.Orders, error) {
+			return place.Orders{Back: &place.Back{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		go u.run(ctx)
+		defer func() { stop(); <-u.done }()
+		versions <- 1
+		c, err := process.Accept()
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		orders := json.NewDecoder(c)
+		freeze := func() error { return exec.CommandContext(ctx, "fsfreeze", "--freeze", mount).Run() }
+		if err := errors.Join(orders.Decode(new(place.Orders)), freeze()); err != nil {
+			return err
+		}
+		for _, version := range []int{1, 2} {
+			versions <- version
+			u.wake()
+			if err := orders.Decode(new(place.Orders)); err != nil {
+				return err
+			}
+			if thawed := freeze() == nil; thawed != (version == 2) { // a frozen volume can't be frozen again
+				t.Errorf("after orders for version %d, the volume is thawed: %t", version, thawed)
+			}
+		}
+		return nil
+	})
+}
+
+func TestADailyCopyWithoutE2imageFailsBeforeItStopsTheApp(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	s, daily := &Service{dir: dir(t.TempDir())}, hostapi.Back{ID: "p1", Volume: &hostapi.Volume{Copy: "j1"}}
+	if err := s.saveVolume(t.Context(), daily, &volumeJob{}); !strings.Contains(fmt.Sprint(err), "install the package e2fsprogs") {
+		t.Errorf("the copy ends with %v", err)
+	}
+}
+
+func TestFreezingIsGivenUpUntilCopiesAreClearlyFastEnough(t *testing.T) {
+	dir := t.TempDir()
+	for i, step := range []struct {
+		seconds int
+		tooSlow bool
+	}{{20, false}, {30, true}, {20, true}, {5, false}, {20, false}, {60, true}} {
+		noteCopyTime(dir, time.Duration(step.seconds)*time.Second)
+		if got := tooSlowToFreeze(dir); got != step.tooSlow {
+			t.Errorf("after copy %d, of %d s: too slow is %t", i, step.seconds, got)
+		}
+	}
+}

@@ -1,0 +1,228 @@
+package restrict
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/node/links"
+)
+
+// Venet is the interface that the containers of OpenVZ share.
+const Venet = "venet0"
+
+const (
+	// devicesFormat is the first format whose releases know our tables of the family netdev. An earlier one would never remove them.
+	devicesFormat = 8
+	maxNameBytes  = 15 // of a network interface
+)
+
+// Guest is a VM of this node, as rules see it.
+type Guest struct {
+	Here    bool         `json:"here,omitempty"` // it runs on this node, or is arriving
+	NICs    []fsm.NIC    `json:"nics,omitempty"`
+	Devices []fsm.Device `json:"devices,omitempty"`
+	Cards   []Card       `json:"cards,omitempty"`
+	AtBoot  []Card       `json:"at_boot,omitempty"` // the same cards without names of interfaces, except fixed taps
+	Unseen  string       `json:"unseen,omitempty"`  // why rules miss some of its packets
+}
+
+// Card says how rules recognize the packets of a VM's network card.
+type Card struct {
+	Key     Key
+	Element string // the value of the key, as an element of a set
+	Network string `json:",omitempty"` // see fsm.NIC
+	Device  int    `json:",omitempty"` // index of the interface, if it exists and needs chains of its own
+}
+
+// Family returns the family of the tables that see the card's packets.
+func (c Card) Family() table.Family {
+	switch c.Network {
+	case fsm.NetworkRouted:
+		return table.Inet
+	case fsm.NetworkMacvtap, fsm.NetworkOpenVSwitch:
+		return table.Netdev
+	default:
+		return table.Bridge
+	}
+}
+
+// CountsHeader reports whether counters include the Ethernet header of the card's packets in a direction, as they do on a device's egress.
+func (c Card) CountsHeader(d fsm.Direction) bool {
+	return c.Network == fsm.NetworkMacvtap && d == fsm.Out || c.Network == fsm.NetworkOpenVSwitch && d == fsm.In
+}
+
+// Unseen returns why rules miss packets of a VM with these interfaces, "" if they see all.
+func Unseen(view *fsm.View, nics ...fsm.NIC) string {
+	for _, n := range nics {
+		if why := unseen(n, view.Format() >= devicesFormat); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// Seen reports whether rules see any packet of a VM with these interfaces.
+func Seen(view *fsm.View, nics []fsm.NIC) bool {
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return Unseen(view, n) == "" && len((&host{}).cardsOf(n)) > 0 })
+}
+
+func unseen(n fsm.NIC, devices bool) string {
+	switch {
+	case !n.Enforceable() || n.Network == fsm.NetworkUserspace:
+		return fmt.Sprintf("packets of its interface %v (%s) do not pass the rules of its node", n.MAC, n.Network)
+	case n.OnDevice() && !devices:
+		return fmt.Sprintf("its interface %v (%s) gets these rules once the fleet's upgrade is final", n.MAC, n.Network)
+	}
+	return ""
+}
+
+// SharedTaps returns the host interfaces that several of the given VMs have.
+func SharedTaps(guests iter.Seq2[string, []fsm.NIC]) map[string]bool {
+	owner, shared := map[string]string{}, map[string]bool{}
+	for id, nics := range guests {
+		for _, n := range nics {
+			if other, taken := owner[n.Tap]; taken && other != id {
+				shared[n.Tap] = true
+			}
+			owner[n.Tap] = id
+		}
+	}
+	return shared
+}
+
+// tapOwners returns the ids of the given VMs by the names of their host interfaces.
+func tapOwners(guests iter.Seq2[string, []fsm.NIC]) map[string]string {
+	owners := map[string]string{}
+	for id, nics := range guests {
+		for _, n := range nics {
+			owners[n.Tap] = id
+		}
+	}
+	return owners
+}
+
+// host has what decides how rules see the cards of a node.
+type host struct {
+	*State
+	devices bool // tables of the family netdev may be used
+	shared  map[string]bool
+	owners  map[string]string // see tapOwners
+	links   map[string]links.Link
+}
+
+// guestsOf returns the VMs of a node by their ids.
+func guestsOf(s *State, interfaces []Link, devices bool) map[string]Guest {
+	h := &host{State: s, devices: devices, shared: SharedTaps(s.Local.NICs.All()), links: map[string]links.Link{}}
+	h.owners = tapOwners(s.Local.NICs.All())
+	for _, l := range interfaces {
+		h.links[l.Name] = l.Link
+	}
+	guests := make(map[string]Guest, len(s.VMs))
+	for _, vm := range s.VMs {
+		guests[vm.ID] = h.guest(vm)
+	}
+	return guests
+}
+
+func (h *host) guest(vm *fsm.VM) (g Guest) {
+	if g.NICs, g.Here = h.Local.NICs.Lookup(vm.ID); !g.Here {
+		g.NICs = vm.NICs
+	}
+	g.Devices = h.Local.Devices.Get(vm.ID)
+	runs := vm.Node == h.Local.Node && vm.State == fsm.VMRunning
+	for _, n := range g.NICs {
+		if g.Here && !n.Hinted() {
+			n.Network = h.networkOf(n)
+		}
+		g.AtBoot = append(g.AtBoot, h.cardsAtBoot(vm, n)...)
+		if !g.Here || n.Hinted() {
+			continue
+		}
+		if why := unseen(n, h.devices); why != "" {
+			g.Unseen = why
+			continue
+		}
+		cards := h.cardsOf(n)
+		g.Cards = append(g.Cards, cards...)
+		// Until the hypervisor names a tap, the agent may list the same card a second time, with the tap that it has found itself.
+		listedAgain := slices.ContainsFunc(g.NICs, func(o fsm.NIC) bool { return o.MAC == n.MAC && n.Tap == "" && o.Tap != "" })
+		if len(cards) == 0 && runs && !listedAgain && !onVenet(n) { // on venet, a container without addresses has no packets
+			g.Unseen = fmt.Sprintf("the node's interface for %v is not known, or other VMs have it, too", n.MAC)
+		}
+	}
+	return g
+}
+
+// networkOf returns the kind of network of a card. The kernel knows of a device earlier than the hypervisor's report does.
+func (h *host) networkOf(n fsm.NIC) string {
+	switch l := h.links[n.Tap]; {
+	case l.Kind == "macvtap":
+		return fsm.NetworkMacvtap
+	case l.MasterKind == "openvswitch":
+		return fsm.NetworkOpenVSwitch
+	case n.Network == "" && l.Index != 0 && (l.Master == 0 || l.MasterKind == "vrf"): // an agent's first report may name no networks
+		return fsm.NetworkRouted
+	}
+	return n.Network
+}
+
+func onVenet(n fsm.NIC) bool { return n.Tap == Venet || n.Tap == "" && n.MAC == fsm.MAC{} }
+
+// cardsOf returns a card by its interface. If others share that, it returns one for each address on the interface.
+func (h *host) cardsOf(n fsm.NIC) (cards []Card) {
+	if n.Hinted() {
+		return nil
+	}
+	if onVenet(n) {
+		n.Tap, n.Network = Venet, fsm.NetworkRouted
+	}
+	if n.Tap == "" || len(n.Tap) > maxNameBytes {
+		return nil
+	}
+	card := Card{Key: ByInterface, Element: n.Tap, Network: n.Network}
+	if n.OnDevice() {
+		card.Device = h.links[n.Tap].Index
+	}
+	if n.Tap != Venet && !h.shared[n.Tap] {
+		return []Card{card}
+	}
+	for _, a := range n.Addresses {
+		card.Key, card.Element = byFamily(a, BySharedIPv4, BySharedIPv6), n.Tap+" . "+a.String()
+		cards = append(cards, card)
+	}
+	return cards
+}
+
+// cardsAtBoot returns a card by its fixed tap, or by the addresses that no other VM has. Rules can't see the MAC address to which a packet
+// is routed, so a routed card is also recognized by its VM's IP addresses.
+func (h *host) cardsAtBoot(vm *fsm.VM, n fsm.NIC) (cards []Card) {
+	if n.Hinted() || unseen(n, false) != "" { // no chain can be attached to a device before it exists
+		return nil
+	}
+	if owner, inUse := h.owners[n.Tap]; fsm.FixedTap(n.Tap) && !h.shared[n.Tap] && (!inUse || owner == vm.ID) {
+		return []Card{{Key: ByInterface, Element: n.Tap, Network: n.Network}}
+	}
+	if h.View.ExclusiveMAC(vm.ID, n) && (n.Tap == "" || !h.shared[n.Tap]) {
+		cards = append(cards, Card{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
+	}
+	if n.Network != fsm.NetworkRouted && !onVenet(n) {
+		return cards
+	}
+	for _, p := range vm.OwnAddresses() {
+		if p.IsSingleIP() && h.View.Exclusive(vm, p) {
+			cards = append(cards, Card{Key: byFamily(p.Addr(), ByIPv4, ByIPv6), Element: p.Addr().String(), Network: fsm.NetworkRouted})
+		}
+	}
+	return cards
+}
+
+func byFamily(a netip.Addr, v4, v6 Key) Key {
+	if a.Is4() {
+		return v4
+	}
+	return v6
+}

@@ -1,0 +1,178 @@
+package restrict
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/enforce/boot"
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/util/loop"
+)
+
+// record is what a node saves of a restriction. It is enough to write the tables without the replicated state.
+type record[T any] struct {
+	Index      uint64           `json:"index"`             // log index of the last change
+	Devices    bool             `json:"devices,omitempty"` // the fleet has reached devicesFormat
+	Measures   []Measure[T]     `json:"measures,omitempty"`
+	Guests     map[string]Guest `json:"guests,omitempty"`
+	Interfaces []int            `json:"interfaces,omitempty"` // sorted indexes of all that the node had
+
+	text []byte // as it is saved
+	sum  uint32 // of text
+}
+
+// origin says where the kernel's tables come from.
+type origin int
+
+const (
+	unread  origin = iota
+	ours           // from the record, with the names of interfaces
+	booted         // from the record, by Boot
+	foreign        // from something else, such as an earlier release. So the record may be outdated
+)
+
+// markerSet has one element, which says from which record the tables were written, and whether by Boot.
+const markerSet = "written_from"
+
+func marker(sum uint32, booting bool) string {
+	by := ours
+	if booting {
+		by = booted
+	}
+	return fmt.Sprintf("%#08x . %#08x", sum, int(by))
+}
+
+// withMarker adds the marker to the table of the family inet.
+func withMarker(tables []table.Table, element string) []table.Table {
+	i := slices.IndexFunc(tables, func(t table.Table) bool { return t.Family == table.Inet })
+	if i < 0 {
+		i, tables = len(tables), append(tables, table.Table{Family: table.Inet})
+	}
+	tables[i].Sets = append(slices.Clip(tables[i].Sets), table.Set{Name: markerSet, Type: "mark . mark", Elements: table.ElementsOf(element)})
+	return tables
+}
+
+// read returns the saved record. Beside an error it returns the one before a damaged file, or an empty one.
+func (r *Restriction[T]) read(dir string) (saved record[T], err error) {
+	text, damaged, err := boot.ReadRestriction(dir, r.def.Table)
+	if errors.Is(err, boot.ErrNone) {
+		text, err = json.Marshal(saved)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &saved)
+	}
+	if err != nil {
+		return record[T]{}, err
+	}
+	saved.text, saved.sum = text, crc32.ChecksumIEEE(text)
+	return saved, damaged
+}
+
+// Boot replaces the tables by those for the saved measures. It needs neither Open nor a state, and uses no name of a VM's interface.
+func (r *Restriction[T]) Boot(ctx context.Context, k Kernel, dir string) (measures int, err error) {
+	saved, unreadable := r.read(dir)
+	guests := savedGuests(saved.Guests, &Change{}, true)
+	p := &Plan[T]{Measures: saved.Measures, Guests: guests, Booting: true, Index: saved.Index, Now: time.Now()}
+	if _, err := r.apply(ctx, k, p, saved.sum); err != nil {
+		return 0, errors.Join(unreadable, err)
+	}
+	for _, m := range p.Measures {
+		if m.What != "" {
+			measures++
+		}
+	}
+	return measures, unreadable
+}
+
+// adopt reads the record, and finds out whether the kernel's tables were written from it.
+func (r *Restriction[T]) adopt(ctx context.Context) error {
+	sets, err := r.o.Kernel.Elements(ctx)
+	if err != nil {
+		return err
+	}
+	if r.record, err = r.read(r.o.Dir); err != nil {
+		r.o.Log.Error("saved restrictions are damaged", "tables", r.def.Table, "err", err)
+		r.record.text = nil // so that they are saved again
+	}
+	_, byAgent := sets[markerSet].Lookup(marker(r.record.sum, false))
+	_, byBoot := sets[markerSet].Lookup(marker(r.record.sum, true))
+	switch {
+	case byBoot:
+		r.origin = booted
+	case byAgent, len(sets) == 0 && len(r.record.Measures) == 0:
+		r.origin = ours
+	default:
+		r.origin = foreign
+	}
+	return nil
+}
+
+// replaceRecord makes next the record, and has it saved if it differs. view is the state that it follows from, or nil.
+func (r *Restriction[T]) replaceRecord(next record[T], view *fsm.View) error {
+	text, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(text, r.record.text) {
+		if view != nil {
+			next.Index = view.Index()
+		}
+		if text, err = json.Marshal(next); err != nil {
+			return err
+		}
+		next.text, next.sum = text, crc32.ChecksumIEEE(text)
+		r.saver.unsaved.Store(&text)
+		loop.Wake(r.saver.wake)
+	}
+	r.record = next
+	return nil
+}
+
+// saver passes records to Save, so that no change of the kernel waits for the disk.
+type saver struct {
+	unsaved atomic.Pointer[[]byte]
+	wake    chan struct{}
+	problem atomic.Value // see Status.Unsaved
+}
+
+const (
+	savePause  = 200 * time.Millisecond // between two writes, as for blocks
+	retryPause = 10 * time.Second
+)
+
+// Save writes each new record to the disk until ctx ends, and the last one after that.
+func (r *Restriction[T]) Save(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			r.saveNewest()
+			return nil
+		case <-r.saver.wake:
+			loop.Sleep(ctx, r.saveNewest())
+		}
+	}
+}
+
+// saveNewest writes the newest record unless it is saved already, and returns the pause before the next write.
+func (r *Restriction[T]) saveNewest() time.Duration {
+	text := r.saver.unsaved.Swap(nil)
+	if text == nil {
+		return 0
+	}
+	if err := boot.WriteRestriction(r.o.Dir, r.def.Table, *text); err != nil {
+		r.saver.problem.Store(fmt.Sprintf("%s: not saved for the next boot: %v", r.def.Title, err))
+		r.saver.unsaved.CompareAndSwap(nil, text)
+		loop.Wake(r.saver.wake)
+		return retryPause
+	}
+	r.saver.problem.Store("")
+	return savePause
+}

@@ -1,0 +1,269 @@
+package restrict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/node/links"
+)
+
+// Restriction keeps the tables of one Definition in the kernel. Sync, Check and Count must be called one at a time, after Open. The other
+// methods are safe for concurrent use.
+type Restriction[T any] struct {
+	def Definition[T]
+	o   Options
+
+	dirty    atomic.Bool // the kernel may differ from what a new round would write
+	relinked atomic.Bool // interfaces have changed
+	last     Change      // without events
+	record   record[T]
+	origin   origin
+	links    []Link   // of the last round; nil without measures
+	away     []string // see Definition.Away
+	expires  time.Time
+	timer    *time.Timer            // calls Options.Wake at expires
+	families map[table.Family]error // whether the kernel has the families that may be missing
+
+	saver   saver
+	outcome atomic.Pointer[outcome[T]]
+}
+
+// New returns a restriction for feature.Parts. It starts nothing.
+func New[T any](d Definition[T]) *Restriction[T] {
+	r := &Restriction[T]{def: d, families: map[table.Family]error{}, saver: saver{wake: make(chan struct{}, 1)}}
+	r.dirty.Store(true)
+	r.outcome.Store(&outcome[T]{})
+	return r
+}
+
+// Names returns those of the definition.
+func (r *Restriction[T]) Names() Names { return r.def.Names }
+
+// Enforces reports whether the restriction gives the receipt of a block.
+func (r *Restriction[T]) Enforces(b *fsm.Block) bool {
+	return r.def.Enforces != nil && r.def.Enforces(b)
+}
+
+// Open connects the restriction to a node. It changes nothing.
+func (r *Restriction[T]) Open(o Options) {
+	r.o = o
+	o.Links.SubscribeUntil(o.Done, func(changes []links.Change) {
+		if slices.ContainsFunc(changes, links.Change.Rewired) {
+			r.relinked.Store(true)
+			o.Wake()
+		}
+	})
+}
+
+// Sync brings the kernel to a state, as far as that may be trusted. It takes microseconds if nothing has changed for these tables.
+func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
+	relinked := r.relinked.Swap(false) && len(r.record.Measures) > 0
+	due := r.dirty.Swap(false) || relinked || r.concerns(&c)
+	c.Events = nil
+	r.last = c
+	if due {
+		if err := r.round(ctx, &c); err != nil {
+			r.lose(err)
+			return err
+		}
+	}
+	if now := *r.outcome.Load(); now.plan.View != nil {
+		now.Index = c.View.Index()
+		r.outcome.Store(&now)
+	}
+	return nil
+}
+
+// current reports whether measures may follow from a state: all VMs here are known, and no later state has been in the kernel.
+func (r *Restriction[T]) current(c *Change) bool {
+	return c.Local.Reported && (c.CaughtUp || c.View.Index() >= max(r.o.Floor, r.record.Index, 1))
+}
+
+// concerns reports whether the tables may have to change.
+func (r *Restriction[T]) concerns(c *Change) bool {
+	for range enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs) {
+		return true
+	}
+	for range enforce.Changed(r.last.Local.Devices, c.Local.Devices, slices.Equal) {
+		return true
+	}
+	plan := r.Plan()
+	switch {
+	case c.Reset, c.CaughtUp != r.last.CaughtUp, c.Local.Reported != r.last.Local.Reported, !maps.Equal(c.Local.Started, r.last.Local.Started):
+		return true
+	case !r.expires.IsZero() && !r.o.Now().Before(r.expires):
+		return true
+	case plan.View == nil:
+		return r.current(c)
+	case slices.ContainsFunc(r.outcome.Load().kept, func(m Measure[T]) bool { return m.Index > plan.View.Index() }):
+		return true // it is kept until the log reaches its index
+	case r.outdated(c):
+		return true
+	}
+	return slices.ContainsFunc(c.Events, func(e *fsm.Event) bool {
+		switch {
+		case e.Block != nil:
+			return r.Enforces(e.Block)
+		case e.VM != nil:
+			_, here := c.Local.NICs.Lookup(e.VM.ID)
+			_, protected := c.View.GuardedVMs()[e.VM.ID] // its addresses pass gates
+			return here || protected || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID) || touchesGuest(c.View, e.VM, plan.Guests)
+		case e.Node != nil: // a guest may have the MAC address of its gateway
+			return slices.ContainsFunc(e.Node.MACs, func(mac fsm.MAC) bool { return guestHasMAC(c.View, mac, plan.Guests) })
+		case e.Object != nil:
+			return e.Object.Kind == fsm.ObjectNetwork || r.def.Reads != nil && r.def.Reads(&State{View: c.View, Local: &c.Local}, e.Object)
+		}
+		return e.Exemption != nil || e.Guard != nil || e.Settings != nil || e.Fleet != nil
+	})
+}
+
+// outdated asks Definition.Outdated about all measures.
+func (r *Restriction[T]) outdated(c *Change) bool {
+	if r.def.Outdated == nil || !slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.VM != nil || e.Node != nil }) {
+		return false
+	}
+	s := &State{View: c.View, Local: &c.Local}
+	for i := range r.record.Measures {
+		if r.def.Outdated(s, &r.record.Measures[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// touchesGuest reports whether a VM is one of the guests, or has the MAC address of one.
+func touchesGuest(view *fsm.View, vm *fsm.VM, guests map[string]Guest) bool {
+	if _, found := guests[vm.ID]; found || len(guests) == 0 {
+		return found
+	}
+	return slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return guestHasMAC(view, n.MAC, guests) })
+}
+
+func guestHasMAC(view *fsm.View, mac fsm.MAC, guests map[string]Guest) bool {
+	for vm := range view.VMsWithHardware(mac) {
+		if _, found := guests[vm.ID]; found {
+			return true
+		}
+	}
+	return false
+}
+
+// round computes the tables anew, and writes what differs.
+func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
+	if r.origin == unread {
+		if err := r.adopt(ctx); err != nil {
+			return err
+		}
+	}
+	if r.origin == foreign && !r.current(c) {
+		return nil // both the record and the state may be older than the kernel's tables
+	}
+	next, err := r.plan(c)
+	if err != nil {
+		return err
+	}
+	if r.def.Around == nil {
+		return r.write(ctx, next)
+	}
+	err = r.def.Around(ctx, &next.plan, func() error { return r.write(ctx, next) })
+	if written := r.outcome.Load() == next; err == nil || !written {
+		return err
+	}
+	warned := *next
+	warned.Warning = r.def.Title + ": " + err.Error()
+	r.outcome.Store(&warned)
+	if r.expires.IsZero() {
+		r.expireAt(r.o.Now().Add(retryPause))
+	}
+	return nil
+}
+
+// expireAt asks for the next round at a time, or for none if that is zero.
+func (r *Restriction[T]) expireAt(t time.Time) {
+	if r.timer != nil {
+		r.timer.Stop()
+	}
+	r.expires = t
+	if !t.IsZero() {
+		r.timer = time.AfterFunc(t.Sub(r.o.Now()), r.o.Wake)
+	}
+}
+
+// write brings the kernel to a plan, and publishes the outcome once the tables were read back.
+func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
+	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, r.record.sum)
+	if err != nil {
+		return err
+	}
+	r.expireAt(rules.Expires)
+	next.conclude(rules, r.o.Kernel.Unenforced(), r.families[table.Netdev])
+	if next.Kept != "" && next.Kept != r.Status().Kept {
+		r.o.Log.Warn(next.Kept)
+	}
+	r.outcome.Store(next)
+	return nil
+}
+
+// apply renders a plan, and writes those of its tables whose family the kernel has.
+func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], sum uint32) (rules Rules, err error) {
+	if len(p.Measures) == 0 {
+		return rules, k.Apply(ctx)
+	}
+	rules = r.def.Render(p)
+	var tables []table.Table
+	for _, t := range rules.Tables {
+		missing, asked := r.families[t.Family]
+		if !asked && (t.Family == table.ARP || t.Family == table.Netdev) {
+			missing = k.Supports(ctx, table.Table{Family: t.Family})
+			if missing != nil && !errors.Is(missing, table.ErrUnsupported) {
+				return rules, missing
+			}
+			r.families[t.Family] = missing
+		}
+		if missing == nil {
+			tables = append(tables, t)
+		}
+	}
+	return rules, k.Apply(ctx, withMarker(tables, marker(sum, p.Booting))...)
+}
+
+// Check returns an error if another program has changed the tables. The next Sync repairs them.
+func (r *Restriction[T]) Check(ctx context.Context) error {
+	err := r.o.Kernel.Check(ctx)
+	if err != nil {
+		r.lose(err)
+	}
+	return err
+}
+
+// lose withdraws all receipts until the next round has succeeded.
+func (r *Restriction[T]) lose(why error) {
+	r.dirty.Store(true)
+	now := *r.outcome.Load()
+	now.broken = cmp.Or(now.broken, why.Error())
+	r.outcome.Store(&now)
+}
+
+// Refresh asks for a new round, because an input of Decide other than the state has changed. Only Definition.Count may call it.
+func (r *Restriction[T]) Refresh() {
+	r.dirty.Store(true)
+	r.o.Wake()
+}
+
+// Recorded returns the measures of the last round, or those that an earlier process has saved. Only Definition.Decide may call it.
+func (r *Restriction[T]) Recorded() []Measure[T] { return r.record.Measures }
+
+// Count lets the feature read counters.
+func (r *Restriction[T]) Count(ctx context.Context) {
+	if r.def.Count != nil {
+		r.def.Count(ctx)
+	}
+}

@@ -1,0 +1,70 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/palisade/palisade/internal/util/files"
+)
+
+// RetiredMark is the empty file that Wipe leaves in place of the identity.
+const RetiredMark = "retired"
+
+// Wipe deletes the keys, the state and the customers' data of a retired node. The saved kernel rules stay, so that VMs that are still
+// there stay blocked. It deletes by name, because the directory may have files of others. After an error the identity stays, so that the
+// agent tries again.
+func Wipe(dir string) error {
+	err := remove(dir, "seal.key", "seal.key.staged", "raft", "raft.aside-*", "raft.fresh", ".forming-*", "formed", "restore.json")
+	if err != nil {
+		return err
+	}
+	data := []string{"audit", "copies", "public-traffic", "traffic-statements", "reports", "report-originals", "evidence", "record",
+		"apps/images", "apps/logs", "activity.json", "traffic.json", "usual.json", "crash.log", "crashes.json"}
+	if other := foreignDir(dir, data); other != "" {
+		return fmt.Errorf("%s also has %s, so other programs may use it; delete what is Palisade's by hand: %v", dir, other, data)
+	}
+	if err := remove(dir, data...); err != nil {
+		return err
+	}
+	_ = os.Remove(filepath.Join(dir, "apps")) // only if it is empty
+	if err := files.ReplaceBytes(filepath.Join(dir, RetiredMark), nil); err != nil {
+		return err
+	}
+	return errors.Join(remove(dir, "identity/fleet.json", "identity"), files.SyncDir(dir)) // without the first, the rest is never read
+}
+
+// foreignDir returns a subdirectory which shows that dir is shared, "" if there is none. Names such as "reports" may then belong to others.
+func foreignDir(dir string, data []string) string {
+	if info, err := os.Lstat(dir); err == nil && info.IsDir() && filepath.Clean(dir) == "/var/lib/palisade" {
+		return ""
+	}
+	known := append([]string{"apps", "boot", "identity", "lists", "lost+found"}, data...)
+	entries, _ := os.ReadDir(dir) // the caller's next write reports a broken directory
+	for _, e := range entries {
+		if e.IsDir() && !slices.Contains(known, e.Name()) {
+			return e.Name()
+		}
+	}
+	return ""
+}
+
+// remove deletes what matches the patterns, and the temporary files of interrupted writes to them.
+func remove(dir string, patterns ...string) (failed error) {
+	for _, pattern := range patterns {
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for an invalid pattern
+		temporary, _ := fs.Glob(os.DirFS(dir), "."+pattern+".*")
+		for _, name := range append(names, temporary...) {
+			path := filepath.Join(dir, name)
+			if target, err := os.Readlink(path); err == nil {
+				failed = errors.Join(failed, fmt.Errorf("%s is a symbolic link: delete it and %s by hand", path, target))
+			} else {
+				failed = errors.Join(failed, os.RemoveAll(path))
+			}
+		}
+	}
+	return failed
+}

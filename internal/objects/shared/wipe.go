@@ -1,6 +1,0 @@
-package shared
-
-import "github.com/palisade/palisade/internal/objects"
-
-// Wipes has the ids of the retired nodes that have reported the deletion of their keys and data.
-var Wipes = objects.Declare(objects.Spec[struct{}]{Name: "node-wipe"})

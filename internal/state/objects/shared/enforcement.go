@@ -1,0 +1,57 @@
+package shared
+
+import (
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
+)
+
+// Exceptions exempt something from a block on all VMs. feature/allvms writes them only until the fleet has exemptions. Read them
+// as fsm.Exemption.
+var Exceptions = objects.Declare(objects.Spec[fsm.Exception]{
+	Name:   fsm.ObjectException,
+	Limit:  10_000,
+	Access: objects.Access{BillingWrites: true},
+	Owner: func(_ string, e *fsm.Exception) objects.Owner {
+		return objects.Owner{VM: e.VM, VMAccount: e.Owner, Account: e.Account, Block: e.Block, Until: e.EndsAt}
+	},
+	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsWithOwner: true, EndsWithBlock: true, Expires: true},
+	Restore: &objects.Restore[fsm.Exception]{
+		Title: func(_ string, e *fsm.Exception, o objects.Owner) string {
+			if e.Remote != "" {
+				return "the exception of the remote network " + e.Remote + " from block " + e.Block
+			}
+			return "the exception of " + o.String() + " from block " + e.Block
+		},
+		Rules: objects.RestoreRules{Unblocks: true},
+	},
+})
+
+// BlockBilling says whether the billing system may make exceptions from a block.
+type BlockBilling struct {
+	Allowed bool `json:"allowed" doc:"Billing may make exceptions. false ends none that it has made"`
+}
+
+// ExceptionsForSale has an object with the id of each block for which that is allowed.
+var ExceptionsForSale = objects.Declare(objects.Spec[BlockBilling]{
+	Name:      "exceptions_for_sale",
+	Owner:     func(id string, _ *BlockBilling) objects.Owner { return objects.Owner{Block: id} },
+	Lifecycle: objects.Lifecycle{EndsWithBlockRecord: true},
+	Restore: &objects.Restore[BlockBilling]{
+		Title: func(id string, _ *BlockBilling, _ objects.Owner) string {
+			return "billing's right to make exceptions from block " + id
+		},
+	},
+})
+
+// Networks say which addresses are private. Read them with fsm.View.Networks.
+var Networks = objects.Declare(objects.Spec[fsm.Network]{
+	Name:    fsm.ObjectNetwork,
+	Limit:   1000, // the list is searched for each address of a blocked VM
+	Formats: []objects.Format[fsm.Network]{{Since: 6, Lost: "shared and private networks"}},
+})
+
+// Passive says that the fleet or a node enforces nothing.
+var Passive = objects.Declare(objects.Spec[fsm.Passive]{
+	Name:    fsm.ObjectPassive,
+	Formats: []objects.Format[fsm.Passive]{{Since: 6, Lost: "watch only and bypass, so that all blocks come into force"}},
+})

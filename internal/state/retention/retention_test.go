@@ -1,0 +1,36 @@
+package retention
+
+import (
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+)
+
+func TestAProjectDoesNotKeepAContainer(t *testing.T) {
+	policy := New(fsm.NewStore().View())
+	for kind, want := range map[string]bool{"lxc": false, "kvm": true} {
+		vm := fsm.VM{ID: "9c3353bb-874c-471e-a72c-25e9be7a7813", Kind: kind, Owner: "acct-42", State: fsm.VMGone}
+		if got := policy.Keeps(&vm); got != want {
+			t.Errorf("%s: kept is %t", kind, got)
+		}
+	}
+}
+
+func TestEverySettingKeepsItsVM(t *testing.T) {
+	vm := fsm.VM{ID: "9c3353bb-874c-471e-a72c-25e9be7a7813", State: fsm.VMGone}
+	for op, want := range map[fsm.PutObject]bool{
+		shared.Quotas.Put("vm:"+vm.ID, shared.Quota{}, nil):           true,
+		shared.Ceilings.Put("vm:"+vm.ID, shared.Thresholds{}, nil):    true,
+		shared.Exceptions.Put("b1-x", fsm.Exception{VM: vm.ID}, nil):  true,
+		shared.Policies.Put("own", shared.Policy{VM: vm.ID}, nil):     true,
+		shared.Policies.Put("other", shared.Policy{VM: "other"}, nil): false,
+		shared.Answers.Put("i1", shared.Answer{VM: vm.ID}, nil):       false,
+	} {
+		view := fsm.NewStore().View().After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op, Format: ArchiveFormat - 1})
+		if got := New(view).Keeps(&vm); got != want {
+			t.Errorf("%s %s: kept is %t", op.Kind, op.ID, got)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package syncstate
+
+import (
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+)
+
+const (
+	// keyPrefix begins the idempotency keys of a sync's writes.
+	keyPrefix = "auto-sync-"
+	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release 0.3 have such keys.
+	plainKeyPrefix = "auto-"
+)
+
+// NewKey returns the idempotency key for a write of a sync.
+func NewKey() string { return keyPrefix + rand.Text() }
+
+// Own returns the open blocks that the sync may change and lift, oldest first. If the caller is a token, these are all its blocks with this
+// reason, because a token belongs to one program. A person also blocks by hand, so of a person's blocks, only those that a sync has made
+// count. listed reports whether the present list names a target.
+//
+// Own adds to Lines the blocks that were copied to a reinstalled VM.
+func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
+	unrecorded := false
+	for b := range s.view.Blocks("") {
+		if !b.State.Over() && b.Reason == s.Reason && b.Actor == s.Actor {
+			_, recorded := s.Lines[b.ID]
+			own, unrecorded = append(own, b), unrecorded || !recorded
+		}
+	}
+	if !unrecorded {
+		return own
+	}
+	if strings.HasPrefix(s.Actor, "token:") || !s.Writable() {
+		s.inherit(own, nil)
+		return own
+	}
+	past := s.requests()
+	s.inherit(own, past.byHand)
+	return slices.DeleteFunc(own, func(b *fsm.Block) bool {
+		if _, recorded := s.Lines[b.ID]; recorded || past.bySync[b.ID] {
+			return false
+		}
+		if past.byHand[b.ID] {
+			return true
+		}
+		// The request that made the block is forgotten. A sync of release 0.3 lifted all blocks of its caller that were not on its
+		// list, so a block that is older than such a sync was on the list. A newer block counts only if this is the first run and its list
+		// names the target.
+		return b.CreatedAt.After(past.lastOldSync) && (s.Parts > 0 || !listed(b.Target))
+	})
+}
+
+// requests is what the stored results of the caller's requests say about the origin of blocks.
+type requests struct {
+	bySync, byHand map[string]bool // by the ids of blocks
+	lastOldSync    time.Time       // when a sync of release 0.3 last added a block
+}
+
+// requests finds the blocks of syncs that are not in Lines: a release without Lines has made them, or the sync ended before it had written
+// Lines.
+func (s *State) requests() requests {
+	r := requests{bySync: map[string]bool{}, byHand: map[string]bool{}}
+	for key, result := range s.view.RememberedUnder(s.Actor, "") {
+		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of release 0.3 sends a batch that does
+		// nothing but add blocks.
+		present := strings.HasPrefix(key, keyPrefix)
+		old := !present && strings.HasPrefix(key, plainKeyPrefix) && !strings.Contains(key, "#") && len(result.Items) > 0 &&
+			!slices.ContainsFunc(result.Items, func(item fsm.Result) bool { return item.Block == nil && item.Err == nil })
+		for _, item := range append([]fsm.Result{result}, result.Items...) {
+			b := item.Block
+			switch {
+			case b == nil || b.Reason != s.Reason || b.State.Over() || b.Index != result.Index || !b.StartedAt.IsZero(): // not made by it
+			case present || old:
+				r.bySync[b.ID] = true
+				if old && b.CreatedAt.After(r.lastOldSync) {
+					r.lastOldSync = b.CreatedAt
+				}
+			default:
+				r.byHand[b.ID] = true
+			}
+		}
+	}
+	return r
+}
+
+// inherit gives the line of a block to its copy on a reinstalled VM. The copy has the same actor, kind and note, and no request of that
+// actor has made it. blocks are in the order of their creation, so that a copy of a copy gets the line, too.
+func (s *State) inherit(blocks []*fsm.Block, byHand map[string]bool) {
+	for _, b := range blocks {
+		line, recorded := s.Lines[b.ID]
+		successor, _ := shared.Successions.Get(s.view, b.Target.VM)
+		if !recorded || !slices.Contains(successor.Blocks, b.ID) {
+			continue
+		}
+		for c := range s.view.OpenOn(fsm.Target{VM: successor.VM}) {
+			_, known := s.Lines[c.ID]
+			if !known && !byHand[c.ID] && c.Actor == b.Actor && c.Reason == b.Reason && c.Kind == b.Kind && c.Note == b.Note {
+				s.Lines[c.ID] = line
+				break
+			}
+		}
+	}
+}
