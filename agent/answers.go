@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/internal/node/nodereport"
 )
 
@@ -117,6 +118,6 @@ func (a answers) addOwn(e *enforcing.Enforcer, api *httpapi.Server, log *slog.Lo
 		}
 		return out
 	}))
-	a.add(httpapi.AskTries.By(func(ctx context.Context, t httpapi.Tries) *httpapi.TriesLeft { return api.CountTries(ctx, t) }))
+	a.add(login.AskTries.By(func(ctx context.Context, t login.Tries) *login.TriesLeft { return api.CountTries(ctx, t) }))
 	a.add(fsm.AskDrops.By(func(_ context.Context, q fsm.DropsQuery) *fsm.Drops { return e.Series().Answer(q) }))
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/palisade/palisade/internal/util/manual"
 )
 
-// backend implements httpapi.Backend.
+// backend implements api.Backend.
 type backend struct {
 	*fsm.Store
 	*cluster.Cluster
 	sightings *sightings
 }
 
-// Sighting implements httpapi.Backend.
+// Sighting implements api.Backend.
 func (b backend) Sighting(vm string) (fsm.Sighting, bool) { return b.sightings.get(b.View(), vm) }
 
 // asideWarning returns a warning about the newest set-aside store that still exists, or "" if there is none. The store may be the only

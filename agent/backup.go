@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/sealed"
@@ -24,7 +24,7 @@ type backups struct {
 	files         *filestore.Replicator
 }
 
-var _ httpapi.Backups = (*backups)(nil)
+var _ api.Backups = (*backups)(nil)
 
 // voters implements feature.Node.Voters.
 func (b *backups) voters() (ids []string) {
@@ -37,7 +37,7 @@ func (b *backups) voters() (ids []string) {
 	return ids
 }
 
-// Backup implements httpapi.Backups. The backup has the state of a single log index, even if commands are applied meanwhile.
+// Backup implements api.Backups. The backup has the state of a single log index, even if commands are applied meanwhile.
 func (b *backups) Backup(recipients []string) (func(io.Writer) error, error) {
 	to, err := backup.ParseRecipients(recipients)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/objects"
@@ -85,23 +85,23 @@ func validateFeatures(features []feature.Feature) (errs []error) {
 // featureParts collects the parts of all features.
 type featureParts struct {
 	checks    []feature.Problem
-	routes    []httpapi.Route
+	routes    []api.Route
 	private   []string // see feature.Parts.Private
-	details   map[string]*httpapi.VMDetail
+	details   map[string]*api.VMDetail
 	needed    []func(*fsm.View) map[string][]string
 	screens   []func(fsm.Op) (fsm.Op, *fsm.Error, error)
 	samples   []func(*feature.Samples)
 	arrivals  []func(context.Context, feature.Guest) error // see feature.Parts.Arriving
 	answers   answers
 	steps     []feature.Step
-	past      httpapi.Past
-	routers   httpapi.Upstream
+	past      api.Past
+	routers   api.Upstream
 	callers   []callersOf
-	customers *httpapi.Customers
+	customers *api.Customers
 	host      hypervisor
 	files     *filestore.Replicator
 	backups   *backups
-	services  []*httpapi.Services
+	services  []*api.Services
 	discards  []discardedOf // see feature.Parts.Discarded
 }
 
@@ -132,9 +132,9 @@ func (p *featureParts) discarded(ctx context.Context, vm string) (all []feature.
 	return all, err
 }
 
-// callersOf has the callers that may use only the routes of one feature (see httpapi.Callers), and the address of their listener.
+// callersOf has the callers that may use only the routes of one feature (see api.Callers), and the address of their listener.
 type callersOf struct {
-	*httpapi.Callers
+	*api.Callers
 	feature, address string
 }
 
@@ -179,7 +179,7 @@ func (p *featureParts) arriving() func(ctx context.Context, vm inventory.VM, fro
 
 // newFeatures creates the parts of all features.
 func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host, t *kernelTables) *featureParts {
-	out := &featureParts{answers: answers{}, details: map[string]*httpapi.VMDetail{}}
+	out := &featureParts{answers: answers{}, details: map[string]*api.VMDetail{}}
 	publish := func(s *feature.Samples) { // called by loops only, so all features are known by then
 		for _, take := range out.samples {
 			take(s)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/cluster"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -72,7 +72,7 @@ func (a *Agent) answerOnly(ctx context.Context, manager *service, text string) (
 		return nil, err
 	}
 	server := &http.Server{
-		Handler: httpapi.NotReady(text), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
+		Handler: api.NotReady(text), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(a.log.With("room", "api").Handler(), slog.LevelDebug),
 	}

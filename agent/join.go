@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/pki"
 )
@@ -40,7 +40,7 @@ type Formed struct {
 // Init forms a new fleet on this node. An agent that is already running continues with it.
 func Init(cfg Config, o InitOptions, log *slog.Logger) (Formed, error) {
 	peer, gossip := cfg.Cluster.advertised()
-	token, hash := httpapi.NewToken()
+	token, hash := api.NewToken()
 	got, err := cluster.Form(cluster.FormOptions{
 		DataDir: cfg.DataDir, Actor: o.Actor, Node: cfg.Node.ID, Name: cmp.Or(o.Name, cfg.Node.Name), Zone: o.Zone,
 		Address: peer, Gossip: gossip, API: cfg.advertisedAPI(),

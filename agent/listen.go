@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/agent/certs"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // activated returns the sockets that a service manager passed: those named "api", or all if they have no names. It clears the environment
@@ -56,7 +56,7 @@ func (w *wiring) listenAPI(ctx context.Context, conf *tls.Config) ([]net.Listene
 
 // listenCallers opens the listeners that features have for their own kinds of callers, such as lent machines, and returns the callers of
 // all features.
-func (w *wiring) listenCallers(ctx context.Context, features []callersOf, conf *tls.Config) (all []*httpapi.Callers) {
+func (w *wiring) listenCallers(ctx context.Context, features []callersOf, conf *tls.Config) (all []*api.Callers) {
 	for _, c := range features {
 		if c.address != "" {
 			c.Listener = w.optional.listen(ctx, c.feature+".listen", c.address, conf)
@@ -69,7 +69,7 @@ func (w *wiring) listenCallers(ctx context.Context, features []callersOf, conf *
 
 // listenCustomers opens the listener for the hoster's customers, if the config file asks for one. conf is used unless the listener has a
 // certificate of its own.
-func (w *wiring) listenCustomers(ctx context.Context, c *httpapi.Customers, conf *tls.Config) {
+func (w *wiring) listenCustomers(ctx context.Context, c *api.Customers, conf *tls.Config) {
 	if c == nil || c.Address == "" {
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -17,7 +17,7 @@ func TestAFeatureHasAListenerForItsCallers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	busy, plain := &httpapi.Callers{Kind: "host"}, &httpapi.Callers{Kind: "guest"}
+	busy, plain := &api.Callers{Kind: "host"}, &api.Callers{Kind: "guest"}
 	w, address := &wiring{}, taken.Addr().String()
 	all := w.listenCallers(t.Context(), []callersOf{{busy, "apps", address}, {plain, "guests", ""}}, &tls.Config{})
 	if len(all) != 2 || busy.Listener == nil || plain.Listener != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/agent/schedule"
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/state/sealed"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -51,7 +51,7 @@ func (w *wiring) newMember(id *cluster.Identity, hooks *callbacks, fatal func(er
 			if refused := m.store.View().CheckClock(op, m.clock.Latest()); refused != nil {
 				return nil, refused, nil
 			}
-			instead, refused, err := httpapi.ScreenCodes(m.store.View(), m.secrets, time.Now(), op)
+			instead, refused, err := login.ScreenCodes(m.store.View(), m.secrets, time.Now(), op)
 			if instead != nil || refused != nil || err != nil {
 				return instead, refused, err
 			}

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
@@ -155,7 +156,7 @@ func TestSlowTheManualsExamplesWithARealProvider(t *testing.T) {
 			fleet := apitest.New(t)
 			fleet.Form()
 			var log bytes.Buffer
-			api, err := httpapi.New(httpapi.Options{Backend: fleet, OIDC: oidc, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			api, err := httpapi.New(api.Options{Backend: fleet, OIDC: oidc, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/inventory/incus"
 	"github.com/palisade/palisade/internal/inventory/proxmox"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -108,7 +109,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	w.listenCustomers(ctx, features.customers, l.tls)
 	w.plan.add(stageAPI, "optional parts", w.optional.run)
 	m := w.member
-	api, err := httpapi.New(httpapi.Options{
+	api, err := httpapi.New(api.Options{
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
 		Backups:  features.backups,
 		HandOver: features.files.HandOver,

@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/audit"
 )
@@ -166,8 +166,8 @@ func TestTheExportIsTheChain(t *testing.T) {
 // failingAudit has a broken chain and a broken disk.
 type failingAudit struct{ api.StateAudit }
 
-func (failingAudit) Verify(context.Context) (AuditCheck, error) {
-	return AuditCheck{Problem: "record 3 was changed", Gaps: [][2]uint64{{5, 7}}}, nil
+func (failingAudit) Verify(context.Context) (api.AuditCheck, error) {
+	return api.AuditCheck{Problem: "record 3 was changed", Gaps: [][2]uint64{{5, 7}}}, nil
 }
 
 func (a failingAudit) Read(ctx context.Context, after uint64, yield func([]byte) bool) error {
@@ -176,7 +176,7 @@ func (a failingAudit) Read(ctx context.Context, after uint64, yield func([]byte)
 
 func TestABrokenAudit(t *testing.T) {
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.Audit = failingAudit{api.StateAudit{Backend: f}} })
+	s := newServer(t, f, func(o *api.Options) { o.Audit = failingAudit{api.StateAudit{Backend: f}} })
 	f.Apply(fsm.PutAccount{ID: "a", Note: "1"})
 	var c wire.AuditCheck
 	if err := json.Unmarshal(answered(t, s.do(t, request{path: "/v1/audit/verify"})), &c); err != nil {
@@ -225,13 +225,13 @@ func TestAChangedRecordIsAProblem(t *testing.T) {
 // TestAnAuditorVerifiesWhatHeMayNotRead exports the audit with the tokens of an admin and an auditor.
 func TestAnAuditorVerifiesWhatHeMayNotRead(t *testing.T) {
 	f := newFleet(t)
-	s, err := New(Options{Backend: f, Private: []string{"secret"}})
+	s, err := New(api.Options{Backend: f, Private: []string{"secret"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.Apply(fsm.PutObject{Kind: "secret", ID: "a", Data: "canary"})
 	f.Apply(fsm.PutObject{Kind: "open", ID: "a", Data: "for all"})
-	auditor := tokenWith(f, ScopeAuditor)
+	auditor := tokenWith(f, api.ScopeAuditor)
 	for token, whole := range map[string]bool{"": true, auditor: false} {
 		text := answered(t, s.do(t, request{path: "/v1/audit/export", token: token}))
 		sum, err := audit.Check(bytes.NewReader(text))

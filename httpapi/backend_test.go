@@ -7,10 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-var _ Backend = (*apitest.Fleet)(nil)
+var _ api.Backend = (*apitest.Fleet)(nil)
 
 func newFleet(t testing.TB, others ...string) *apitest.Fleet { return apitest.New(t, others...) }
 
@@ -22,14 +23,14 @@ const (
 	metricsToken  = "metrics-secret-0123456789"
 )
 
-func testOptions(f *apitest.Fleet) Options {
-	return Options{
+func testOptions(f *apitest.Fleet) api.Options {
+	return api.Options{
 		Backend: f,
 		Version: "test",
 	}
 }
 
-func newServer(t testing.TB, f *apitest.Fleet, change ...func(*Options)) *Server {
+func newServer(t testing.TB, f *apitest.Fleet, change ...func(*api.Options)) *Server {
 	t.Helper()
 	o := testOptions(f)
 	for _, c := range change {

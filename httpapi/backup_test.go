@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -36,7 +37,7 @@ func (b *scriptedBackups) Backup(recipients []string) (func(io.Writer) error, er
 func TestBackupIsStreamedWholeOrNotAtAll(t *testing.T) {
 	b := &scriptedBackups{text: strings.Repeat("backup ", 50_000)}
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.Backups = b })
+	s := newServer(t, f, func(o *api.Options) { o.Backups = b })
 	refused(t, s, request{method: "GET", path: "/v1/backup"}, 422, wire.CodeInvalid)
 	refused(t, s, request{method: "GET", path: "/v1/backup?recipient=age1x", token: operatorToken}, 403, wire.CodeForbidden)
 	res := s.do(t, request{method: "GET", path: "/v1/backup?recipient=age1x&recipient=age1y"})

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -353,7 +354,7 @@ func TestBulkDryRun(t *testing.T) {
 
 func TestBulkBadRequests(t *testing.T) {
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.MaxBulkBytes = 200_000 })
+	s := newServer(t, f, func(o *api.Options) { o.MaxBulkBytes = 200_000 })
 	q := func(body, media string) request {
 		return request{method: "POST", path: "/v1/blocks/bulk", body: body, header: map[string]string{"Content-Type": media}}
 	}

@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/httpapi/internal/access"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,8 +25,8 @@ type workOutput struct{ Body work }
 
 // hosts are machines that other people own, as a feature would declare them. An object "hostkey" names the host of a key, and an object
 // "work" has what is assigned to a host.
-func hosts() *Callers {
-	return &Callers{
+func hosts() *api.Callers {
+	return &api.Callers{
 		Kind: "host",
 		Find: func(v *fsm.View, hash [sha256.Size]byte) string {
 			o, ok := v.Object("hostkey", hex.EncodeToString(hash[:]))
@@ -36,14 +35,14 @@ func hosts() *Callers {
 			}
 			return o.Data
 		},
-		Routes: []Route{
-			Get("/v1/hosts/self/work", "host-work", "Show a host what it is to do", "", showWork, wire.CodeNotFound),
-			Handle(Operation{Method: http.MethodPut, Path: "/v1/hosts/self/report", ID: "host-report", Summary: "Take a host's report"}, takeReport),
+		Routes: []api.Route{
+			api.Get("/v1/hosts/self/work", "host-work", "Show a host what it is to do", "", showWork, wire.CodeNotFound),
+			api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/hosts/self/report", ID: "host-report", Summary: "Take a host's report"}, takeReport),
 		},
 	}
 }
 
-func showWork(ctx context.Context, f Fleet, _ *struct{}) (*workOutput, error) {
+func showWork(ctx context.Context, f api.Fleet, _ *struct{}) (*workOutput, error) {
 	o, ok := f.View().Object("work", f.CallerID(ctx))
 	if !ok {
 		return nil, api.Refuse(wire.CodeNotFound, "there is nothing to do")
@@ -52,12 +51,12 @@ func showWork(ctx context.Context, f Fleet, _ *struct{}) (*workOutput, error) {
 }
 
 type reportInput struct {
-	WriteInput
+	api.WriteInput
 	Body work
 }
 
-func takeReport(ctx context.Context, f Fleet, in *reportInput) (*workOutput, error) {
-	res, err := f.Propose(ctx, in.WriteInput, fsm.PutObject{Kind: "report", ID: f.CallerID(ctx), Data: in.Body.Text}, Fields{})
+func takeReport(ctx context.Context, f api.Fleet, in *reportInput) (*workOutput, error) {
+	res, err := f.Propose(ctx, in.WriteInput, fsm.PutObject{Kind: "report", ID: f.CallerID(ctx), Data: in.Body.Text}, api.Fields{})
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +65,7 @@ func takeReport(ctx context.Context, f Fleet, in *reportInput) (*workOutput, err
 
 // admit gives a host a key.
 func admit(f *apitest.Fleet, host string) (key, object string) {
-	key, hash := access.NewToken()
+	key, hash := api.NewToken()
 	object = hex.EncodeToString(hash[:])
 	f.Apply(fsm.PutObject{Kind: "hostkey", ID: object, Data: host})
 	return key, object
@@ -78,7 +77,7 @@ func TestCallersOfAFeatureReachItsRoutesAlone(t *testing.T) {
 	f.Apply(fsm.PutObject{Kind: "work", ID: "h2", Data: "brew"})
 	one, known := admit(f, "h1")
 	two, _ := admit(f, "h2")
-	s := newServer(t, f, func(o *Options) { o.Callers = []*Callers{hosts()} })
+	s := newServer(t, f, func(o *api.Options) { o.Callers = []*api.Callers{hosts()} })
 	for key, want := range map[string]string{one: "bake", two: "brew"} {
 		if got := decode[work](t, s.do(t, request{path: "/v1/hosts/self/work", token: key}), 200); got.Text != want {
 			t.Errorf("a host is told to %s, want %s", got.Text, want)
@@ -110,8 +109,8 @@ func TestCallersOfAFeatureReachItsRoutesAlone(t *testing.T) {
 func TestWrongKeysOfCallersAreLimited(t *testing.T) {
 	f, now := newFleet(t), time.Now()
 	key, _ := admit(f, "h1")
-	s := newServer(t, f, func(o *Options) {
-		o.Callers = []*Callers{hosts()}
+	s := newServer(t, f, func(o *api.Options) {
+		o.Callers = []*api.Callers{hosts()}
 		o.Now = func() time.Time { return now }
 	})
 	ask := func(from, key string) int {
@@ -149,10 +148,10 @@ func TestAListenerForCallersServesNothingElse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := serve(t, f, func(o *Options) {
+	s := serve(t, f, func(o *api.Options) {
 		own := hosts()
 		own.Listener = ln
-		o.Callers = []*Callers{own}
+		o.Callers = []*api.Callers{own}
 		o.UI = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the page is served") })
 	})
 	api := s.url
@@ -179,8 +178,8 @@ func TestAListenerForCallersServesNothingElse(t *testing.T) {
 
 func TestCallersHaveNoScope(t *testing.T) {
 	own := hosts()
-	own.Routes[0] = Get("/v1/hosts", "hosts", "List hosts", ScopeViewer, showWork)
-	_, err := New(Options{Backend: newFleet(t), Callers: []*Callers{own}})
+	own.Routes[0] = api.Get("/v1/hosts", "hosts", "List hosts", api.ScopeViewer, showWork)
+	_, err := New(api.Options{Backend: newFleet(t), Callers: []*api.Callers{own}})
 	if err == nil || !strings.Contains(err.Error(), "GET /v1/hosts is for callers of the kind host") {
 		t.Errorf("a route with a scope: %v", err)
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/httpapi/internal/access"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/pki"
@@ -33,7 +33,7 @@ func screening(t *testing.T, f *apitest.Fleet) {
 	t.Helper()
 	key := sealing(pki.NewSecret())
 	f.Set(func() {
-		f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { return access.ScreenCodes(f.View(), key, time.Now(), op) }
+		f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { return login.ScreenCodes(f.View(), key, time.Now(), op) }
 	})
 }
 
@@ -61,7 +61,7 @@ func (b *browser) setUpCodes(t *testing.T) (secret string, recovery []string) {
 // in.
 func TestOneTimeCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", ScopeOperator)
+		f := withUser(t, "ann", api.ScopeOperator)
 		screening(t, f)
 		here, there := newServer(t, f), newServer(t, f) // two nodes over one state
 		b := newBrowser(here)
@@ -110,7 +110,7 @@ func TestOneTimeCodes(t *testing.T) {
 // a limit of its own.
 func TestCodesCantBeGuessed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", ScopeAdmin)
+		f := withUser(t, "ann", api.ScopeAdmin)
 		screening(t, f)
 		s := newServer(t, f)
 		mine := newBrowser(s)
@@ -135,7 +135,7 @@ func TestCodesCantBeGuessed(t *testing.T) {
 
 // TestSetupComesFirst: until a user has chosen a password, or an admin has the codes that the settings demand, nothing else is answered.
 func TestSetupComesFirst(t *testing.T) {
-	f := withUser(t, "ann", ScopeAdmin)
+	f := withUser(t, "ann", api.ScopeAdmin)
 	screening(t, f)
 	s := newServer(t, f)
 	refusedTo := func(b *browser, setup string) {

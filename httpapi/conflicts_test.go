@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // TestAHandlerRunsAgainAfterAConflict has a handler that adds 1 to a number, while somebody else adds 100 between its read and its write.
@@ -45,8 +46,8 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 				old, _ := strconv.Atoi(o.Data)
 				return fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: strconv.Itoa(old + n), IfRevision: o.Revision}
 			}
-			route := Handle(Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: ScopeAdmin, Status: 204},
-				func(ctx context.Context, f Fleet, in *WriteInput) (_ *struct{}, err error) {
+			route := api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: api.ScopeAdmin, Status: 204},
+				func(ctx context.Context, f api.Fleet, in *api.WriteInput) (_ *struct{}, err error) {
 					if f.Answered(ctx, in.Key) {
 						return nil, nil
 					}
@@ -66,12 +67,12 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 					}
 					for _, r := range append(res.Items, res) {
 						if r.Err != nil && r.Err.Code != fsm.CodeAborted {
-							return nil, Refusal(r.Err, Fields{})
+							return nil, api.Refusal(r.Err, api.Fields{})
 						}
 					}
 					return nil, err
 				})
-			s := newServer(t, fleet, func(o *Options) { o.Routes = []Route{route} })
+			s := newServer(t, fleet, func(o *api.Options) { o.Routes = []api.Route{route} })
 			q := request{method: http.MethodPost, path: "/v1/number", header: c.header}
 			status := s.do(t, q).StatusCode
 			if c.header["Idempotency-Key"] != "" { // as after a lost response

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 )
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -22,7 +23,7 @@ func TestDebugBundle(t *testing.T) {
 
 	var making, peak atomic.Int64
 	var fail atomic.Bool
-	s := newServer(t, f, func(o *Options) {
+	s := newServer(t, f, func(o *api.Options) {
 		o.DebugBundle = func(_ context.Context, w io.Writer, _ time.Duration) error {
 			peak.Store(max(peak.Load(), making.Add(1)))
 			defer making.Add(-1)

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -40,7 +40,7 @@ func (l *logBuffer) take() string {
 func TestDeniedRequestsAreInTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log logBuffer
-		s := newServer(t, newFleet(t), func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		s := newServer(t, newFleet(t), func(o *api.Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); s.shared.Denials.Log(ctx, s.shared.Log) }()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -41,7 +42,7 @@ func TestDropsOfAllNodesAreLaidBesideEachOther(t *testing.T) {
 	f.Peers["n2"].Dropped = &fsm.Drops{Step: 10 * time.Second, End: end.Add(-10 * time.Second), Steps: 2,
 		Series: []fsm.DropSeries{series("abuse", 20, 40)}}
 	f.Peers["n4"].Down = true
-	s := newServer(t, f, func(o *Options) { o.Now = func() time.Time { return now } })
+	s := newServer(t, f, func(o *api.Options) { o.Now = func() time.Time { return now } })
 	d := decode[wire.Drops](t, s.do(t, request{method: "GET", path: "/v1/drops?since=10m"}), 200)
 	if d.Step != 10 || d.Points != 60 || !d.From.Equal(end.Add(-10*time.Minute)) || len(d.Known) != 2 || len(d.Silent) != 2 ||
 		!d.Known[0].From.Equal(end.Add(-30*time.Second)) {
@@ -92,7 +93,7 @@ func TestOfManyNodesTheLeastAreSummed(t *testing.T) {
 				Series: []fsm.DropSeries{{Reason: "abuse", Packets: []uint64{uint64(10 * (20 - i))}, Bytes: []uint64{1}}}}}
 		})
 	}
-	s := newServer(t, f, func(o *Options) { o.Now = func() time.Time { return now } })
+	s := newServer(t, f, func(o *api.Options) { o.Now = func() time.Time { return now } })
 	d := decode[wire.Drops](t, s.do(t, request{method: "GET", path: "/v1/drops"}), 200)
 	if len(d.Series) != blocks.MaxDropNodes+1 || plotText(d.Series[0]) != " abuse - - - 10" || plotText(d.Series[1]) != "m00 abuse - - - 20" {
 		t.Errorf("%d series, the first %q", len(d.Series), plotText(d.Series[0]))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -88,7 +89,7 @@ func TestTheOperatorsLimitHoldsHoweverTheyExtend(t *testing.T) {
 	d.wantRefusal(d.exemptions(http.MethodPatch, "/"+expected.Exemption.ID, `{"duration":"8d"}`), "at most 7d")
 	later := fmt.Sprintf(`{"starts_at":%q}`, time.Now().Add(200*time.Hour).Format(time.RFC3339))
 	d.wantRefusal(d.s.do(d, request{method: http.MethodPatch, path: "/v1/blocks/b1", body: later, token: operatorToken,
-		header: map[string]string{"If-Match": ETag(e.Changed[0].Revision)}}), "at most 7d")
+		header: map[string]string{"If-Match": api.ETag(e.Changed[0].Revision)}}), "at most 7d")
 	decode[wire.ExemptionResult](d, d.exemptions(http.MethodDelete, "/"+e.ID, ""), http.StatusOK)
 	d.wantCutOff("web mail")
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -351,7 +351,7 @@ func TestEventsOfHolds(t *testing.T) {
 	}
 	var got []string
 	for i := range happened {
-		e := events.New(s.shared).WireEvent(v, happened[i], ScopeAdmin)
+		e := events.New(s.shared).WireEvent(v, happened[i], api.ScopeAdmin)
 		text := e.Type
 		switch {
 		case e.Account != nil:

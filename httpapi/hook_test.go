@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestTheHookIsAnsweredOnTheSocketAlone(t *testing.T) {
 	f := newFleet(t)
 	var calls []wire.LibvirtHook
-	s := serve(t, f, func(o *Options) {
+	s := serve(t, f, func(o *api.Options) {
 		o.LibvirtHook = func(_ context.Context, call wire.LibvirtHook) wire.LibvirtAnswer {
 			calls = append(calls, call)
 			return wire.LibvirtAnswer{State: wire.HookRefused, Reason: "no"}

@@ -25,7 +25,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/cputime"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -189,7 +189,7 @@ func FuzzCheckJSON(f *testing.F) {
 
 // TestIdleConnections: thousands of connections of one source leave places for others, and are closed.
 func TestIdleConnections(t *testing.T) {
-	s := serve(t, newFleet(t), func(o *Options) { o.ReadHeaderTimeout, o.IdleTimeout = time.Second, time.Second })
+	s := serve(t, newFleet(t), func(o *api.Options) { o.ReadHeaderTimeout, o.IdleTimeout = time.Second, time.Second })
 	addr := strings.TrimPrefix(s.url, "http://")
 	before := runtime.NumGoroutine()
 	var open []net.Conn
@@ -214,7 +214,7 @@ func TestIdleConnections(t *testing.T) {
 
 // TestManySourcesOfIdleConnections: when all places are taken by many sources, idle ones make room.
 func TestManySourcesOfIdleConnections(t *testing.T) {
-	s := serve(t, newFleet(t), func(o *Options) { o.MaxConns, o.MaxConnsPerSource = 64, 8 })
+	s := serve(t, newFleet(t), func(o *api.Options) { o.MaxConns, o.MaxConnsPerSource = 64, 8 })
 	addr := strings.TrimPrefix(s.url, "http://")
 	var open []net.Conn
 	for i := range 40 { // 8 of each of 40 sources
@@ -251,7 +251,7 @@ func TestManySourcesOfIdleConnections(t *testing.T) {
 }
 
 // serveTLS is serve over TLS, with a new certificate.
-func serveTLS(t *testing.T, change ...func(*Options)) (addr string, roots *x509.CertPool, s *Server) {
+func serveTLS(t *testing.T, change ...func(*api.Options)) (addr string, roots *x509.CertPool, s *Server) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -290,7 +290,7 @@ func serveTLS(t *testing.T, change ...func(*Options)) (addr string, roots *x509.
 
 // TestHandshakesThatHang: a connection that does not finish the TLS handshake is closed, even if it sends a byte now and then.
 func TestHandshakesThatHang(t *testing.T) {
-	addr, roots, s := serveTLS(t, func(o *Options) { o.ReadHeaderTimeout, o.ReadTimeout = 300*time.Millisecond, 300*time.Millisecond })
+	addr, roots, s := serveTLS(t, func(o *api.Options) { o.ReadHeaderTimeout, o.ReadTimeout = 300*time.Millisecond, 300*time.Millisecond })
 	for name, first := range map[string]string{"silent": "", "half a record": "\x16\x03\x01\x02\x00\x01", "garbage": strings.Repeat("x", 5000),
 		"clear text": "GET / HTTP/1.1\r\n\r\n"} {
 		c, err := net.Dial("tcp", addr)
@@ -336,7 +336,7 @@ func TestHandshakesThatHang(t *testing.T) {
 
 // TestRequestsThatTrickleIn: the server closes connections that send their headers byte by byte, and answers others meanwhile.
 func TestRequestsThatTrickleIn(t *testing.T) {
-	s := serve(t, newFleet(t), func(o *Options) { o.ReadHeaderTimeout = time.Second })
+	s := serve(t, newFleet(t), func(o *api.Options) { o.ReadHeaderTimeout = time.Second })
 	addr := strings.TrimPrefix(s.url, "http://")
 	const many = 200
 	var clients sync.WaitGroup

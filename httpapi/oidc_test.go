@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/access"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -163,7 +163,7 @@ func newOIDCServer(t *testing.T, f *apitest.Fleet, p *provider, change ...func(*
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newServer(t, f, func(o *Options) { o.OIDC = provider })
+	return newServer(t, f, func(o *api.Options) { o.OIDC = provider })
 }
 
 // visit follows the redirects to the provider and back, and returns the path and query of the callback.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -23,17 +24,17 @@ func TestTheRouterRecordsWhatAHandlerDoesNot(t *testing.T) {
 		"records":                {records: true, want: record + `a note.*\n`},
 		"fails after its record": {records: true, fails: true, want: record + `a note.*\n` + record + `status\\":409.*\n`},
 	} {
-		handler := func(ctx context.Context, f httpapi.Fleet, _ *struct{}, _ http.ResponseWriter, _ *http.Request) (err error) {
+		handler := func(ctx context.Context, f api.Fleet, _ *struct{}, _ http.ResponseWriter, _ *http.Request) (err error) {
 			if c.records {
 				err = f.Record(ctx, "a note")
 			}
 			if c.fails {
-				return httpapi.Refuse(wire.CodeConflict, "no")
+				return api.Refuse(wire.CodeConflict, "no")
 			}
 			return err
 		}
-		f, op := apitest.New(t), httpapi.Operation{Method: http.MethodPost, Path: "/v1/act", ID: "act", Scope: httpapi.ScopeAdmin}
-		s, err := httpapi.New(httpapi.Options{Backend: f, Routes: []httpapi.Route{httpapi.Stream(httpapi.Streaming{Operation: op}, handler)}})
+		f, op := apitest.New(t), api.Operation{Method: http.MethodPost, Path: "/v1/act", ID: "act", Scope: api.ScopeAdmin}
+		s, err := httpapi.New(api.Options{Backend: f, Routes: []api.Route{api.Stream(api.Streaming{Operation: op}, handler)}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -20,7 +21,7 @@ func TestANodeWithoutAStateListsNothing(t *testing.T) {
 	s := newServer(t, newFleet(t))
 	s.shared.Opts.Backend = stateless{newFleet(t)}
 	resource := blocks.New(s.shared, nil)
-	_, list := resource.ListBlocks(t.Context(), &blocks.ListBlocksInput{PageInput: PageInput{Limit: 10}})
+	_, list := resource.ListBlocks(t.Context(), &blocks.ListBlocksInput{PageInput: api.PageInput{Limit: 10}})
 	_, vm := resource.Explain(t.Context(), &blocks.ExplainInput{VM: "guest"})
 	for _, err := range []error{list, vm} {
 		if p := (*wire.Problem)(nil); !errors.As(err, &p) || p.Code != wire.CodeNotReady {

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type route struct {
-	Operation
+	api.Operation
 	stream bool
 }
 

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -34,7 +34,7 @@ type served struct {
 	client *http.Client
 }
 
-func serve(t *testing.T, f *apitest.Fleet, change ...func(*Options)) *served {
+func serve(t *testing.T, f *apitest.Fleet, change ...func(*api.Options)) *served {
 	t.Helper()
 	out := &served{Server: newServer(t, f, change...), socket: filepath.Join(t.TempDir(), "sock")}
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
@@ -230,7 +230,7 @@ func TestUnreadBodies(t *testing.T) {
 }
 
 func TestTooMuch(t *testing.T) {
-	s := serve(t, newFleet(t), func(o *Options) { o.MaxConns = 4 })
+	s := serve(t, newFleet(t), func(o *api.Options) { o.MaxConns = 4 })
 	p := decode[wire.Problem](t, s.send(t, "POST", "/v1/blocks", `{"note":"`+strings.Repeat("a", 2<<20)+`"}`), 413)
 	if p.Code != wire.CodeTooLarge {
 		t.Errorf("got %+v", p)

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/access"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/internal/audit"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/internal/config"
@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/vms"
+	"github.com/palisade/palisade/httpapi/login"
 )
 
 const (
@@ -40,14 +41,14 @@ type Server struct {
 
 // New returns a server that is not running yet, or an error if an option is invalid. It panics if the registry in the options already has
 // this server's metrics.
-func New(o Options) (*Server, error) {
+func New(o api.Options) (*Server, error) {
 	if o.Backend == nil {
 		return nil, errors.New("httpapi: Options.Backend is missing")
 	}
 	shared := api.NewShared(o)
 	s := &Server{shared: shared, access: access.New(shared), conns: newConns(shared.Opts.MaxConns, shared.Opts.MaxConnsPerSource)}
 	index := lookup.NewIndex(o.Backend)
-	configuration := config.New(shared, func(simulated *api.Shared) []Route {
+	configuration := config.New(shared, func(simulated *api.Shared) []api.Route {
 		return slices.Concat(blocks.New(simulated, index).Routes(), fleet.New(simulated).Routes())
 	})
 	err := shared.Mount(slices.Concat(blocks.New(shared, index).Routes(), vms.New(shared, index).Routes(),
@@ -61,8 +62,8 @@ func New(o Options) (*Server, error) {
 // Handler returns the API as a handler. Requests that do not come through Serve need a token.
 func (s *Server) Handler() http.Handler { return s.shared.Handler() }
 
-// CountTries answers AskTries.
-func (s *Server) CountTries(ctx context.Context, t Tries) *TriesLeft {
+// CountTries answers login.AskTries.
+func (s *Server) CountTries(ctx context.Context, t login.Tries) *login.TriesLeft {
 	return s.access.CountTries(ctx, t)
 }
 

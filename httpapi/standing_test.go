@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -102,7 +103,7 @@ func TestALiveStreamTellsHowTheFleetStands(t *testing.T) {
 
 func TestAStreamThatIsNotLiveAsksNobody(t *testing.T) {
 	f := newFleet(t, "n2")
-	s := serve(t, f, func(o *Options) { o.Heartbeat = 20 * time.Millisecond })
+	s := serve(t, f, func(o *api.Options) { o.Heartbeat = 20 * time.Millisecond })
 	e := openEvents(t, s, "/v1/events", "")
 	f.Apply(fsm.DeclareVM{ID: "vm-1"})
 	if m := e.next(t); m.event != "vm.declared" {

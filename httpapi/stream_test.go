@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -84,7 +85,7 @@ func (e *sse) close() { _ = e.res.Body.Close() }
 func TestEvents(t *testing.T) {
 	f := newFleet(t, "n2")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "203.0.113.1")}})
-	s := serve(t, f, func(o *Options) { o.Heartbeat = 30 * time.Millisecond })
+	s := serve(t, f, func(o *api.Options) { o.Heartbeat = 30 * time.Millisecond })
 	e := openEvents(t, s, "/v1/events", "")
 	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	// Three changes under one index: only the last has an id.
@@ -177,7 +178,7 @@ func TestEventsResume(t *testing.T) {
 
 func TestEventsReset(t *testing.T) {
 	f := newFleet(t)
-	s := serve(t, f, func(o *Options) { o.Heartbeat = 20 * time.Millisecond })
+	s := serve(t, f, func(o *api.Options) { o.Heartbeat = 20 * time.Millisecond })
 	f.Apply(fsm.DeclareVM{ID: "vm-1"})
 	// If this node does not reach the client's index, the client has followed another history.
 	e := openEvents(t, s, "/v1/events", "1000")
@@ -190,7 +191,7 @@ func TestEventsReset(t *testing.T) {
 	}
 	e.close()
 	// A client that is ahead only because this node lags a little gets no reset.
-	s2 := serve(t, f, func(o *Options) { o.Heartbeat = 10 * time.Second })
+	s2 := serve(t, f, func(o *api.Options) { o.Heartbeat = 10 * time.Second })
 	e = openEvents(t, s2, "/v1/events", "4")
 	f.Apply(fsm.DeclareVM{ID: "vm-3"})
 	f.Apply(fsm.DeclareVM{ID: "vm-4"})
@@ -222,7 +223,7 @@ func TestForgottenEvents(t *testing.T) {
 // A client that does not read loses its stream, and other clients do not wait for it.
 func TestEventsSlowClient(t *testing.T) {
 	f := newFleet(t)
-	s := serve(t, f, func(o *Options) { o.StreamWriteTimeout, o.MaxStreams = 2*time.Second, 2 })
+	s := serve(t, f, func(o *api.Options) { o.StreamWriteTimeout, o.MaxStreams = 2*time.Second, 2 })
 	c, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))
 	if err != nil {
 		t.Fatal(err)
@@ -257,8 +258,8 @@ func TestEventsSlowClient(t *testing.T) {
 // are some.
 func TestBillingFollowsItsAccounts(t *testing.T) {
 	f := newFleet(t, "n2")
-	s := serve(t, f, func(o *Options) { o.Heartbeat = 30 * time.Millisecond })
-	e := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+tokenWith(f, ScopeBilling))
+	s := serve(t, f, func(o *api.Options) { o.Heartbeat = 30 * time.Millisecond })
+	e := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+tokenWith(f, api.ScopeBilling))
 	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse", Note: "CANARY"})

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -29,7 +30,7 @@ type piped struct {
 }
 
 // servePiped starts a server. With cert, it speaks TLS and has the certificate of that server.
-func servePiped(t *testing.T, f *apitest.Fleet, cert *httptest.Server, change func(*Options)) *piped {
+func servePiped(t *testing.T, f *apitest.Fleet, cert *httptest.Server, change func(*api.Options)) *piped {
 	t.Helper()
 	p := &piped{served: served{Server: newServer(t, f, change), url: "http://127.0.0.1"}, accepted: make(chan net.Conn)}
 	p.close = sync.OnceFunc(func() { close(p.accepted) })
@@ -77,7 +78,7 @@ func (p *piped) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)
 func TestWaitOutlastsReadTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, "n2")
-		s := servePiped(t, f, nil, func(o *Options) { o.ReadTimeout = 100 * time.Millisecond })
+		s := servePiped(t, f, nil, func(o *api.Options) { o.ReadTimeout = 100 * time.Millisecond })
 		for _, q := range []struct {
 			method, path, body string
 			status             int
@@ -101,7 +102,7 @@ func TestCallersThatSendSlowly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "203.0.113.1")}})
-		s := servePiped(t, f, nil, func(o *Options) {
+		s := servePiped(t, f, nil, func(o *api.Options) {
 			o.ReadHeaderTimeout, o.ReadTimeout = 100*time.Millisecond, 200*time.Millisecond
 		})
 		head := "POST /v1/blocks HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + adminToken +
@@ -136,7 +137,7 @@ func TestHTTP2(t *testing.T) {
 	defer cert.Close()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, "n2")
-		s := servePiped(t, f, cert, func(o *Options) {
+		s := servePiped(t, f, cert, func(o *api.Options) {
 			o.ReadTimeout, o.StreamWriteTimeout, o.Heartbeat = 100*time.Millisecond, 50*time.Millisecond, time.Minute
 		})
 		call := func(method, path, body string) *http.Response {

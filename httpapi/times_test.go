@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 func TestTimesHaveNineDecimals(t *testing.T) {

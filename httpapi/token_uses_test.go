@@ -9,16 +9,15 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
-	"github.com/palisade/palisade/httpapi/internal/access"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // TestBoundTokens: a token works from its networks alone, also through a proxy that is trusted, and a caller can't make up an address.
 func TestBoundTokens(t *testing.T) {
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")} })
+	s := newServer(t, f, func(o *api.Options) { o.Proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/30")} })
 	made := decode[wire.NewToken](t,
 		s.do(t, request{method: "POST", path: "/v1/tokens", body: `{"name":"ci","scope":"viewer","from":["203.0.113.0/24","2001:db8::7"]}`}), 201)
 	if strings.Join(made.From, " ") != "203.0.113.0/24 2001:db8::7/128" {
@@ -73,8 +72,8 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		s := newServer(t, f)
-		text, hash := access.NewToken()
-		f.Apply(fsm.CreateToken{Name: "ci", Scope: ScopeViewer, Hash: hash})
+		text, hash := api.NewToken()
+		f.Apply(fsm.CreateToken{Name: "ci", Scope: api.ScopeViewer, Hash: hash})
 		writes := func(from string, times int) int {
 			t.Helper()
 			before := len(f.Proposals())
@@ -110,7 +109,7 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 // the last login.
 func TestBeforeAnUpgradeIsFinished(t *testing.T) {
 	f := apitest.NewUpgraded(t, 1)
-	f.Apply(fsm.PutUser{Name: "ann", Scope: ScopeAdmin, Password: walkPassword()})
+	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
 	s := newServer(t, f)
 	for _, finished := range []bool{false, true} {
 		if finished {
@@ -134,7 +133,7 @@ func TestBeforeAnUpgradeIsFinished(t *testing.T) {
 // TestSettingsBoundSessions: shorter times also hold for sessions that began before.
 func TestSettingsBoundSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", ScopeViewer)
+		f := withUser(t, "ann", api.ScopeViewer)
 		s := newServer(t, f)
 		b := newBrowser(s)
 		status := func() int {

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,12 +28,12 @@ func (n nodeOf) Status() fsm.Status {
 // TestTriesCountForTheFleet: three nodes give a guesser no more tries than one, and a node without a leader still counts.
 func TestTriesCountForTheFleet(t *testing.T) {
 	f := apitest.New(t, "n2", "n3")
-	f.Apply(fsm.PutUser{Name: "ann", Scope: ScopeAdmin, Password: walkPassword()})
+	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
 	var nodes []*Server
 	for _, id := range []string{"n1", "n2", "n3"} {
-		nodes = append(nodes, newServer(t, f, func(o *Options) { o.Backend = nodeOf{f, id} }))
+		nodes = append(nodes, newServer(t, f, func(o *api.Options) { o.Backend = nodeOf{f, id} }))
 	}
-	topic, answer := AskTries.By(nodes[0].CountTries)
+	topic, answer := login.AskTries.By(nodes[0].CountTries)
 	f.Set(func() { f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
 	guess := func(from string, s *Server) int {
 		b := newBrowser(s)
@@ -65,9 +67,9 @@ func TestTriesCountForTheFleet(t *testing.T) {
 // TestTheLeaderHearsNoNames: the leader counts tries without learning the names that were typed, because one may be a password.
 func TestTheLeaderHearsNoNames(t *testing.T) {
 	f := apitest.New(t, "n2")
-	s := newServer(t, f, func(o *Options) { o.Backend = nodeOf{f, "n2"} })
+	s := newServer(t, f, func(o *api.Options) { o.Backend = nodeOf{f, "n2"} })
 	newBrowser(s).login(t, "CANARY", "x")
-	q := apitest.Asked(AskTries, f.Peers["n1"].LastAsk)
+	q := apitest.Asked(login.AskTries, f.Peers["n1"].LastAsk)
 	if q == nil || len(q.Limits) != 2 {
 		t.Fatalf("the leader was asked %+v", q)
 	}

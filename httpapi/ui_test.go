@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -13,7 +14,7 @@ func TestTheUIIsServedBesideTheAPI(t *testing.T) {
 		w.Header().Set("Cache-Control", "public")
 		_, _ = io.WriteString(w, "page "+r.URL.Path)
 	})
-	s := newServer(t, newFleet(t), func(o *Options) { o.UI = ui })
+	s := newServer(t, newFleet(t), func(o *api.Options) { o.UI = ui })
 	for _, path := range []string{"/", "/vms/vm-1", "/assets/a.js", "/v1x", "/login"} {
 		res := s.do(t, request{method: "GET", path: path, token: "-"})
 		body, _ := io.ReadAll(res.Body)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/internal/events"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
@@ -29,23 +29,23 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	s := newServer(t, f)
 	index := lookup.NewIndex(f)
 	blockRoutes, vmRoutes := blocks.New(s.shared, index), vms.New(s.shared, index)
-	const scope Scope = "partner"
+	const scope api.Scope = "partner"
 	c := &api.Caller{Actor: "token:partner", Scope: scope}
 	ctx := api.WithCaller(t.Context(), c)
 
 	for name, answer := range map[string]func() (any, error){
 		"list-blocks": func() (any, error) {
-			return blockRoutes.ListBlocks(ctx, &blocks.ListBlocksInput{PageInput: PageInput{Limit: 9}, State: "all"})
+			return blockRoutes.ListBlocks(ctx, &blocks.ListBlocksInput{PageInput: api.PageInput{Limit: 9}, State: "all"})
 		},
 		"get-block": func() (any, error) { return blockRoutes.GetBlock(ctx, &blocks.GetBlockInput{ID: "b2"}) },
 		"list-vms": func() (any, error) {
-			return vmRoutes.ListVMs(ctx, &vms.ListVMsInput{PageInput: PageInput{Limit: 9}, Sort: "id", Order: "asc"})
+			return vmRoutes.ListVMs(ctx, &vms.ListVMsInput{PageInput: api.PageInput{Limit: 9}, Sort: "id", Order: "asc"})
 		},
 		"get-vm": func() (any, error) { return vmRoutes.GetVM(ctx, &vms.GetVMInput{ID: "vm-1"}) },
 		"search": func() (any, error) { return vmRoutes.Search(ctx, &vms.SearchInput{Query: "canary", Limit: 9}) },
-		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &ReadInput{}) },
+		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &api.ReadInput{}) },
 		"list-guards": func() (any, error) {
-			return blockRoutes.ListGuards(ctx, &blocks.ListGuardsInput{PageInput: PageInput{Limit: 9}})
+			return blockRoutes.ListGuards(ctx, &blocks.ListGuardsInput{PageInput: api.PageInput{Limit: 9}})
 		},
 	} {
 		out, err := answer()

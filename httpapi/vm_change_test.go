@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -24,7 +25,7 @@ type frontDesk struct {
 
 func newFrontDesk(t *testing.T) *frontDesk {
 	d := &frontDesk{Fleet: apitest.NewUpgraded(t, fsm.Format), t: t}
-	server, err := httpapi.New(httpapi.Options{Backend: d.Fleet})
+	server, err := httpapi.New(api.Options{Backend: d.Fleet})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -17,12 +17,12 @@ func TestDetailsHideFields(t *testing.T) {
 	}
 	f := newFleet(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	s := newServer(t, f, func(o *Options) {
-		o.VMDetails = map[string]*VMDetail{
-			"away": api.Detail(func(_ context.Context, _ Fleet, vm *fsm.VM) *document {
+	s := newServer(t, f, func(o *api.Options) {
+		o.VMDetails = map[string]*api.VMDetail{
+			"away": api.Detail(func(_ context.Context, _ api.Fleet, vm *fsm.VM) *document {
 				return &document{"far from " + vm.Node, "canary"}
 			}),
-			"mute": api.Detail(func(context.Context, Fleet, *fsm.VM) *document { return nil }),
+			"mute": api.Detail(func(context.Context, api.Fleet, *fsm.VM) *document { return nil }),
 		}
 	})
 	for token, want := range map[string]string{operatorToken: `{"place":"far from n1","note":"canary"}`,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/internal/fleet"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -284,7 +285,7 @@ func TestNodesAndStatus(t *testing.T) {
 func TestAge(t *testing.T) {
 	f := newFleet(t)
 	now := time.Now()
-	s := newServer(t, f, func(o *Options) { o.Now = func() time.Time { return now } })
+	s := newServer(t, f, func(o *api.Options) { o.Now = func() time.Time { return now } })
 	for name, c := range map[string]struct {
 		last time.Time
 		want string
@@ -309,7 +310,7 @@ func TestAge(t *testing.T) {
 
 func TestStrongRead(t *testing.T) {
 	f := newFleet(t)
-	s := newServer(t, f, func(o *Options) { o.ProposeTimeout = 5 * time.Second })
+	s := newServer(t, f, func(o *api.Options) { o.ProposeTimeout = 5 * time.Second })
 	// The index is ahead of this node's state until a write arrives.
 	f.StrongRead = func(context.Context) (uint64, error) {
 		index := f.View().Index() + 1
@@ -356,7 +357,7 @@ func TestReadyz(t *testing.T) {
 			f.Apply(fsm.DeclareVM{ID: "a"})
 			f.Apply(fsm.DeclareVM{ID: "b"})
 			f.Set(func() { c.script(f) })
-			s := newServer(t, f, func(o *Options) { o.AskTimeout = 30 * time.Millisecond })
+			s := newServer(t, f, func(o *api.Options) { o.AskTimeout = 30 * time.Millisecond })
 			decode[struct{}](t, s.do(t, request{method: "GET", path: "/healthz", token: "-"}), 200)
 			if c.says == "" {
 				decode[struct{}](t, s.do(t, ready), 200)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -41,8 +42,8 @@ func TestWarningsHaveCodes(t *testing.T) {
 
 // Only a block that cuts an account off stops its apps.
 func TestABlockOnAnAccountWithOnlyAppsWarnsUnlessItCutsThemOff(t *testing.T) {
-	apps := &Services{Kind: "app", Of: func(string) []wire.AccountService { return []wire.AccountService{{Kind: "app", Name: "shop"}} }}
-	s := newServer(t, newFleet(t), func(o *Options) { o.Services = []*Services{apps} })
+	apps := &api.Services{Kind: "app", Of: func(string) []wire.AccountService { return []wire.AccountService{{Kind: "app", Name: "shop"}} }}
+	s := newServer(t, newFleet(t), func(o *api.Options) { o.Services = []*api.Services{apps} })
 	for kind, want := range map[string]wire.WarningCode{`"drop"`: "", `"limit","rate":{"bits_per_second":10000000}`: wire.WarnNoVM} {
 		if b := add(t, s, `{"target":{"account":"acct-42"},"kind":`+kind+`}`); b.WarningCode != want {
 			t.Errorf("%s: the warning is %q (%s), want %q", kind, b.WarningCode, b.Warning, want)

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -55,7 +56,7 @@ func TestStuckServicesOfRelease08Recover(t *testing.T) {
 		}
 		leader := successor.New().New(featuretest.Node(f, feature.Node{SettingKinds: func() []string { return nil }}))
 		go func() { _ = leader.Leading[0].Run(t.Context()) }()
-		server, err := httpapi.New(httpapi.Options{Backend: f})
+		server, err := httpapi.New(api.Options{Backend: f})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,6 +33,7 @@ import (
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/audit"
 	"github.com/palisade/palisade/internal/node/backup"
@@ -443,7 +444,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	f := fixtureFleet{Fleet: apitest.New(t, "node-1", "node-2", "node-3"), store: store}
 	delete(f.Peers, "n1")
 	f.Standing.Node, f.Standing.Leader = "node-1", "node-1"
-	options := httpapi.Options{Backend: f}
+	options := api.Options{Backend: f}
 	for id, dir := range map[string]string{"node-1": data, "node-2": t.TempDir(), "node-3": t.TempDir()} {
 		f.Peers[id].Answers = map[string]fsm.Answerer{}
 		for _, each := range []feature.Feature{allvms.New(), answer.New(), apps.New(), billing.New(), quota.New(), report.New(), sense.New()} {

@@ -37,7 +37,7 @@ without_moves() {
 
 moved_types() {
 	local now public before names
-	for now in httpapi/internal/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{homeapi,migrate,state} \
+	for now in httpapi/api httpapi/internal/access httpapi/internal/blocks feature/move/internal/{homeapi,migrate,state} \
 		feature/apps/internal/{apitypes,state}; do
 		public=${now%/internal/*}
 		before=$([ -d "$source/$now" ] && echo "$now" || echo "$public")

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -32,7 +32,7 @@ type hosting struct {
 	observer *Observer
 	listed   map[string]inventory.VM
 	checks   []feature.Problem
-	routes   []httpapi.Route
+	routes   []api.Route
 	compiler *enforce.Compiler
 	compiled uint64          // log index
 	dropped  map[string]bool // the taps in the compiler's elements

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/deploy/billing"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -46,7 +47,7 @@ func withShop(t *testing.T, test func(*shop)) {
 		t.Fatal(err)
 	}
 	withHosting(t, func(h *hosting) {
-		server, err := httpapi.New(httpapi.Options{Backend: h, Routes: h.routes})
+		server, err := httpapi.New(api.Options{Backend: h, Routes: h.routes})
 		if err != nil {
 			h.t.Fatal(err)
 		}

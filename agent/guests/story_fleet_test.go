@@ -33,6 +33,7 @@ import (
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -161,7 +162,7 @@ func (f *storyFleet) wire(dir string) *loopGroup {
 	topic, platformOwners := f.observer.PlatformOwners()
 	f.answers = map[string]fsm.Answerer{topic: platformOwners}
 	node := featuretest.Node(f, feature.Node{DataDir: dir, Secrets: plainSecrets{}, SettingKinds: func() []string { return nil }})
-	options, parts := httpapi.Options{Backend: f}, map[string]feature.Parts{}
+	options, parts := api.Options{Backend: f}, map[string]feature.Parts{}
 	homes := move.New()
 	homes.Config.(*move.Config).Mode = "off" // the leader still decides who has a home
 	for _, each := range []feature.Feature{
@@ -185,8 +186,8 @@ func (f *storyFleet) wire(dir string) *loopGroup {
 	f.meter = parts["quota"].Restrictions[0]
 	featuretest.Open(f.t, f.meter, restrict.Options{Kernel: &f.kernel, Dir: dir})
 	options.Past = parts["owners"].Past
-	options.Routes = append(options.Routes, httpapi.Get("/v1/page", "page", "Connect the customers' page", httpapi.ScopeViewer,
-		func(ctx context.Context, fleet httpapi.Fleet, _ *struct{}) (*struct{}, error) {
+	options.Routes = append(options.Routes, api.Get("/v1/page", "page", "Connect the customers' page", api.ScopeViewer,
+		func(ctx context.Context, fleet api.Fleet, _ *struct{}) (*struct{}, error) {
 			f.page = func(w http.ResponseWriter, r *http.Request) {
 				parts["customer"].Customers.Page(fleet, w, r.WithContext(context.WithoutCancel(ctx)))
 			}

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
-var _ httpapi.Audit = (*Keeper)(nil)
+var _ api.Audit = (*Keeper)(nil)
 
-// Read implements httpapi.Audit. It yields the records that follow record number after: first those on the disk, then newer ones from the
+// Read implements api.Audit. It yields the records that follow record number after: first those on the disk, then newer ones from the
 // state.
 func (k *Keeper) Read(ctx context.Context, after uint64, yield func(line []byte) bool) error {
 	disk, err := k.open()
@@ -39,14 +39,14 @@ func (k *Keeper) Read(ctx context.Context, after uint64, yield func(line []byte)
 	return nil
 }
 
-// Verify implements httpapi.Audit. It checks the hash chain through all files of this node and on into the state.
-func (k *Keeper) Verify(ctx context.Context) (httpapi.AuditCheck, error) {
+// Verify implements api.Audit. It checks the hash chain through all files of this node and on into the state.
+func (k *Keeper) Verify(ctx context.Context) (api.AuditCheck, error) {
 	disk, err := k.open()
 	if err != nil {
-		return httpapi.AuditCheck{}, err
+		return api.AuditCheck{}, err
 	}
 	sum, err := disk.Verify(ctx)
-	out := httpapi.AuditCheck{Records: sum.Records, First: sum.First, Written: sum.Chain.Seq, Chain: sum.Chain}
+	out := api.AuditCheck{Records: sum.Records, First: sum.First, Written: sum.Chain.Seq, Chain: sum.Chain}
 	for _, g := range sum.Gaps {
 		out.Gaps = append(out.Gaps, [2]uint64{g.First, g.Last})
 	}
@@ -61,7 +61,7 @@ func (k *Keeper) Verify(ctx context.Context) (httpapi.AuditCheck, error) {
 }
 
 // verifyState checks the records that only the state has.
-func (k *Keeper) verifyState(out *httpapi.AuditCheck) error {
+func (k *Keeper) verifyState(out *api.AuditCheck) error {
 	view := k.Store.View()
 	lines, complete := view.AuditSince(out.Chain.Seq)
 	if !complete {

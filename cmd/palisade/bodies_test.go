@@ -15,6 +15,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // unreadable is a body that must not be read.
@@ -92,7 +93,7 @@ func TestSlowLimitsComeBeforeTheCost(t *testing.T) {
 	const budget = 100 << 20
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	f, tokens := walkedFleet(t)
-	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: f}))
+	s, err := httpapi.New(withFeatures(t, api.Options{Backend: f}))
 	if err != nil {
 		t.Fatal(err)
 	}

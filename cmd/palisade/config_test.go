@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
 	"github.com/palisade/palisade/internal/state/objects"
@@ -32,7 +33,7 @@ func newConfigFleet(t *testing.T) *configFleet {
 	state := apitest.NewUpgraded(t, fsm.Format)
 	f := &configFleet{writeWalk: &writeWalk{Fleet: state, t: t, answers: map[string]fsm.Answerer{}}, dir: t.TempDir()}
 	f.RunVM("vm-1", "web", "n1", "198.51.100.7")
-	o := httpapi.Options{Backend: f}
+	o := api.Options{Backend: f}
 	var parts []feature.Parts
 	for _, each := range features() {
 		p := each.New(featuretest.Node(f, feature.Node{DataDir: t.TempDir(), Secrets: f, SettingKinds: func() []string { return nil }}))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -39,7 +40,7 @@ func (s *syncBuffer) String() string {
 func TestEventsUntilInterrupted(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("vm-1", "web\x1b[2J", "n1", "192.0.2.7")
-	s, err := httpapi.New(httpapi.Options{Backend: f, ShutdownTimeout: 100 * time.Millisecond})
+	s, err := httpapi.New(api.Options{Backend: f, ShutdownTimeout: 100 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/recovery"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -46,7 +47,7 @@ func TestTheExampleFeatureWorks(t *testing.T) {
 	fleet.RunVM("vm-1", "web", "n1")
 	parts := example.New(featuretest.Node(fleet, feature.Node{Log: slog.New(slog.NewTextHandler(logged, nil))}))
 	go func() { _ = parts.Leading[0].Run(t.Context()) }()
-	api, err := httpapi.New(httpapi.Options{Backend: fleet, Routes: parts.Routes})
+	api, err := httpapi.New(api.Options{Backend: fleet, Routes: parts.Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
@@ -37,7 +38,7 @@ func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
 			f.Apply(fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: o.Data})
 		}
 	}
-	options := httpapi.Options{Backend: f}
+	options := api.Options{Backend: f}
 	for _, each := range features() {
 		node := featuretest.Node(f, feature.Node{
 			DataDir: t.TempDir(),

@@ -11,15 +11,16 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 var update = flag.Bool("update", false, "write docs/openapi.json, and add to the lists of what is promised")
 
 // withFeatures adds the API parts of all features to the options of a server.
-func withFeatures(t *testing.T, o httpapi.Options) httpapi.Options {
+func withFeatures(t *testing.T, o api.Options) api.Options {
 	t.Helper()
-	o.VMDetails = map[string]*httpapi.VMDetail{}
+	o.VMDetails = map[string]*api.VMDetail{}
 	for _, f := range features() {
 		node := feature.Node{Now: time.Now, Steps: func() []feature.Step { return nil }} // routes call these functions
 		if f.Name == "report" {                                                          // it keeps what it is sent on the node's disk
@@ -43,7 +44,7 @@ func withFeatures(t *testing.T, o httpapi.Options) httpapi.Options {
 
 func TestOpenAPIDocumentIsCurrent(t *testing.T) {
 	const path = "../../docs/openapi.json"
-	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: apitest.New(t)}))
+	s, err := httpapi.New(withFeatures(t, api.Options{Backend: apitest.New(t)}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -151,7 +152,7 @@ func TestEveryFieldHasReaders(t *testing.T) {
 		for field := range d.Components.Schemas[doc].Properties {
 			name := doc + "." + field
 			if known[name] = true; table.fields[name] == "" {
-				t.Errorf("%s has no line in testdata/readers.txt: decide who may read it, and see httpapi/internal/api/hidden.go", name)
+				t.Errorf("%s has no line in testdata/readers.txt: decide who may read it, and see httpapi/api/hidden.go", name)
 			}
 		}
 	}
@@ -249,7 +250,7 @@ func TestWhoReadsWhat(t *testing.T) {
 		_, err := io.WriteString(w, operatorsOnly)
 		return err
 	}
-	s, err := httpapi.New(withFeatures(t, httpapi.Options{Backend: f, AskTimeout: time.Second, DebugBundle: bundle}))
+	s, err := httpapi.New(withFeatures(t, api.Options{Backend: f, AskTimeout: time.Second, DebugBundle: bundle}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/backup"
 )
@@ -79,7 +80,7 @@ func (b stateBackups) Backup(recipients []string) (func(io.Writer) error, error)
 // listen serves the API of a fleet on a Unix socket and a TCP address until the test ends.
 func listen(t *testing.T, f *apitest.Fleet) (socket, url string) {
 	t.Helper()
-	s, err := httpapi.New(withFeatures(t, httpapi.Options{
+	s, err := httpapi.New(withFeatures(t, api.Options{
 		Backups: stateBackups{f}, Backend: f, Version: "v1.2.3", AskTimeout: 100 * time.Millisecond, ShutdownTimeout: 100 * time.Millisecond,
 	}))
 	if err != nil {

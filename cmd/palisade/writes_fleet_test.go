@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -47,9 +48,9 @@ func newWriteWalk(t *testing.T) *writeWalk {
 	w.Admit("n2")
 	w.RunVM("vm-1", "web", "n1", "198.51.100.7")
 	w.Apply(fsm.ObserveVM{ID: "vm-2", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1, NICs: []fsm.NIC{{MAC: apitest.MAC("vm-2")}}})
-	o := httpapi.Options{Backend: w, VMDetails: map[string]*httpapi.VMDetail{}}
+	o := api.Options{Backend: w, VMDetails: map[string]*api.VMDetail{}}
 	screens := []func(fsm.Op) (fsm.Op, *fsm.Error, error){func(op fsm.Op) (fsm.Op, *fsm.Error, error) {
-		return httpapi.ScreenCodes(w.View(), plainSecrets{}, time.Now(), op)
+		return login.ScreenCodes(w.View(), plainSecrets{}, time.Now(), op)
 	}}
 	for _, f := range features() {
 		p := f.New(featuretest.Node(w, feature.Node{DataDir: t.TempDir(), Secrets: plainSecrets{}, SettingKinds: func() []string { return nil }}))

@@ -25,6 +25,7 @@ import (
 	"github.com/palisade/palisade/deploy/billing/whmcstest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -40,7 +41,7 @@ func newFleet(t *testing.T) (*apitest.Fleet, string) {
 		f.RunVM(fmt.Sprintf("vm-%d", i+1), name, "n1", fmt.Sprintf("198.51.100.%d", i+1))
 	}
 	f.Apply(fsm.CreateToken{Name: "billing", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
-	s, err := httpapi.New(httpapi.Options{Backend: f})
+	s, err := httpapi.New(api.Options{Backend: f})
 	if err != nil {
 		t.Fatal(err)
 	}

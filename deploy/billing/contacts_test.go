@@ -12,12 +12,13 @@ import (
 	"github.com/palisade/palisade/feature/profiles"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func TestCronSendsContactData(t *testing.T) {
 	f, _ := newFleet(t)
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: profiles.New().New(feature.Node{}).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: profiles.New().New(feature.Node{}).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/deploy/billing/whmcstest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
@@ -118,7 +119,7 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 	f.RunVM("private", "private", "n1", "10.9.0.5")
 	f.Apply(fsm.ObserveVM{ID: "hinted", Name: "hinted", Kind: "kvm", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1,
 		NICs: []fsm.NIC{{Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1")}}}})
-	api, err := httpapi.New(httpapi.Options{Backend: f})
+	api, err := httpapi.New(api.Options{Backend: f})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +147,7 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 func TestAnOrderSetsTheOwner(t *testing.T) {
 	testenv.NeedPrograms(t, "php")
 	f, _ := newFleet(t)
-	api, err := httpapi.New(httpapi.Options{Backend: f})
+	api, err := httpapi.New(api.Options{Backend: f})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
@@ -26,7 +27,7 @@ func newSeller(t *testing.T) (*apitest.Fleet, string) {
 	f.RunVM("vm-1", "web", "n1")
 	f.RunVM("vm-2", "mail", "n1")
 	f.Apply(fsm.CreateToken{Name: "billing", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: append(quota.New().New(feature.Node{Now: time.Now}).Routes,
+	s, err := httpapi.New(api.Options{Backend: f, Routes: append(quota.New().New(feature.Node{Now: time.Now}).Routes,
 		allvms.New().New(feature.Node{}).Routes...)})
 	if err != nil {
 		t.Fatal(err)

@@ -5,7 +5,7 @@ package allvms
 import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/restrict"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // New returns the feature.
@@ -16,7 +16,7 @@ func New() feature.Feature {
 			return feature.Parts{
 				Restrictions: []restrict.Any{newRestriction()},
 				Routes:       routes(),
-				VMDetail:     httpapi.Detail(detail),
+				VMDetail:     api.Detail(detail),
 			}
 		},
 	}

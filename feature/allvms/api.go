@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -25,30 +25,30 @@ const (
 	widest4, widest6 = 16, 32
 )
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodGet, Path: path, ID: "list-exceptions", Scope: httpapi.ScopeViewer, Billing: true,
+func routes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{
+			Method: http.MethodGet, Path: path, ID: "list-exceptions", Scope: api.ScopeViewer, Billing: true,
 			Summary: "List the exceptions from blocks on all VMs; billing sees only its own",
 		}, list),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: httpapi.ScopeOperator, Billing: true,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: api.ScopeOperator, Billing: true,
 			Summary: "Exempt a VM, an account or a remote network from a block on all VMs",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict},
 		}, add),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: httpapi.ScopeOperator, Billing: true,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: api.ScopeOperator, Billing: true,
 			Summary: "End an exception; billing can end only its own", Codes: []wire.Code{wire.CodeNotFound},
 		}, remove),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: "/v1/blocks/{id}/billing", ID: "put-block-billing", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: "/v1/blocks/{id}/billing", ID: "put-block-billing", Scope: api.ScopeAdmin,
 			Summary: "Say whether billing may make exceptions from a block on all VMs", Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 		}, sell),
 	}
 }
 
-func isBilling(ctx context.Context, f httpapi.Fleet) bool {
-	return f.Needs(ctx, httpapi.ScopeViewer, "") != nil
+func isBilling(ctx context.Context, f api.Fleet) bool {
+	return f.Needs(ctx, api.ScopeViewer, "") != nil
 }
 
 type listInput struct {
@@ -60,7 +60,7 @@ type exceptionList struct {
 	ForSale []string        `json:"for_sale" nullable:"false" doc:"The blocks from which billing may make exceptions"`
 }
 
-func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[exceptionList], error) {
+func list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[exceptionList], error) {
 	view, out := f.View(), exceptionList{Items: []fsm.Exception{}, ForSale: []string{}}
 	onlyOwn := isBilling(ctx, f)
 	all := view.Exceptions()
@@ -105,20 +105,20 @@ type exceptionRequest struct {
 }
 
 type addInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body exceptionRequest
 }
 
 type exceptionOutput = feature.Output[fsm.Exception]
 
-func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, error) {
+func add(ctx context.Context, f api.Fleet, in *addInput) (*exceptionOutput, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	_, forSale := shared.ExceptionsForSale.Object(view, in.Body.Block)
 	if isBilling(ctx, f) && (!forSale || in.Body.Remote != "") {
-		return nil, httpapi.Refuse(wire.CodeForbidden,
+		return nil, api.Refuse(wire.CodeForbidden,
 			"billing can exempt only VMs and accounts, and only after an admin has run: palisade block except BLOCK --billing allow")
 	}
 	if err := checkBlock(view, in.Body.Block); err != nil {
@@ -133,16 +133,16 @@ func add(ctx context.Context, f httpapi.Fleet, in *addInput) (*exceptionOutput, 
 		if same := o.Actor == e.Actor && whom(&o) == whom(&e) && o.Owner == e.Owner; same && f.Answered(ctx, in.Key) {
 			return &exceptionOutput{Body: o}, nil
 		} else if same {
-			return nil, httpapi.Refuse(wire.CodeConflict, "you have made this exception already, as %s; to change it, remove it first", o.ID)
+			return nil, api.Refuse(wire.CodeConflict, "you have made this exception already, as %s; to change it, remove it first", o.ID)
 		}
 		if o.Remote != "" {
 			remotes++
 		}
 	}
 	if e.Remote != "" && remotes >= maxRemotes {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s has %d remote networks already; name wider ones", e.Block, maxRemotes)
+		return nil, api.Refuse(wire.CodeConflict, "%s has %d remote networks already; name wider ones", e.Block, maxRemotes)
 	}
-	res, err := f.Propose(ctx, in.WriteInput, grant(view, &e), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, grant(view, &e), api.Fields{})
 	if res.Exemption != nil {
 		e = view.AsException(res.Exemption, e.Block)
 	}
@@ -167,17 +167,17 @@ func grant(view *fsm.View, e *fsm.Exception) fsm.Op {
 func checkBlock(view *fsm.View, id string) error {
 	switch b, known := view.Block(id); {
 	case !known:
-		return httpapi.Refuse(wire.CodeNotFound, "there is no block %s", httpapi.Echo(id))
+		return api.Refuse(wire.CodeNotFound, "there is no block %s", api.Echo(id))
 	case !b.Target.AllVMs || b.State.Over():
-		return httpapi.Refuse(wire.CodeConflict, "%s is over, or is not on all VMs; only such blocks have exceptions", b.ID)
+		return api.Refuse(wire.CodeConflict, "%s is over, or is not on all VMs; only such blocks have exceptions", b.ID)
 	}
 	return nil
 }
 
-func (r *exceptionRequest) exception(f httpapi.Fleet, actor string, now time.Time) (fsm.Exception, error) {
+func (r *exceptionRequest) exception(f api.Fleet, actor string, now time.Time) (fsm.Exception, error) {
 	e := fsm.Exception{Block: r.Block, Account: text.Trim(r.Account), Actor: actor, Note: r.Note, CreatedAt: now}
 	if len(slices.DeleteFunc([]string{r.VM, e.Account, r.Remote}, func(s string) bool { return s == "" })) != 1 {
-		return e, httpapi.RefuseField("body", nil, "want exactly one of vm, account and remote")
+		return e, api.RefuseField("body", nil, "want exactly one of vm, account and remote")
 	}
 	if r.VM != "" {
 		vm, err := f.ResolveVM("vm", r.VM)
@@ -187,19 +187,19 @@ func (r *exceptionRequest) exception(f httpapi.Fleet, actor string, now time.Tim
 		e.VM, e.Owner = vm.ID, vm.Owner
 	}
 	if r.Remote != "" {
-		p, refused := httpapi.ParsePrefix("remote", r.Remote)
+		p, refused := api.ParsePrefix("remote", r.Remote)
 		if refused != nil {
-			return e, httpapi.RefuseField("body.remote", r.Remote, "%s", refused.Detail)
+			return e, api.RefuseField("body.remote", r.Remote, "%s", refused.Detail)
 		}
 		if p.Bits() < widest4 || p.Addr().Is6() && p.Bits() < widest6 {
-			return e, httpapi.RefuseField("body.remote", r.Remote, "is too wide: at most /%d for IPv4, and /%d for IPv6", widest4, widest6)
+			return e, api.RefuseField("body.remote", r.Remote, "is too wide: at most /%d for IPv4, and /%d for IPv6", widest4, widest6)
 		}
 		e.Remote = p.String()
 	}
 	if r.Duration != "" {
 		d, err := wire.ParseDuration(r.Duration)
 		if err != nil {
-			return e, httpapi.RefuseField("body.duration", r.Duration, "%s", err)
+			return e, api.RefuseField("body.duration", r.Duration, "%s", err)
 		}
 		e.EndsAt = now.Add(d)
 	}
@@ -220,30 +220,30 @@ func whom(e *fsm.Exception) string {
 }
 
 type removeInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"64"`
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*exceptionOutput, error) {
+func remove(ctx context.Context, f api.Fleet, in *removeInput) (*exceptionOutput, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	e, known := view.Exemption(in.ID)
 	if !known || !e.From.On.AllVMs || e.Subject.AllVMs || isBilling(ctx, f) && e.Actor != f.Caller(ctx) {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no exception %s", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no exception %s", api.Echo(in.ID))
 	}
-	_, err = f.Propose(ctx, in.WriteInput, view.EndOp(e.ID, 0), httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, view.EndOp(e.ID, 0), api.Fields{})
 	return &exceptionOutput{Body: view.AsException(e, e.Block)}, err
 }
 
 type sellInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"32"`
 	Body shared.BlockBilling
 }
 
-func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[shared.BlockBilling], error) {
+func sell(ctx context.Context, f api.Fleet, in *sellInput) (*feature.Output[shared.BlockBilling], error) {
 	view, err := f.ReadStrong(ctx)
 	if err == nil {
 		err = checkBlock(view, in.ID)
@@ -254,9 +254,9 @@ func sell(ctx context.Context, f httpapi.Fleet, in *sellInput) (*feature.Output[
 	switch _, allowed := shared.ExceptionsForSale.Object(view, in.ID); {
 	case allowed == in.Body.Allowed:
 	case allowed:
-		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Delete(in.ID, 0), httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Delete(in.ID, 0), api.Fields{})
 	default:
-		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Put(in.ID, in.Body, nil), httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, shared.ExceptionsForSale.Put(in.ID, in.Body, nil), api.Fields{})
 	}
 	return &feature.Output[shared.BlockBilling]{Body: in.Body}, err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/vmdevice"
 )
@@ -31,7 +31,7 @@ type blockOnAll struct {
 }
 
 // detail returns nil if no block on all VMs is active.
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
+func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *blocksOnAll {
 	view := f.View()
 	blocks := slices.Collect(view.ActiveOn(fsm.Target{AllVMs: true}))
 	if len(blocks) == 0 || isBilling(ctx, f) {
@@ -42,7 +42,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *blocksOnAll {
 	out := &blocksOnAll{}
 	for _, b := range blocks {
 		one := blockOnAll{Block: b.ID, Exceptions: []fsm.Exception{}}
-		one.Effect, one.What = httpapi.EffectOf(b)
+		one.Effect, one.What = api.EffectOf(b)
 		for _, e := range own {
 			if e.OpensAllOf(b) {
 				one.Exceptions = append(one.Exceptions, view.AsException(e, b.ID))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // terms are those of a block on all VMs. It limits a rate if it has no ports.
@@ -47,7 +47,7 @@ func newRestriction() *restrict.Restriction[terms] {
 // decide returns a measure for each block on all VMs, with its exemptions on this node.
 func decide(s *restrict.State) (measures []measure) {
 	for _, b := range s.InForce(fsm.Target{AllVMs: true}) {
-		_, what := httpapi.EffectOf(b)
+		_, what := api.EffectOf(b)
 		m := restrict.OfBlock(b, "", what, terms{Direction: b.Direction, Ports: b.Ports, Rate: b.Rate})
 		if b.PublicOnly {
 			m.Terms.PublicOnly, m.Terms.Networks = true, s.View.Networks()

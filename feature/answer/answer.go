@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -45,7 +45,7 @@ func New() feature.Feature {
 			Restrictions: []restrict.Any{sources},
 			Discarded:    sources.Discarded,
 			Answers:      map[string]fsm.Answerer{topic: can, moved: connections},
-			VMDetail:     httpapi.Detail(detail, func(out *wire.VM, d *VMAnswers) { out.SynProxy = d.SynProxy }),
+			VMDetail:     api.Detail(detail, func(out *wire.VM, d *VMAnswers) { out.SynProxy = d.SynProxy }),
 		}
 	}}
 }

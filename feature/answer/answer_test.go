@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -44,7 +45,7 @@ func fleetOf(t *testing.T, state *apitest.Fleet) *fleet {
 		f.RunVM(id, "guest"+id[3:], "n1", "192.0.2."+id[3:])
 		f.Apply(fsm.DeclareVM{ID: id, Owner: "alice"})
 	}
-	s, err := httpapi.New(httpapi.Options{Backend: f.Fleet, Version: "test", Routes: routes(steps)})
+	s, err := httpapi.New(api.Options{Backend: f.Fleet, Version: "test", Routes: routes(steps)})
 	if err != nil {
 		t.Fatal(err)
 	}

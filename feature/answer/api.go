@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -17,28 +17,28 @@ import (
 )
 
 // routes returns the routes of this feature. The function steps returns the steps that other features add.
-func routes(steps func() []feature.Step) []httpapi.Route {
-	checkPolicy := func(f httpapi.Fleet, id string, body *PolicyRequest) (string, error) {
+func routes(steps func() []feature.Step) []api.Route {
+	checkPolicy := func(f api.Fleet, id string, body *PolicyRequest) (string, error) {
 		return body.checkFor(f, id, steps())
 	}
-	return append([]httpapi.Route{
-		httpapi.Get("/v1/policies", "list-policies", "List what follows an incident", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Policies], error) {
+	return append([]api.Route{
+		api.Get("/v1/policies", "list-policies", "List what follows an incident", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Policies], error) {
 				out := listPolicies(f.View(), steps())
 				out.Recommended = recommendedPolicies()
 				return &feature.Output[Policies]{Body: out}, nil
 			}),
-		httpapi.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", httpapi.ScopeAdmin, kindPolicy.Name(), checkPolicy,
+		api.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", api.ScopeAdmin, kindPolicy.Name(), checkPolicy,
 			wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/policies/{id}", ID: "delete-policy", Summary: "Remove a policy; its blocks end by themselves",
-			Status: http.StatusNoContent, Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
+			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deletePolicy),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/policies/{id}/preview", ID: "preview-policy", NoSideEffects: true,
 			Summary: "Say what a policy would have done in the last days, and change nothing",
-			Scope:   httpapi.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
-		}, func(_ context.Context, f httpapi.Fleet, in *previewInput) (*feature.Output[PolicyPreview], error) {
+			Scope:   api.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
+		}, func(_ context.Context, f api.Fleet, in *previewInput) (*feature.Output[PolicyPreview], error) {
 			if _, err := checkPolicy(f, in.ID, &in.Body); err != nil {
 				return nil, err
 			}
@@ -46,8 +46,8 @@ func routes(steps func() []feature.Step) []httpapi.Route {
 			return &feature.Output[PolicyPreview]{Body: preview(f.View(), NamedPolicy{Name: in.ID, Policy: in.Body.Policy},
 				now.AddDate(0, 0, -in.Days), now)}, nil
 		}),
-		httpapi.Get("/v1/answers", "list-answers", "List what policies did or propose to do about incidents, the newest first",
-			httpapi.ScopeViewer, listAnswers),
+		api.Get("/v1/answers", "list-answers", "List what policies did or propose to do about incidents, the newest first",
+			api.ScopeViewer, listAnswers),
 		settleRoute("accept", "Accept what a policy proposes: its blocks are put on the VM"),
 		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves"),
 	}, startRoutes()...)
@@ -99,12 +99,12 @@ type PolicyRequest struct{ Policy }
 
 // checkFor checks the body of PUT /v1/policies/{id}, and returns the id of its object. steps are the kinds of steps that other features
 // add.
-func (body *PolicyRequest) checkFor(f httpapi.Fleet, id string, steps []feature.Step) (string, error) {
+func (body *PolicyRequest) checkFor(f api.Fleet, id string, steps []feature.Step) (string, error) {
 	if body.VM != "" {
 		vm, refused := f.View().ResolveVM("vm", body.VM)
 		if refused != nil {
-			p := httpapi.Refusal(refused, nil)
-			p.Errors[0].Value = httpapi.Echo(body.VM)
+			p := api.Refusal(refused, nil)
+			p.Errors[0].Value = api.Echo(body.VM)
 			return "", p
 		}
 		body.VM = vm.ID
@@ -113,24 +113,24 @@ func (body *PolicyRequest) checkFor(f httpapi.Fleet, id string, steps []feature.
 		return "", refused
 	}
 	if refused := kindPolicy.CheckFormat(f.View(), &body.Policy); refused != nil {
-		return "", httpapi.Refusal(refused, nil)
+		return "", api.Refusal(refused, nil)
 	}
 	return id, nil
 }
 
 type policyInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ID string `path:"id" maxLength:"255"`
 }
 
-func deletePolicy(ctx context.Context, f httpapi.Fleet, in *policyInput) (*struct{}, error) {
+func deletePolicy(ctx context.Context, f api.Fleet, in *policyInput) (*struct{}, error) {
 	revision, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	_, err = f.Propose(ctx, in.WriteInput, kindPolicy.Delete(in.ID, revision),
-		httpapi.Fields{"id": {Location: "path.id", Value: in.ID}, "if_revision": {Location: "header.If-Match", Value: in.IfMatch}})
+		api.Fields{"id": {Location: "path.id", Value: in.ID}, "if_revision": {Location: "header.If-Match", Value: in.IfMatch}})
 	return nil, err
 }
 
@@ -165,7 +165,7 @@ func (l *ListedAnswer) whom() string {
 	return (&incident.Incident{VM: l.VM, Name: l.Name, Owner: l.Account}).Whom()
 }
 
-func listAnswers(_ context.Context, f httpapi.Fleet, in *answersInput) (*feature.Output[Answers], error) {
+func listAnswers(_ context.Context, f api.Fleet, in *answersInput) (*feature.Output[Answers], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
@@ -197,31 +197,31 @@ func listed(view *fsm.View, id string, a Answer, past *tenancy.Reader) ListedAns
 }
 
 type answerInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
 }
 
 // settleRoute returns the route that accepts or declines the proposal of a policy.
-func settleRoute(verb, summary string) httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
-		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: httpapi.ScopeOperator,
+func settleRoute(verb, summary string) api.Route {
+	return api.Handle(api.Operation{
+		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: api.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
-	}, func(ctx context.Context, f httpapi.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
+	}, func(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
 		o, known := kindAnswer.Object(f.View(), in.ID)
 		if !known {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "no policy has a response to incident %v", httpapi.Echo(in.ID))
+			return nil, api.Refuse(wire.CodeNotFound, "no policy has a response to incident %v", api.Echo(in.ID))
 		}
 		a, ok := kindAnswer.Decode(o)
 		by := f.Caller(ctx)
 		switch {
 		case !ok:
-			return nil, httpapi.Refuse(wire.CodeUpgrade, "the response was written by a newer version")
+			return nil, api.Refuse(wire.CodeUpgrade, "the response was written by a newer version")
 		case a.By == by && (verb == "accept" && a.State == stateActing || verb == "decline" && a.State == stateStopped): // a retry
 			return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil
 		case verb == "accept" && a.policyIn(policies(f.View())) == nil:
-			return nil, httpapi.Refuse(wire.CodeConflict, "the policy %s was removed; block the VM yourself", a.Policy)
+			return nil, api.Refuse(wire.CodeConflict, "the policy %s was removed; block the VM yourself", a.Policy)
 		case verb == "accept" && a.State != stateProposed, !a.open() && !a.lasts():
-			return nil, httpapi.Refuse(wire.CodeConflict, "it can't be changed any more: it is %s", a.State)
+			return nil, api.Refuse(wire.CodeConflict, "it can't be changed any more: it is %s", a.State)
 		}
 		a.By = by
 		if verb == "accept" {
@@ -230,7 +230,7 @@ func settleRoute(verb, summary string) httpapi.Route {
 			a.State = stateStopped
 			a.end()
 		}
-		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, o), httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, o), api.Fields{}); err != nil {
 			return nil, err
 		}
 		return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil

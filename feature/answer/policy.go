@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/util/when"
@@ -54,28 +54,28 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 	p.Generation, p.Warning = kinds.Present(), ""
 	for i, kind := range p.On {
 		if kind == incident.Spread {
-			return httpapi.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "is about a whole network, and is left to people")
+			return api.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "is about a whole network, and is left to people")
 		}
 		if incident.KindOf(kind).Name == kind {
 			var all []string
 			for _, k := range incident.AllKinds() {
 				all = append(all, k.ID)
 			}
-			return httpapi.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "there is no such kind of incident; the kinds are %s",
+			return api.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "there is no such kind of incident; the kinds are %s",
 				strings.Join(all, ", "))
 		}
 	}
 	p.Mode, p.Lasts, p.MaxVMs = cmp.Or(p.Mode, modeTell), cmp.Or(when.Canonical(p.Lasts), "10m"), cmp.Or(p.MaxVMs, defaultMaxVMs)
 	if d, err := wire.ParseDuration(p.Lasts); err != nil || d < shortestLasts || d > longestLasts {
-		return httpapi.RefuseField("body.lasts", p.Lasts, "want a duration from 1m to 24h, for example 30m")
+		return api.RefuseField("body.lasts", p.Lasts, "want a duration from 1m to 24h, for example 30m")
 	}
 	switch {
 	case p.VM != "" && p.Account != "":
-		return httpapi.RefuseField("body.account", p.Account, "give vm or account, not both")
+		return api.RefuseField("body.account", p.Account, "give vm or account, not both")
 	case p.Mode != modeTell && len(p.Steps) == 0:
-		return httpapi.RefuseField("body.steps", nil, "are missing: mode %s needs at least one block", p.Mode)
+		return api.RefuseField("body.steps", nil, "are missing: mode %s needs at least one block", p.Mode)
 	case p.Mode == modeTell && len(p.Steps) > 0:
-		return httpapi.RefuseField("body.mode", p.Mode, "a policy with steps has the mode propose or act")
+		return api.RefuseField("body.mode", p.Mode, "a policy with steps has the mode propose or act")
 	}
 	if refused := p.checkMinDuration(); refused != nil {
 		return refused
@@ -88,12 +88,12 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 		after, err := s.after()
 		switch {
 		case err != nil:
-			return httpapi.RefuseField(at+".after", s.After, "%s", err)
+			return api.RefuseField(at+".after", s.After, "%s", err)
 		case i == 0 && after != 0 && !p.onReports():
-			return httpapi.RefuseField(at+".after", s.After,
+			return api.RefuseField(at+".after", s.After,
 				"must be empty: the first step is taken at once, unless the policy is only about reports")
 		case after < last:
-			return httpapi.RefuseField(at+".after", s.After, "must not be shorter than %s, the time of the step before it", last)
+			return api.RefuseField(at+".after", s.After, "must not be shorter than %s, the time of the step before it", last)
 		}
 		last = after
 		if refused := s.check(steps); refused != nil {
@@ -113,11 +113,11 @@ func (p *Policy) checkMinDuration() *wire.Problem {
 	p.MinDuration = when.Canonical(p.MinDuration)
 	switch d := p.minDuration(); {
 	case d < time.Second || d > time.Hour:
-		return httpapi.RefuseField("body.min_duration", p.MinDuration, "want a duration from 1s to 1h, for example 2m")
+		return api.RefuseField("body.min_duration", p.MinDuration, "want a duration from 1s to 1h, for example 2m")
 	case p.Mode == modeTell:
-		return httpapi.RefuseField("body.min_duration", p.MinDuration, "belongs to the modes propose and act")
+		return api.RefuseField("body.min_duration", p.MinDuration, "belongs to the modes propose and act")
 	case slices.ContainsFunc(p.On, mustBeNamed):
-		return httpapi.RefuseField("body.min_duration", p.MinDuration, "does not apply to reports and traffic quotas; give them their own policy")
+		return api.RefuseField("body.min_duration", p.MinDuration, "does not apply to reports and traffic quotas; give them their own policy")
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (p *Policy) newKinds() []string {
 	return slices.DeleteFunc(kinds.Later(p.Generation), func(kind string) bool { return mustBeNamed(kind) || kind == incident.Spread })
 }
 
-// Warn sets Warning; see httpapi.Put.
+// Warn sets Warning; see api.Put.
 func (p *Policy) Warn(view *fsm.View) {
 	if later := p.newKinds(); len(later) > 0 {
 		p.Warning = "it only proposes for kinds that are newer than it: " + strings.Join(later, ", ") + "; set it again to have it act on them"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -18,13 +18,13 @@ import (
 const recommendedFormat = 17
 
 // startRoutes returns the routes with which a person responds to an incident, whether or not a policy has made a proposal.
-func startRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: httpapi.ScopeViewer,
+func startRoutes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{
+			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: api.ScopeViewer,
 			Summary: "Show the response that would be started for an incident, or the one that acts already",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade},
-		}, func(_ context.Context, f httpapi.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
+		}, func(_ context.Context, f api.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
 			view := f.View()
 			a, err := suggest(view, in.ID)
 			if err != nil {
@@ -32,8 +32,8 @@ func startRoutes() []httpapi.Route {
 			}
 			return &feature.Output[ListedAnswer]{Body: listed(view, in.ID, a, new(tenancy.Reader))}, nil
 		}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: httpapi.ScopeOperator,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: api.ScopeOperator,
 			Summary: "Respond to an incident now, with the steps of the fleet's policy, or else of the recommended one",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 		}, startAnswer),
@@ -44,7 +44,7 @@ type suggestionInput struct {
 	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
 }
 
-func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
+func startAnswer(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
 	view := f.View()
 	a, err := suggest(view, in.ID)
 	if err != nil {
@@ -53,7 +53,7 @@ func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*featur
 	if a.State != stateActing {
 		a.State, a.By = stateActing, f.Caller(ctx) // the leader sets Until
 		old, _ := kindAnswer.Object(view, in.ID)
-		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, old), httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, old), api.Fields{}); err != nil {
 			return nil, err
 		}
 	}
@@ -66,10 +66,10 @@ func startAnswer(ctx context.Context, f httpapi.Fleet, in *answerInput) (*featur
 func suggest(view *fsm.View, id string) (Answer, error) {
 	found, known := shared.Incidents.Get(view, id)
 	if !known {
-		return Answer{}, httpapi.Refuse(wire.CodeNotFound, "there is no incident %v", httpapi.Echo(id))
+		return Answer{}, api.Refuse(wire.CodeNotFound, "there is no incident %v", api.Echo(id))
 	}
 	if found.Ended != nil {
-		return Answer{}, httpapi.Refuse(wire.CodeConflict, "the incident is over")
+		return Answer{}, api.Refuse(wire.CodeConflict, "the incident is over")
 	}
 	stored, _ := kindAnswer.Get(view, id)
 	if stored.State == stateActing {
@@ -87,16 +87,16 @@ func suggest(view *fsm.View, id string) (Answer, error) {
 		}
 	}
 	if p == nil {
-		return Answer{}, httpapi.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
+		return Answer{}, api.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
 	}
 	if a.Recommended && view.Format() < recommendedFormat {
-		return Answer{}, httpapi.Refuse(wire.CodeUpgrade,
+		return Answer{}, api.Refuse(wire.CodeUpgrade,
 			"until the upgrade is final, only the fleet's own policies can respond; enable the recommended policy %s", p.Name)
 	}
 	a.Policy, a.Since = p.Name, time.Now().UTC()
 	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil {
 		if refused := refusal(view, op); refused != nil && refused.Code == fsm.CodeGuardConflict {
-			return Answer{}, httpapi.Refuse(wire.CodeConflict, "%s", refused.Detail)
+			return Answer{}, api.Refuse(wire.CodeConflict, "%s", refused.Detail)
 		}
 	}
 	return a, nil

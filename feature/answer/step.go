@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 )
@@ -72,18 +72,18 @@ func (s *StepRequest) check(steps []feature.Step) *wire.Problem {
 	plain := s.Direction == "" && s.Rate == nil && len(s.Ports) == 0 && s.RedirectTo == ""
 	switch {
 	case s.PublicOnly && !slices.Contains([]string{string(fsm.Ports), string(fsm.Limit), kindAbused}, s.Kind):
-		return httpapi.RefuseField("body.public_only", true, "belongs to the steps ports, limit and abused")
+		return api.RefuseField("body.public_only", true, "belongs to the steps ports, limit and abused")
 	case s.added():
 		return s.checkAdded(steps, plain)
 	case s.Parameter != "":
-		return httpapi.RefuseField("body.parameter", s.Parameter, "%s has none", s.Kind)
+		return api.RefuseField("body.parameter", s.Parameter, "%s has none", s.Kind)
 	case s.Kind == kindSynProxy:
 		return s.checkSynProxy()
 	case s.Kind != kindSources && s.Kind != kindAbused:
 		_, refused := s.block(wire.Target{VM: "any"}, anyKind)
 		return refused
 	case !plain:
-		return httpapi.RefuseField("body.kind", s.Kind, "has no direction and no parameters")
+		return api.RefuseField("body.kind", s.Kind, "has no direction and no parameters")
 	}
 	return nil
 }
@@ -95,13 +95,13 @@ func (s *StepRequest) checkAdded(steps []feature.Step, plain bool) *wire.Problem
 		for _, step := range steps {
 			kinds = append(kinds, step.Kind)
 		}
-		return httpapi.RefuseField("body.kind", s.Kind, "there is no such step; the steps are %s", strings.Join(kinds, ", "))
+		return api.RefuseField("body.kind", s.Kind, "there is no such step; the steps are %s", strings.Join(kinds, ", "))
 	}
 	if !plain {
-		return httpapi.RefuseField("body.kind", s.Kind, "has no direction, rate, ports or redirect_to; it has a parameter: %s", step.Help)
+		return api.RefuseField("body.kind", s.Kind, "has no direction, rate, ports or redirect_to; it has a parameter: %s", step.Help)
 	}
 	if err := step.Check(s.Parameter); err != nil {
-		return httpapi.RefuseField("body.parameter", s.Parameter, "%s", err)
+		return api.RefuseField("body.parameter", s.Parameter, "%s", err)
 	}
 	return nil
 }
@@ -132,14 +132,14 @@ func (s *StepRequest) needsPackets(kind string) bool {
 
 func (s *StepRequest) checkSynProxy() *wire.Problem {
 	if s.Direction != "" || s.Rate != nil || s.RedirectTo != "" {
-		return httpapi.RefuseField("body.kind", s.Kind, "has no direction, and no parameters but ports")
+		return api.RefuseField("body.kind", s.Kind, "has no direction, and no parameters but ports")
 	}
 	if len(s.Ports) == 0 {
 		return nil
 	}
 	for i, p := range s.Ports {
 		if p.Protocol != "tcp" || p.From == 0 {
-			return httpapi.RefuseField(fmt.Sprintf("body.ports[%d]", i), p.String(), `is not a TCP port, which looks like "tcp/443"`)
+			return api.RefuseField(fmt.Sprintf("body.ports[%d]", i), p.String(), `is not a TCP port, which looks like "tcp/443"`)
 		}
 	}
 	_, refused := (&StepRequest{Kind: "ports", Ports: s.Ports}).block(wire.Target{VM: "any"}, anyKind)
@@ -198,10 +198,10 @@ func (s *StepRequest) leftOut(kind string) bool {
 func (s *StepRequest) block(on wire.Target, kind string) (fsm.AddBlock, *wire.Problem) {
 	if s.Kind == kindAbused {
 		ports, direction := abusedPorts(kind)
-		return httpapi.BlockOp(&wire.BlockRequest{Target: on, Kind: string(fsm.Ports), Direction: direction, Ports: ports,
+		return api.BlockOp(&wire.BlockRequest{Target: on, Kind: string(fsm.Ports), Direction: direction, Ports: ports,
 			PublicOnly: s.PublicOnly})
 	}
-	return httpapi.BlockOp(&wire.BlockRequest{
+	return api.BlockOp(&wire.BlockRequest{
 		Target: on, Kind: s.Kind, Direction: s.Direction, Rate: s.Rate, Ports: s.Ports, RedirectTo: s.RedirectTo, PublicOnly: s.PublicOnly,
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -144,7 +144,7 @@ type VMAnswers struct {
 }
 
 // detail says whether the node of a VM answers connection requests for it. It returns nil if no policy wants that.
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMAnswers {
+func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMAnswers {
 	var ports []wire.Port
 	for _, a := range answers(f.View()) {
 		if a.VM == vm.ID {
@@ -155,7 +155,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMAnswers {
 		return nil
 	}
 	out := &wire.SynProxy{Node: vm.Node, Ports: ports}
-	switch answer, err := httpapi.AskOne(ctx, f, askSynProxy, vm.ID, vm.Node); {
+	switch answer, err := api.AskOne(ctx, f, askSynProxy, vm.ID, vm.Node); {
 	case err != nil:
 		out.Why = "its node " + err.Error()
 	case answer == nil:

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -36,7 +36,7 @@ func parts(n feature.Node) feature.Parts {
 			Code: "allowed_mac_suspended", Severity: fsm.Warning, Look: g.suspendedGrants,
 			Advice: "Have the customer choose another MAC address or virtual router id, and remove this one with palisade vm disallow-mac.",
 		}},
-		VMDetail: httpapi.Detail(detail, func(out *wire.VM, d *antiSpoofing) {
+		VMDetail: api.Detail(detail, func(out *wire.VM, d *antiSpoofing) {
 			if d.Mode == string(fsm.SourceOn) {
 				out.GuardedSource = &d.SourceGuard
 			}
@@ -73,7 +73,7 @@ type antiSpoofing struct {
 }
 
 // detail asks the node of a VM how it restricts the VM. It returns nil if the VM is not checked and has no allowed MAC addresses.
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *antiSpoofing {
+func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *antiSpoofing {
 	view := f.View()
 	mode := view.SourceMode(vm)
 	d := &antiSpoofing{Mode: string(mode), AllowedMACs: showGrants(view, vm, grantsOf(view, vm.ID))}
@@ -91,7 +91,7 @@ func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *antiSpoofing {
 		d.Why = "its node does not restrict it: " + p.Why()
 		return d
 	}
-	switch r, err := httpapi.AskOne(ctx, f, askReport, vm.ID, vm.Node); {
+	switch r, err := api.AskOne(ctx, f, askReport, vm.ID, vm.Node); {
 	case err != nil:
 		d.Why = "its node " + err.Error()
 	case r == nil:

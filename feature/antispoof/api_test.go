@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -41,8 +42,8 @@ func TestGuardedSource(t *testing.T) {
 			f.RunVM("vm-1", "web", "n2", "192.0.2.7")
 			f.Apply(fsm.DeclareVM{ID: "vm-1", SourceGuard: fsm.SourceOn})
 			c.change(f)
-			s, err := httpapi.New(httpapi.Options{Backend: f,
-				VMDetails: map[string]*httpapi.VMDetail{"antispoof": New().New(feature.Node{}).VMDetail}})
+			s, err := httpapi.New(api.Options{Backend: f,
+				VMDetails: map[string]*api.VMDetail{"antispoof": New().New(feature.Node{}).VMDetail}})
 			if err != nil {
 				t.Fatal(err)
 			}

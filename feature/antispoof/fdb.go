@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/linux/netdump"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
@@ -39,7 +39,7 @@ func (g *guard) portsOf(_ context.Context, mac fsm.MAC) *[]string {
 
 // foreignUse returns why a MAC address may belong to a machine that the registry does not know, "" if nothing suggests that. An example is
 // the VRRP gateway of a VLAN in which no node has a route.
-func foreignUse(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, mac fsm.MAC) string {
+func foreignUse(ctx context.Context, f api.Fleet, vm *fsm.VM, mac fsm.MAC) string {
 	view := f.View()
 	for range grantees(view, mac) {
 		return "" // it was checked for the customer's first VM

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects"
 )
@@ -34,35 +34,35 @@ type allowMACRequest struct {
 }
 
 type allowInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"VM id, or a unique name"`
 	Body allowMACRequest
 }
 
 type disallowInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID  string `path:"id" maxLength:"255" doc:"VM id, or a unique name"`
 	MAC string `path:"mac" maxLength:"32"`
 }
 
 type grantsOutput = feature.Output[allowedMACs]
 
-func grantRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: httpapi.ScopeAdmin, Setting: kindGrants.Name(),
+func grantRoutes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: api.ScopeAdmin, Setting: kindGrants.Name(),
 			Summary: "Let a VM send from another MAC address despite anti-spoofing",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooMany, wire.CodeRevision, wire.CodeUpgrade},
 		}, allowMAC),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: "/v1/vms/{id}/allowed-macs/{mac}", ID: "disallow-mac", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: "/v1/vms/{id}/allowed-macs/{mac}", ID: "disallow-mac", Scope: api.ScopeAdmin,
 			Summary: "Remove an allowed MAC address from a VM",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 		}, disallowMAC),
 	}
 }
 
-func allowMAC(ctx context.Context, f httpapi.Fleet, in *allowInput) (*grantsOutput, error) {
+func allowMAC(ctx context.Context, f api.Fleet, in *allowInput) (*grantsOutput, error) {
 	mac, err := parseSourceMAC("body.mac", in.Body.MAC)
 	if err != nil {
 		return nil, err
@@ -73,21 +73,21 @@ func allowMAC(ctx context.Context, f httpapi.Fleet, in *allowInput) (*grantsOutp
 			return grants, nil
 		}
 		if len(grants) >= maxAllowedMACs {
-			return nil, httpapi.Refuse(wire.CodeTooMany, "a VM can have at most %d allowed MAC addresses", maxAllowedMACs)
+			return nil, api.Refuse(wire.CodeTooMany, "a VM can have at most %d allowed MAC addresses", maxAllowedMACs)
 		}
 		if why := conflict(f.View(), vm, macGrant{MAC: mac}); why != "" {
-			return nil, httpapi.Refuse(wire.CodeConflict, "%v can't be allowed: %s", mac, why)
+			return nil, api.Refuse(wire.CodeConflict, "%v can't be allowed: %s", mac, why)
 		}
 		if !in.Body.Force {
 			if why := foreignUse(ctx, f, vm, mac); why != "" {
-				return nil, httpapi.Refuse(wire.CodeConflict, "%v can't be allowed without force: %s", mac, why)
+				return nil, api.Refuse(wire.CodeConflict, "%v can't be allowed without force: %s", mac, why)
 			}
 		}
 		return append(grants, macGrant{MAC: mac, Note: in.Body.Note, Actor: f.Caller(ctx), Since: time.Now().UTC()}), nil
 	})
 }
 
-func disallowMAC(ctx context.Context, f httpapi.Fleet, in *disallowInput) (*grantsOutput, error) {
+func disallowMAC(ctx context.Context, f api.Fleet, in *disallowInput) (*grantsOutput, error) {
 	mac, err := parseSourceMAC("path.mac", in.MAC)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func disallowMAC(ctx context.Context, f httpapi.Fleet, in *disallowInput) (*gran
 	return editGrants(ctx, f, grantEdit{in.WriteInput, in.ID}, func(vm *fsm.VM, grants []macGrant) ([]macGrant, error) {
 		i := slices.IndexFunc(grants, func(g macGrant) bool { return g.MAC == mac })
 		if i < 0 {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "%v is not an allowed MAC address of VM %s", mac, vm.ID)
+			return nil, api.Refuse(wire.CodeNotFound, "%v is not an allowed MAC address of VM %s", mac, vm.ID)
 		}
 		return slices.Delete(grants, i, i+1), nil
 	})
@@ -105,18 +105,18 @@ func parseSourceMAC(location, text string) (fsm.MAC, error) {
 	const multicast = 1
 	mac, err := fsm.ParseMAC(text)
 	if err != nil || mac == (fsm.MAC{}) || mac[0]&multicast != 0 {
-		return mac, httpapi.RefuseField(location, text, "want a unicast MAC address, such as 00:00:5e:00:01:33")
+		return mac, api.RefuseField(location, text, "want a unicast MAC address, such as 00:00:5e:00:01:33")
 	}
 	return mac, nil
 }
 
 type grantEdit struct {
-	write httpapi.WriteInput
+	write api.WriteInput
 	vm    string // id or name
 }
 
 // editGrants stores what edit makes of a VM's newest grants.
-func editGrants(ctx context.Context, f httpapi.Fleet, in grantEdit,
+func editGrants(ctx context.Context, f api.Fleet, in grantEdit,
 	edit func(*fsm.VM, []macGrant) ([]macGrant, error)) (*grantsOutput, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
@@ -128,7 +128,7 @@ func editGrants(ctx context.Context, f httpapi.Fleet, in grantEdit,
 	}
 	grants := macGrants{Owner: vm.Owner, MACs: grantsOf(view, vm.ID)}
 	if refused := kindGrants.CheckFormat(view, &grants); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
 	if !f.Answered(ctx, in.write.Key) { // a retry must not fail because its first attempt has succeeded
 		if grants.MACs, err = edit(vm, grants.MACs); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -80,7 +81,7 @@ func TestAnAllowedMACPassesUntilItIsSomebodyElses(t *testing.T) {
 
 // requester returns a function that sends an admin's request below /v1/vms/, and checks the response.
 func requester(t *testing.T, f *apitest.Fleet) func(request, body string, status int, text string) {
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: parts(feature.Node{}).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: parts(feature.Node{}).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

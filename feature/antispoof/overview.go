@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
@@ -60,9 +60,9 @@ func (g *guard) overview(context.Context, struct{}) *spoofingOverview {
 	return out
 }
 
-func overviewRoute() httpapi.Route {
-	return httpapi.Get(overviewPath, "list-spoofing", "List the VMs whose packets anti-spoofing drops or reports", httpapi.ScopeViewer,
-		func(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[spoofingOverview], error) {
+func overviewRoute() api.Route {
+	return api.Get(overviewPath, "list-spoofing", "List the VMs whose packets anti-spoofing drops or reports", api.ScopeViewer,
+		func(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[spoofingOverview], error) {
 			answers, silent := fanout.Ask(ctx, f, askOverview, struct{}{})
 			out := spoofingOverview{Items: []spoofingVM{}, Silent: silent}
 			for _, a := range answers {

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -27,7 +27,7 @@ type uploadInput struct {
 	Base string `query:"base" maxLength:"80" doc:"Digest of an image that an app has. Its layers may be empty files in the archive"`
 }
 
-func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) upload(ctx context.Context, f api.Fleet, in *uploadInput, w http.ResponseWriter, r *http.Request) error {
 	if err := checkLegalHold(ctx, f); err != nil {
 		return err
 	}
@@ -51,15 +51,15 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 	}
 	switch {
 	case errors.Is(err, imagestore.ErrFull) && customer != "":
-		return httpapi.Refuse(wire.CodeConflict, "%s", imagestore.ErrFull)
+		return api.Refuse(wire.CodeConflict, "%s", imagestore.ErrFull)
 	case errors.Is(err, imagestore.ErrFull):
-		return httpapi.Refuse(wire.CodeConflict, "%s", err)
+		return api.Refuse(wire.CodeConflict, "%s", err)
 	case errors.Is(err, imagestore.ErrNoImage):
 		return errNoBase()
 	case errors.Is(err, imagestore.ErrArchive):
-		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
+		return api.Refuse(wire.CodeInvalid, "%s", err)
 	case err != nil:
-		if p := httpapi.BodyFault(err); p != nil {
+		if p := api.BodyFault(err); p != nil {
 			return p
 		}
 		return err
@@ -68,7 +68,7 @@ func (s *service) upload(ctx context.Context, f httpapi.Fleet, in *uploadInput, 
 }
 
 func errNoBase() error {
-	return httpapi.Refuse(wire.CodeNotFound, "the base image is not available; send all layers")
+	return api.Refuse(wire.CodeNotFound, "the base image is not available; send all layers")
 }
 
 // arch returns the processor type of most backs, the hosts that run the apps. An uploaded image must be for it.
@@ -85,18 +85,18 @@ func (s *service) arch() string {
 }
 
 type putAppInput struct {
-	httpapi.WriteInput
-	httpapi.CreateInput
+	api.WriteInput
+	api.CreateInput
 	Name string `path:"name" maxLength:"255"`
 	Body AppRequest
 }
 
 type putAppOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body AppStatus
 }
 
-func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) (*putAppOutput, error) {
+func (s *service) putApp(ctx context.Context, f api.Fleet, in *putAppInput) (*putAppOutput, error) {
 	a, err := s.requestedApp(ctx, f, in, in.Body.Image != "")
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (s *service) putApp(ctx context.Context, f httpapi.Fleet, in *putAppInput) 
 
 // requestedApp returns an app as a request would leave it, except for its command, which depends on the image. withImage is true if the
 // request has an image, or will have one.
-func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppInput, withImage bool) (*state.App, error) {
+func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput, withImage bool) (*state.App, error) {
 	v, a, err := readApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -164,10 +164,10 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 		return nil, err
 	}
 	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
-		return nil, httpapi.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
+		return nil, api.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}
 	if why := portTaken(v, a, listen); why != "" {
-		return nil, httpapi.RefuseField("body.listen", b.Listen, "%s", why)
+		return nil, api.RefuseField("body.listen", b.Listen, "%s", why)
 	}
 	if !known {
 		if err := inherit(v, a); err != nil {
@@ -178,7 +178,7 @@ func (s *service) requestedApp(ctx context.Context, f httpapi.Fleet, in *putAppI
 }
 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
-func (s *service) checkUpgrade(ctx context.Context, f httpapi.Fleet, b *AppRequest) error {
+func (s *service) checkUpgrade(ctx context.Context, f api.Fleet, b *AppRequest) error {
 	switch {
 	case len(b.SetFiles) > 0:
 		return requireFormat(f.View(), state.FilesFormat)
@@ -202,21 +202,21 @@ func needsFinal(b *AppRequest) bool {
 }
 
 func errNeedsImage(name string) error {
-	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", httpapi.Echo(name))
+	return api.Refuse(wire.CodeNotFound, "there is no app %s; a new one needs an image", api.Echo(name))
 }
 
 func errNotStored(digest string) error {
-	return httpapi.RefuseField("body.image", digest, "is not stored; upload it first")
+	return api.RefuseField("body.image", digest, "is not stored; upload it first")
 }
 
 // otherAccount refuses a change of an app for an account that does not have it.
 func otherAccount(a *state.App) error {
-	return httpapi.Refuse(wire.CodeConflict, `there is an app %s already, of %s. Give the new app another name; "palisade app transfer" `+
+	return api.Refuse(wire.CodeConflict, `there is an app %s already, of %s. Give the new app another name; "palisade app transfer" `+
 		"gives an app to another account", a.ID, cmp.Or(a.Account, "no account"))
 }
 
 // readApp returns the present state with an app, which is nil if there is none.
-func readApp(ctx context.Context, f httpapi.Fleet, name string) (*fsm.View, *state.App, error) {
+func readApp(ctx context.Context, f api.Fleet, name string) (*fsm.View, *state.App, error) {
 	v, err := f.ReadStrong(ctx)
 	if err == nil {
 		err = checkBuilds(v)
@@ -239,14 +239,14 @@ func checkFields(a *state.App) error {
 	case why == "":
 		return nil
 	case field == "name":
-		return httpapi.RefuseField("path.name", nil, "%s", why)
+		return api.RefuseField("path.name", nil, "%s", why)
 	default:
-		return httpapi.RefuseField("body."+field, nil, "%s", why)
+		return api.RefuseField("body."+field, nil, "%s", why)
 	}
 }
 
 // storeApp checks an app, and writes it unless it has changed since it was read.
-func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *state.App) (*putAppOutput, error) {
+func (s *service) storeApp(ctx context.Context, f api.Fleet, in api.WriteInput, a *state.App) (*putAppOutput, error) {
 	if err := checkFields(a); err != nil {
 		return nil, err
 	}
@@ -259,7 +259,7 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 		res, err = proposeAll(ctx, f, in, append([]fsm.Op{state.Apps.Put(a.ID, *a, a.Stored)}, a.NewParts...))
 	default:
 		res, err = f.Propose(ctx, in, state.Apps.Put(a.ID, *a, a.Stored),
-			httpapi.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
+			api.Fields{"environment": {Location: "body.environment"}, "listen": {Location: "body.listen", Value: a.Listen}})
 	}
 	if err != nil {
 		return nil, err
@@ -267,16 +267,16 @@ func (s *service) storeApp(ctx context.Context, f httpapi.Fleet, in httpapi.Writ
 	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	written, _ := state.Apps.Decode(res.Object) // the catalog may not have it yet, or have a later one
 	written.ID = a.ID
-	return &putAppOutput{httpapi.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
+	return &putAppOutput{api.Wrote(res, res.Object.Revision), s.statusFor(ctx, f, p, &written, leaderAnswer{})}, nil
 }
 
 // change applies a request to an app.
 func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error {
 	switch {
 	case b.Worker && !a.Worker:
-		return httpapi.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
+		return api.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
 	case a.Worker && (b.Port != 0 || b.Listen != 0):
-		return httpapi.RefuseField("body.port", b.Port, "can't be set, because a worker has no port")
+		return api.RefuseField("body.port", b.Port, "can't be set, because a worker has no port")
 	}
 	if b.Restart {
 		a.Restarts++
@@ -302,10 +302,10 @@ func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error
 	a.Sticky, a.OwnHosts = *cmp.Or(b.Sticky, &a.Sticky), *cmp.Or(b.OwnHosts, &a.OwnHosts)
 	for _, name := range b.UnsetVariables {
 		if _, set := b.SetVariables[name]; set {
-			return httpapi.RefuseField("body.unset_variables", nil, "has %.200q, which is also being set; either set or remove a variable", name)
+			return api.RefuseField("body.unset_variables", nil, "has %.200q, which is also being set; either set or remove a variable", name)
 		}
 		if !slices.Contains(a.Variables, name) { // the error leaves the name out, because NAME=SECRET may have been given by mistake
-			return httpapi.RefuseField("body.unset_variables", nil, "has a name that is not one of the app's variables. Its variables: %s",
+			return api.RefuseField("body.unset_variables", nil, "has a name that is not one of the app's variables. Its variables: %s",
 				cmp.Or(strings.Join(a.Variables, ", "), "none"))
 		}
 	}
@@ -351,11 +351,11 @@ type appInput struct {
 }
 
 type stopInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name string `path:"name" maxLength:"255"`
 }
 
-type stopOutput struct{ httpapi.WriteHeaders }
+type stopOutput struct{ api.WriteHeaders }
 
 // ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
 func ownHostsByDefault(v *fsm.View, b *AppRequest) bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 type checkAppInput struct {
@@ -20,7 +20,7 @@ type checkAppInput struct {
 
 // checkApp refuses what putApp would refuse with any image. It has its own route, because an older node could ignore a parameter such as
 // dry_run, and change the app.
-func (s *service) checkApp(ctx context.Context, f httpapi.Fleet, in *checkAppInput) (*feature.Output[apitypes.ImageRequirements], error) {
+func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) (*feature.Output[apitypes.ImageRequirements], error) {
 	a, err := s.requestedApp(ctx, f, &putAppInput{Name: in.Name, Body: in.Body}, true)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func changeImageSource(v *fsm.View, a *state.App, b *AppRequest) error {
 	case b.ImageSource == "":
 		return nil
 	case b.Image == "":
-		return httpapi.RefuseField("body.image_source", b.ImageSource, "needs the field image; the fleet itself pulls nothing")
+		return api.RefuseField("body.image_source", b.ImageSource, "needs the field image; the fleet itself pulls nothing")
 	}
 	return requireFormat(v, state.ImageSourceFormat)
 }

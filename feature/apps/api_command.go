@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -14,7 +14,7 @@ import (
 func (s *service) changeCommand(ctx context.Context, a *state.App, b *AppRequest) (skipped []string, _ error) {
 	switch {
 	case b.Command != nil && len(b.Args) > 0:
-		return nil, httpapi.RefuseField("body.args", nil, "can't be combined with command, which replaces the ENTRYPOINT as well")
+		return nil, api.RefuseField("body.args", nil, "can't be combined with command, which replaces the ENTRYPOINT as well")
 	case b.Command != nil:
 		a.Command, a.Args = *b.Command, nil
 	case len(b.Args) > 0:
@@ -32,9 +32,9 @@ func (s *service) changeCommand(ctx context.Context, a *state.App, b *AppRequest
 			skipped = config.Entrypoint
 		}
 	case err != nil:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the ENTRYPOINT of the image can't be read: %s", err)
+		return nil, api.Refuse(wire.CodeConflict, "the ENTRYPOINT of the image can't be read: %s", err)
 	case config.Entrypoint == nil:
-		return nil, httpapi.Refuse(wire.CodeConflict, "an earlier version stored this image without marking its ENTRYPOINT; upload it again")
+		return nil, api.Refuse(wire.CodeConflict, "an earlier version stored this image without marking its ENTRYPOINT; upload it again")
 	default:
 		a.Command = slices.Concat(config.Entrypoint, a.Args)
 	}

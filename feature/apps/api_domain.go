@@ -8,22 +8,22 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type domainInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name   string `path:"name" maxLength:"255"`
 	Domain string `path:"domain" maxLength:"255" doc:"A host name, such as www.example.org"`
 }
 
 type domainOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body AppDomain
 }
 
-func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*domainOutput, error) {
+func (s *service) addDomain(ctx context.Context, f api.Fleet, in *domainInput) (*domainOutput, error) {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -39,14 +39,14 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, apitypes.ErrNoApp(in.Name)
 	case a.Worker:
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s is a worker, and has no visitors", a.ID)
+		return nil, api.Refuse(wire.CodeConflict, "%s is a worker, and has no visitors", a.ID)
 	case c.Web.Domain == "":
-		return nil, httpapi.Refuse(wire.CodeConflict,
+		return nil, api.Refuse(wire.CodeConflict,
 			"the fleet has no domain that names could lead to: set apps.domain in the config file of the nodes")
 	case fault != nil:
-		return nil, httpapi.RefuseField("path.domain", in.Domain, "%s", fault)
+		return nil, api.RefuseField("path.domain", in.Domain, "%s", fault)
 	case name == c.Web.Domain || strings.HasSuffix(name, "."+c.Web.Domain):
-		return nil, httpapi.RefuseField("path.domain", in.Domain, "belongs to the fleet, which gives each app a name below %s", c.Web.Domain)
+		return nil, api.RefuseField("path.domain", in.Domain, "belongs to the fleet, which gives each app a name below %s", c.Web.Domain)
 	}
 	if f.Customer(ctx) != "" {
 		if err := s.admitDomain(ctx, c, a, name); err != nil {
@@ -58,9 +58,9 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 		switch {
 		// A name that was never proven to belong to its app can be taken by another app.
 		case previous.Free.IsZero() && !previous.Proven.IsZero() && previous.App != a.ID:
-			return nil, httpapi.Refuse(wire.CodeConflict, "%s leads to the app %s; remove it there first", name, previous.App)
+			return nil, api.Refuse(wire.CodeConflict, "%s leads to the app %s; remove it there first", name, previous.App)
 		case !previous.Free.IsZero() && previous.Account != a.Account:
-			return nil, httpapi.Refuse(wire.CodeConflict, "%s belonged to an app of another account, and is reserved for that account until %s",
+			return nil, api.Refuse(wire.CodeConflict, "%s belonged to an app of another account, and is reserved for that account until %s",
 				name, previous.Free.Format("2006-01-02"))
 		case previous.App == a.ID:
 			d.Proven = previous.Proven
@@ -70,7 +70,7 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	if err != nil {
 		return nil, err
 	}
-	out := &domainOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision)}
+	out := &domainOutput{WriteHeaders: api.Wrote(res, res.Object.Revision)}
 	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	for _, listed := range certs.Status(p, a, nil) {
 		if listed.Name == name {
@@ -80,17 +80,17 @@ func (s *service) addDomain(ctx context.Context, f httpapi.Fleet, in *domainInpu
 	return out, nil
 }
 
-type noDomainOutput struct{ httpapi.WriteHeaders }
+type noDomainOutput struct{ api.WriteHeaders }
 
-func (s *service) removeDomain(ctx context.Context, f httpapi.Fleet, in *domainInput) (*noDomainOutput, error) {
+func (s *service) removeDomain(ctx context.Context, f api.Fleet, in *domainInput) (*noDomainOutput, error) {
 	name, fault := domain.Name(in.Domain)
 	c := state.ReadApps(f.View(), in.Name)
 	if d := c.Domains[name]; fault != nil || d == nil || d.App != in.Name || !mayUse(ctx, f, c.AccountOf(d)) {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "the app %s has no domain %s", httpapi.Echo(in.Name), httpapi.Echo(in.Domain))
+		return nil, api.Refuse(wire.CodeNotFound, "the app %s has no domain %s", api.Echo(in.Name), api.Echo(in.Domain))
 	}
 	res, err := f.Propose(ctx, in.WriteInput, state.Domains.Delete(name, 0), nil)
 	if err != nil {
 		return nil, err
 	}
-	return &noDomainOutput{httpapi.Wrote(res, 0)}, nil
+	return &noDomainOutput{api.Wrote(res, 0)}, nil
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -30,18 +30,18 @@ const (
 )
 
 type startExecInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name string `path:"name" maxLength:"255"`
 	Body apitypes.ExecRequest
 }
 
 type startExecOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body state.AppExec
 }
 
 // startExec stores a command for a replica. The audit log has that write, with the caller and the command.
-func (s *service) startExec(ctx context.Context, f httpapi.Fleet, in *startExecInput) (*startExecOutput, error) {
+func (s *service) startExec(ctx context.Context, f api.Fleet, in *startExecInput) (*startExecOutput, error) {
 	_, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -49,18 +49,18 @@ func (s *service) startExec(ctx context.Context, f httpapi.Fleet, in *startExecI
 	if done, known := f.View().Remembered(f.Caller(ctx), in.Key); known && done.Object != nil { // the response to an earlier try was lost
 		if e := state.ReadExec(f.View(), done.Object.ID); e != nil && e.App == a.ID && slices.Equal(e.Command, in.Body.Command) {
 			done.Replayed = true
-			return &startExecOutput{httpapi.Wrote(done, 0), e.AppExec}, nil
+			return &startExecOutput{api.Wrote(done, 0), e.AppExec}, nil
 		}
 	}
 	e, err := s.newExec(ctx, f, execOrder{ExecRequest: in.Body, app: a})
 	if err != nil {
 		return nil, err
 	}
-	res, err := f.Propose(ctx, in.WriteInput, e.Put(), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, e.Put(), api.Fields{})
 	if err != nil {
 		return nil, err
 	}
-	return &startExecOutput{httpapi.Wrote(res, 0), e.AppExec}, nil
+	return &startExecOutput{api.Wrote(res, 0), e.AppExec}, nil
 }
 
 // execOrder is a request for a command in an app that the caller may use.
@@ -76,7 +76,7 @@ func (o execOrder) needsLiveData() bool { return o.hasInput || o.User != "" }
 var execUser = regexp.MustCompile(`^([\w.-]+(:[\w.-]+)?)?$`)
 
 // newExec checks a request, and returns its exec without storing it.
-func (s *service) newExec(ctx context.Context, f httpapi.Fleet, o execOrder) (*state.Exec, error) {
+func (s *service) newExec(ctx context.Context, f api.Fleet, o execOrder) (*state.Exec, error) {
 	a, format := o.app, uint32(state.VolumeCareFormat)
 	if o.needsLiveData() {
 		format = state.LiveDataFormat
@@ -85,10 +85,10 @@ func (s *service) newExec(ctx context.Context, f httpapi.Fleet, o execOrder) (*s
 		return nil, err
 	}
 	if why := state.CommandFault(o.Command); why != "" {
-		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
+		return nil, api.RefuseField("body.command", nil, "%s", why)
 	}
 	if !execUser.MatchString(o.User) {
-		return nil, httpapi.RefuseField("body.user", o.User, "is not a user, such as postgres or 1000:1000")
+		return nil, api.RefuseField("body.user", o.User, "is not a user, such as postgres or 1000:1000")
 	}
 	place, err := replicaForExec(s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID)), o)
 	if err == nil && f.Customer(ctx) != "" {
@@ -105,9 +105,9 @@ func (s *service) newExec(ctx context.Context, f httpapi.Fleet, o execOrder) (*s
 func replicaForExec(p *live.Snapshot, o execOrder) (*state.Place, error) {
 	a, id := o.app, o.Replica
 	if p.Stopped[a.Account] != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s does not run, because the account is blocked", a.ID)
+		return nil, api.Refuse(wire.CodeConflict, "%s does not run, because the account is blocked", a.ID)
 	}
-	var err error = httpapi.Refuse(wire.CodeConflict, `no such replica of %[1]s runs now; see "palisade app show %[1]s"`, a.ID)
+	var err error = api.Refuse(wire.CodeConflict, `no such replica of %[1]s runs now; see "palisade app show %[1]s"`, a.ID)
 	for _, place := range p.OfApp[a.ID] {
 		serves := !place.Trial && place.Drain.IsZero() && (place.Volume == 0 || place.ID == p.VolumeOf(a).Place)
 		switch wanted := place.ID == id || id == "" && serves; {
@@ -134,9 +134,9 @@ func (s *service) admitExec(v *fsm.View, account string) error {
 	case q.Stored == nil:
 		return errNoQuota()
 	case running >= maxRunningExecs:
-		return httpapi.Refuse(wire.CodeConflict, "the account runs %d commands already; wait until one has ended", running)
+		return api.Refuse(wire.CodeConflict, "the account runs %d commands already; wait until one has ended", running)
 	case len(execs) >= maxExecs || bytes >= q.Disk:
-		return httpapi.Refuse(wire.CodeConflict, "the account has run as many commands, or had as much output, as it may in an hour")
+		return api.Refuse(wire.CodeConflict, "the account has run as many commands, or had as much output, as it may in an hour")
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ type execInput struct {
 }
 
 // existingExec returns an exec that the caller may see. It belongs to the account that had the app when it started.
-func existingExec(ctx context.Context, f httpapi.Fleet, in *execInput) (*state.Exec, error) {
+func existingExec(ctx context.Context, f api.Fleet, in *execInput) (*state.Exec, error) {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -155,10 +155,10 @@ func existingExec(ctx context.Context, f httpapi.Fleet, in *execInput) (*state.E
 	if e := state.ReadExec(v, in.ID); e != nil && e.App == in.Name && mayUse(ctx, f, e.Account) {
 		return e, nil
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "there is no command %s; commands are kept for an hour", httpapi.Echo(in.ID))
+	return nil, api.Refuse(wire.CodeNotFound, "there is no command %s; commands are kept for an hour", api.Echo(in.ID))
 }
 
-func showExec(ctx context.Context, f httpapi.Fleet, in *execInput) (*feature.Output[state.AppExec], error) {
+func showExec(ctx context.Context, f api.Fleet, in *execInput) (*feature.Output[state.AppExec], error) {
 	e, err := existingExec(ctx, f, in)
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func showExec(ctx context.Context, f httpapi.Fleet, in *execInput) (*feature.Out
 	return &feature.Output[state.AppExec]{Body: e.AppExec}, nil
 }
 
-func (s *service) cancelExec(ctx context.Context, f httpapi.Fleet, in *execInput) (*noOutput, error) {
+func (s *service) cancelExec(ctx context.Context, f api.Fleet, in *execInput) (*noOutput, error) {
 	e, err := existingExec(ctx, f, in)
 	if err != nil || !e.Runs() {
 		return &noOutput{}, err
@@ -176,17 +176,17 @@ func (s *service) cancelExec(ctx context.Context, f httpapi.Fleet, in *execInput
 	return &noOutput{}, problem(err)
 }
 
-func (s *service) sendExecOutput(ctx context.Context, f httpapi.Fleet, in *execInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) sendExecOutput(ctx context.Context, f api.Fleet, in *execInput, w http.ResponseWriter, r *http.Request) error {
 	e, err := existingExec(ctx, f, in)
 	if err != nil {
 		return err
 	}
 	if e.Output.Digest == "" {
-		return httpapi.Refuse(wire.CodeNotFound, "the command has not sent its output")
+		return api.Refuse(wire.CodeNotFound, "the command has not sent its output")
 	}
 	file, err := s.images.Open(ctx, e.Output.Digest)
 	if err != nil {
-		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the output of the command")
+		return api.Refuse(wire.CodeNotFound, "no node that answers has the output of the command")
 	}
 	defer file.Close()
 	if err := f.Record(ctx, "output of "+strings.Join(e.Command, " ")); err != nil {
@@ -202,7 +202,7 @@ type hostExecInput struct {
 }
 
 // takeExec takes the output and the result of a command from the host that runs it.
-func (s *service) takeExec(ctx context.Context, f httpapi.Fleet, in *hostExecInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) takeExec(ctx context.Context, f api.Fleet, in *hostExecInput, w http.ResponseWriter, r *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func (s *service) takeExec(ctx context.Context, f httpapi.Fleet, in *hostExecInp
 		place, _ = state.Places.Get(v, e.Place)
 	}
 	if e == nil || place.Host != host {
-		return httpapi.Refuse(wire.CodeNotFound, "this host runs no command %s", httpapi.Echo(in.ID))
+		return api.Refuse(wire.CodeNotFound, "this host runs no command %s", api.Echo(in.ID))
 	}
 	limit := min(place.Limits.Disk+place.Volume, s.cfg.MaxImageBytes)
 	result, err := execstream.Read(http.MaxBytesReader(nil, r.Body, limit), e.ID, func(output io.Reader) (err error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -24,7 +24,7 @@ type execQuery struct {
 }
 
 // startExecWithInput stores a command only after its whole input has arrived, so that a broken upload imports nothing.
-func (s *service) startExecWithInput(ctx context.Context, f httpapi.Fleet, in *execQuery, w http.ResponseWriter, r *http.Request) error {
+func (s *service) startExecWithInput(ctx context.Context, f api.Fleet, in *execQuery, w http.ResponseWriter, r *http.Request) error {
 	before, err := s.execFromQuery(ctx, f, in)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *service) startExecWithInput(ctx context.Context, f httpapi.Fleet, in *e
 	return write(w, e.AppExec)
 }
 
-func (s *service) execFromQuery(ctx context.Context, f httpapi.Fleet, in *execQuery) (*state.Exec, error) {
+func (s *service) execFromQuery(ctx context.Context, f api.Fleet, in *execQuery) (*state.Exec, error) {
 	if err := checkLegalHold(ctx, f); err != nil {
 		return nil, err
 	}
@@ -54,13 +54,13 @@ func (s *service) execFromQuery(ctx context.Context, f httpapi.Fleet, in *execQu
 	}
 	request := apitypes.ExecRequest{Replica: in.Replica, User: in.User}
 	if json.Unmarshal([]byte(in.Command), &request.Command) != nil || len(request.Command) == 0 {
-		return nil, httpapi.RefuseField("query.command", nil, `is not a JSON array such as ["psql","shop"]`)
+		return nil, api.RefuseField("query.command", nil, `is not a JSON array such as ["psql","shop"]`)
 	}
 	return s.newExec(ctx, f, execOrder{ExecRequest: request, app: a, hasInput: true})
 }
 
 // storeInput counts a customer's input as an upload. It is noted under id: under its digest, it could be run as an unchecked image.
-func (s *service) storeInput(ctx context.Context, f httpapi.Fleet, id string, body io.Reader) (hostapi.Image, error) {
+func (s *service) storeInput(ctx context.Context, f api.Fleet, id string, body io.Reader) (hostapi.Image, error) {
 	customer := f.Customer(ctx)
 	if customer != "" {
 		done, err := s.admitUpload(f.View(), customer, false)
@@ -70,11 +70,11 @@ func (s *service) storeInput(ctx context.Context, f httpapi.Fleet, id string, bo
 		defer done()
 	}
 	input, err := s.images.AddFile(body)
-	switch p := httpapi.BodyFault(err); {
+	switch p := api.BodyFault(err); {
 	case p != nil:
 		return input, p
 	case errors.Is(err, imagestore.ErrFull):
-		return input, httpapi.Refuse(wire.CodeConflict, "there is no room for the input on this node's disk")
+		return input, api.Refuse(wire.CodeConflict, "there is no room for the input on this node's disk")
 	case err != nil || customer == "":
 		return input, err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // changeFiles applies the fields SetFiles and UnsetFiles of a request to an app. Call it after the variables and the volume are applied.
@@ -16,10 +16,10 @@ func changeFiles(a *state.App, b *AppRequest) error {
 	present := a.FilePaths()
 	for _, path := range b.UnsetFiles {
 		if _, set := b.SetFiles[path]; set {
-			return httpapi.RefuseField("body.unset_files", nil, "has %.200q, which is also being set; either set or remove a file", path)
+			return api.RefuseField("body.unset_files", nil, "has %.200q, which is also being set; either set or remove a file", path)
 		}
 		if !slices.Contains(present, path) {
-			return httpapi.RefuseField("body.unset_files", nil, "has %.200q, which is not one of the app's files. Its files: %s",
+			return api.RefuseField("body.unset_files", nil, "has %.200q, which is not one of the app's files. Its files: %s",
 				path, cmp.Or(strings.Join(present, ", "), "none"))
 		}
 		a.UnsetFile(path)
@@ -32,14 +32,14 @@ func changeFiles(a *state.App, b *AppRequest) error {
 		sizes[path] = len(content)
 	}
 	if why := state.FilesFault(sizes); why != "" {
-		return httpapi.RefuseField("body.set_files", nil, "%s", why)
+		return api.RefuseField("body.set_files", nil, "%s", why)
 	}
 	for path := range sizes {
 		_, isNew := b.SetFiles[path]
 		switch {
 		case !slices.ContainsFunc(a.AllFolders(), func(folder string) bool { return strings.HasPrefix(folder+"/", path+"/") }):
 		case isNew:
-			return httpapi.RefuseField("body.set_files", nil, "has %q, which is a folder because of the app's volume", path)
+			return api.RefuseField("body.set_files", nil, "has %q, which is a folder because of the app's volume", path)
 		case b.Volume != nil:
 			return refuseVolumeOnFile(path, "one of the app's files")
 		}
@@ -65,5 +65,5 @@ func (s *service) checkHostOfVolume(ctx context.Context, view *fsm.View, a *stat
 }
 
 func refuseVolumeOnFile(path, what string) error {
-	return httpapi.RefuseField("body.volume", nil, "needs a folder, but %q is %s. To give the app a file, use --file PATH=LOCAL", path, what)
+	return api.RefuseField("body.volume", nil, "needs a folder, but %q is %s. To give the app a file, use --file PATH=LOCAL", path, what)
 }

@@ -6,18 +6,18 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type transferInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name string `path:"name" maxLength:"255"`
 	Body apitypes.AppTransfer
 }
 
 // existingApp is like readApp, but fails if the caller has no such app, or if the leader's build is too old for the change.
-func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string) (*state.Catalog, *state.App, error) {
+func (s *service) existingApp(ctx context.Context, f api.Fleet, name string) (*state.Catalog, *state.App, error) {
 	v, a, err := readApp(ctx, f, name)
 	switch {
 	case err != nil:
@@ -29,16 +29,16 @@ func (s *service) existingApp(ctx context.Context, f httpapi.Fleet, name string)
 }
 
 // transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.
-func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transferInput) (*putAppOutput, error) {
+func (s *service) transferApp(ctx context.Context, f api.Fleet, in *transferInput) (*putAppOutput, error) {
 	_, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	if a.Account == in.Body.Account {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to this account already", a.ID)
+		return nil, api.Refuse(wire.CodeConflict, "the app %s belongs to this account already", a.ID)
 	}
 	if a.Volume.Path != "" {
-		return nil, httpapi.Refuse(wire.CodeConflict,
+		return nil, api.Refuse(wire.CodeConflict,
 			"%s would lose its volume; save that, and load it into a new app of the other account", a.ID)
 	}
 	a.Account, a.Tenure, a.Sealed, a.Variables, a.Set = in.Body.Account, state.NewTenure(), nil, nil, in.Body.Environment
@@ -47,13 +47,13 @@ func (s *service) transferApp(ctx context.Context, f httpapi.Fleet, in *transfer
 }
 
 type rollbackInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name string `path:"name" maxLength:"255"`
 	Body apitypes.AppRollback
 }
 
 // rollBack gives an app the image, variables, files and limits of an earlier version. That is a new version, and is tried like any other.
-func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInput) (*putAppOutput, error) {
+func (s *service) rollBack(ctx context.Context, f api.Fleet, in *rollbackInput) (*putAppOutput, error) {
 	c, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -61,14 +61,14 @@ func (s *service) rollBack(ctx context.Context, f httpapi.Fleet, in *rollbackInp
 	earlier := c.Earlier(a)
 	i := slices.IndexFunc(earlier, func(r *state.Release) bool { return in.Body.Version == 0 || r.Version == in.Body.Version })
 	if len(earlier) == 0 {
-		return nil, httpapi.Refuse(wire.CodeConflict, "no earlier version of %s has worked", a.ID)
+		return nil, api.Refuse(wire.CodeConflict, "no earlier version of %s has worked", a.ID)
 	}
 	if i < 0 {
-		return nil, httpapi.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s",
+		return nil, api.RefuseField("body.version", in.Body.Version, "is not kept; choose one of %s",
 			apitypes.VersionList(versionsOf(earlier)))
 	}
 	if _, _, err := s.images.Describe(ctx, earlier[i].Image.Digest); err != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
+		return nil, api.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
 	}
 	a.ReturnTo(earlier[i])
 	a.Newest, a.StopFirst, a.Failed = max(a.Newest, c.Apps[a.ID].Version), in.Body.StopFirst, nil

@@ -13,14 +13,14 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // tokenLife is how long a join token can be used.
 const tokenLife = time.Hour
 
-func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
+func (s *service) listHosts(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
 	p, used := s.contacts.Snapshot(ctx, state.ReadAll(f.View())), metering.Read(ctx, f, metering.Query{Month: s.month()})
 	out := HostList{Items: []ListedHost{}}
 	departures := askDepartures(ctx, f, p.Catalog)
@@ -52,12 +52,12 @@ func (s *service) listHosts(ctx context.Context, f httpapi.Fleet, _ *struct{}) (
 }
 
 // askDepartures returns what the leaving hosts wait for. It is empty if the leader does not answer.
-func askDepartures(ctx context.Context, f httpapi.Fleet, c *state.Catalog) map[string][]string {
+func askDepartures(ctx context.Context, f api.Fleet, c *state.Catalog) map[string][]string {
 	for _, h := range c.Hosts {
 		if h.State != state.Leaving {
 			continue
 		}
-		if all, err := httpapi.AskOne(ctx, f, placement.AskDepartures, struct{}{}, f.Leader()); err == nil && all != nil {
+		if all, err := api.AskOne(ctx, f, placement.AskDepartures, struct{}{}, f.Leader()); err == nil && all != nil {
 			return *all
 		}
 		break
@@ -67,7 +67,7 @@ func askDepartures(ctx context.Context, f httpapi.Fleet, c *state.Catalog) map[s
 
 type inviteInput struct{ Body Invitation }
 
-func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) (*feature.Output[Invited], error) {
+func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*feature.Output[Invited], error) {
 	v := f.View()
 	if err := checkBuilds(v); err != nil {
 		return nil, err
@@ -75,12 +75,12 @@ func (s *service) invite(ctx context.Context, f httpapi.Fleet, in *inviteInput) 
 	var c state.Catalog
 	c.ReadNodes(v, s.cfg.endpoints())
 	if len(c.Nodes) == 0 || len(c.Pins) == 0 {
-		return nil, httpapi.Refuse(wire.CodeConflict, "app hosts can't reach any node: set apps.listen in the config file of the nodes")
+		return nil, api.Refuse(wire.CodeConflict, "app hosts can't reach any node: set apps.listen in the config file of the nodes")
 	}
 	h := state.Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: state.Invited,
 		Until: s.node.Now().Add(tokenLife).Truncate(time.Second)}
 	if h.Role == state.Back && h.Address.IsValid() {
-		return nil, httpapi.RefuseField("body.address", h.Address, "is for entry hosts; an app host needs no public address, and its own is not stored")
+		return nil, api.RefuseField("body.address", h.Address, "is for entry hosts; an app host needs no public address, and its own is not stored")
 	}
 	id := state.NewID("h")
 	token := hostapi.Token{Nodes: c.NodesFor(id), Pin: c.Pins[len(c.Pins)-1], Role: h.Role, Secret: hostapi.NewSecret()}
@@ -102,17 +102,17 @@ type removeHostInput struct {
 
 type noOutput struct{}
 
-func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHostInput) (*noOutput, error) {
+func (s *service) removeHost(ctx context.Context, f api.Fleet, in *removeHostInput) (*noOutput, error) {
 	o, known := state.Hosts.Object(f.View(), in.ID)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no host %s", api.Echo(in.ID))
 	}
 	h, _ := state.Hosts.Decode(o)
 	if !in.Now && (h.State == state.Ready || h.State == state.Leaving) {
 		return &noOutput{}, s.sendAway(ctx, f.Caller(ctx), in.ID)
 	}
 	if apps := state.ReadHost(f.View(), in.ID).VolumesOn(in.ID); len(apps) > 0 && !in.DeleteVolumes {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the app host: %s. Without --now, it "+
+		return nil, api.Refuse(wire.CodeConflict, "the volumes of these apps would be lost with the app host: %s. Without --now, it "+
 			"hands them over first; with --delete-volumes, they are deleted", strings.Join(apps, ", "))
 	}
 	ops := []fsm.Op{state.Hosts.Delete(in.ID, o.Revision),
@@ -125,12 +125,12 @@ func (s *service) removeHost(ctx context.Context, f httpapi.Fleet, in *removeHos
 }
 
 type setHostInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255"`
 	Body apitypes.HostSettings
 }
 
-func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput) (*stopOutput, error) {
+func (s *service) setHost(ctx context.Context, f api.Fleet, in *setHostInput) (*stopOutput, error) {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -141,12 +141,12 @@ func (s *service) setHost(ctx context.Context, f httpapi.Fleet, in *setHostInput
 	stored, _ := state.Hosts.Object(v, in.ID)
 	h, known := state.Hosts.Decode(stored)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no host %s", api.Echo(in.ID))
 	}
 	h.Own = in.Body.Own
 	res, err := f.Propose(ctx, in.WriteInput, state.Hosts.Put(in.ID, h, stored), nil)
 	if err != nil {
 		return nil, err
 	}
-	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+	return &stopOutput{api.Wrote(res, 0)}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -22,7 +22,7 @@ func keptStatus(c *state.Catalog, v *state.Volume) apitypes.KeptVolumeStatus {
 	}
 }
 
-func (s *service) listKept(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[apitypes.KeptVolumeList], error) {
+func (s *service) listKept(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[apitypes.KeptVolumeList], error) {
 	out := apitypes.KeptVolumeList{Items: []apitypes.KeptVolumeStatus{}}
 	c := callersCatalog(ctx, f)
 	for _, v := range c.Kept {
@@ -39,7 +39,7 @@ type keptInput struct {
 }
 
 // existingKept returns a kept volume that the caller may use.
-func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) (*state.Catalog, *state.Volume, error) {
+func (s *service) existingKept(ctx context.Context, f api.Fleet, id string) (*state.Catalog, *state.Volume, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -49,10 +49,10 @@ func (s *service) existingKept(ctx context.Context, f httpapi.Fleet, id string) 
 	if v := c.Kept[id]; v != nil && mayUse(ctx, f, v.Kept.Account) {
 		return c, v, nil
 	}
-	return nil, nil, httpapi.Refuse(wire.CodeNotFound, "there is no kept volume %s", httpapi.Echo(id))
+	return nil, nil, api.Refuse(wire.CodeNotFound, "there is no kept volume %s", api.Echo(id))
 }
 
-func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*feature.Output[apitypes.KeptVolumeStatus], error) {
+func (s *service) saveKept(ctx context.Context, f api.Fleet, in *keptInput) (*feature.Output[apitypes.KeptVolumeStatus], error) {
 	c, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return nil, err
@@ -75,17 +75,17 @@ func (s *service) saveKept(ctx context.Context, f httpapi.Fleet, in *keptInput) 
 	return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(c, v)}, problem(err)
 }
 
-func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) sendKept(ctx context.Context, f api.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {
 	_, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return err
 	}
 	if v.Saved.Digest == "" {
-		return httpapi.Refuse(wire.CodeNotFound, "the volume %s was not saved yet", v.Place)
+		return api.Refuse(wire.CodeNotFound, "the volume %s was not saved yet", v.Place)
 	}
 	file, err := s.images.Open(ctx, v.Saved.Digest)
 	if err != nil {
-		return httpapi.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
+		return api.Refuse(wire.CodeNotFound, "no node that answers has the copy of the volume %s", v.Place)
 	}
 	defer file.Close()
 	if err := f.Record(ctx, "volume of account "+v.Kept.Account); err != nil {
@@ -96,7 +96,7 @@ func (s *service) sendKept(ctx context.Context, f httpapi.Fleet, in *keptInput, 
 	return nil
 }
 
-func (s *service) removeKept(ctx context.Context, f httpapi.Fleet, in *keptInput) (*noOutput, error) {
+func (s *service) removeKept(ctx context.Context, f api.Fleet, in *keptInput) (*noOutput, error) {
 	c, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/retention"
 )
@@ -27,13 +27,13 @@ func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 	for _, name := range b.Unlink {
 		i := slices.IndexFunc(a.Links, func(l state.VMLink) bool { return l.Name == strings.ToLower(name) })
 		if i < 0 {
-			return httpapi.Refuse(wire.CodeNotFound, "the app %s has no private connection %s", a.ID, httpapi.Echo(name))
+			return api.Refuse(wire.CodeNotFound, "the app %s has no private connection %s", a.ID, api.Echo(name))
 		}
 		a.Links = slices.Delete(a.Links, i, i+1)
 	}
 	for _, r := range b.Link {
 		if err := addLink(a, v, r); err != nil {
-			return httpapi.RefuseField("body.link", r.VM, "%s", err)
+			return api.RefuseField("body.link", r.VM, "%s", err)
 		}
 	}
 	return checkWorkerLinks(v, a, b)
@@ -138,7 +138,7 @@ func addressIn(vm *fsm.VM, chosen netip.Addr) (netip.Addr, error) {
 const outdatedHost = "an app host or entry host of the app runs an earlier version of Palisade"
 
 // linksOf returns the links of an app, with what the nodes of their VMs say. p must have the linked workers, too.
-func (s *service) linksOf(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App) (all []apitypes.AppLink) {
+func (s *service) linksOf(ctx context.Context, f api.Fleet, p *live.Snapshot, a *state.App) (all []apitypes.AppLink) {
 	v := f.View()
 	for _, l := range a.Links {
 		if l.Worker != "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // workerLink returns a link to the worker that a request names, without ports. Another account's app counts as missing.
@@ -42,7 +42,7 @@ func checkWorkerLinks(v *fsm.View, a *state.App, b *AppRequest) error {
 	if a.Worker && b.Backs > 1 {
 		for o, client := range state.Apps.Each(state.Apps.OfAccount(v, a.Account)) {
 			if slices.Contains(client.LinkedWorkers(), a.ID) {
-				return httpapi.RefuseField("body.backs", b.Backs, "must be 1 while the app %s is connected to this worker", o.ID)
+				return api.RefuseField("body.backs", b.Backs, "must be 1 while the app %s is connected to this worker", o.ID)
 			}
 		}
 	}

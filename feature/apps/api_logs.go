@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
 
@@ -22,7 +22,7 @@ type logsInput struct {
 	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of a response, to get the lines before those of that response"`
 }
 
-func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
+func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
 	limit := min(in.Limit, apitypes.MaxLines)
 	q := logstore.Query{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := state.Apps.Get(s.node.View(), in.Name)
@@ -38,7 +38,7 @@ func (s *service) showLogs(ctx context.Context, f httpapi.Fleet, in *logsInput) 
 	}
 	if in.Cursor != "" {
 		if q.Before = logstore.ParseCursor(in.Cursor); q.Before == nil {
-			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier response")
+			return nil, api.RefuseField("query.cursor", in.Cursor, "is not a valid cursor: send the field next of an earlier response")
 		}
 	}
 	var all []logstore.Line

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/image"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // checkMountPoints refuses mounts that conflict with the image: a volume on a file, a config file on a folder, or a config file whose
@@ -47,9 +47,9 @@ func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 		case mounts[path] == image.Folder && found[path] == image.File:
 			return refuseVolumeOnFile(path, "a file in the image")
 		case mounts[path] == image.File && found[path] == image.Folder:
-			return httpapi.RefuseField("body.set_files", nil, "has %q, which is a folder in the image; add the name of the file", path)
+			return api.RefuseField("body.set_files", nil, "has %q, which is a folder in the image; add the name of the file", path)
 		case parents[path] && found[path] == image.File:
-			return httpapi.RefuseField("body.set_files", nil, "has a path below %q, which is a file in the image", path)
+			return api.RefuseField("body.set_files", nil, "has a path below %q, which is a file in the image", path)
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/quota"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -44,7 +44,7 @@ func (s *service) withinQuota(v *fsm.View, a *state.App) ([]fsm.Op, error) {
 	return ops, cmp.Or(quota.Check(c, q.AppQuota, a), quota.CheckEndingCopies(c, q.AppQuota, a))
 }
 
-func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, a *state.App) (fsm.Result, error) {
+func (s *service) proposeWithinQuota(ctx context.Context, f api.Fleet, in api.WriteInput, a *state.App) (fsm.Result, error) {
 	ops, err := s.withinQuota(f.View(), a)
 	if err != nil {
 		return fsm.Result{}, err
@@ -53,20 +53,20 @@ func (s *service) proposeWithinQuota(ctx context.Context, f httpapi.Fleet, in ht
 }
 
 func errNoQuota() error {
-	return httpapi.Refuse(wire.CodeForbidden, "the account has no quota for apps; ask the hoster for one")
+	return api.Refuse(wire.CodeForbidden, "the account has no quota for apps; ask the hoster for one")
 }
 
 type quotaInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Customers may leave it out"`
 }
 
-func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput) (*feature.Output[apitypes.AppQuotaStatus], error) {
+func (s *service) showQuota(ctx context.Context, f api.Fleet, in *quotaInput) (*feature.Output[apitypes.AppQuotaStatus], error) {
 	account, err := askedAccount(ctx, f, in.Account)
 	if err != nil {
 		return nil, err
 	}
 	if account == "" {
-		return nil, httpapi.RefuseField("query.account", "", "is missing")
+		return nil, api.RefuseField("query.account", "", "is missing")
 	}
 	v := f.View()
 	c := state.ReadAccount(v, account)
@@ -76,12 +76,12 @@ func (s *service) showQuota(ctx context.Context, f httpapi.Fleet, in *quotaInput
 }
 
 type setQuotaInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"The account"`
 	Body state.AppQuota
 }
 
-func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInput) (*stopOutput, error) {
+func (s *service) setQuota(ctx context.Context, f api.Fleet, in *setQuotaInput) (*stopOutput, error) {
 	if _, known := state.Creations.Object(f.View(), state.CreatedID); !known {
 		if _, err := s.node.Commit(ctx, f.Caller(ctx), state.Creations.Put(state.CreatedID, state.Creation{}, nil)); err != nil {
 			return nil, problem(err)
@@ -91,9 +91,9 @@ func (s *service) setQuota(ctx context.Context, f httpapi.Fleet, in *setQuotaInp
 	q.AppQuota, q.Replaces = in.Body, 0
 	put := state.Quotas.Put(in.ID, q, q.Stored)
 	put.IfRevision = 0 // unconditional, so that a busy customer can't keep an admin from lowering the quota
-	res, err := f.Propose(ctx, in.WriteInput, put, httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, put, api.Fields{})
 	if err != nil {
 		return nil, err
 	}
-	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+	return &stopOutput{api.Wrote(res, 0)}, nil
 }

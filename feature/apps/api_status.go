@@ -19,10 +19,10 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
-func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
+func (s *service) listApps(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
 	p := s.contacts.Snapshot(ctx, callersCatalog(ctx, f))
 	leader := askLeader(ctx, f, p.Catalog)
 	out := AppList{Items: []AppStatus{}}
@@ -34,7 +34,7 @@ func (s *service) listApps(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*
 	return &feature.Output[AppList]{Body: out}, nil
 }
 
-func (s *service) showApp(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
+func (s *service) showApp(ctx context.Context, f api.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
 	v := f.View()
 	stored, _ := state.Apps.Get(v, in.Name)
 	c := state.ReadApps(v, append(stored.LinkedWorkers(), in.Name)...)
@@ -58,7 +58,7 @@ type leaderAnswer struct {
 
 // askLeader returns what only the leader knows about the apps of a catalog. If the leader does not answer, the result is empty, because
 // the status of an app is useful without it.
-func askLeader(ctx context.Context, f httpapi.Fleet, c *state.Catalog) (answer leaderAnswer) {
+func askLeader(ctx context.Context, f api.Fleet, c *state.Catalog) (answer leaderAnswer) {
 	leader := f.Leader()
 	if leader == "" || len(c.Apps) == 0 {
 		return answer
@@ -69,10 +69,10 @@ func askLeader(ctx context.Context, f httpapi.Fleet, c *state.Catalog) (answer l
 	if names := c.HostNames(); max(len(c.Apps), len(names)) <= maxNames {
 		apps.Apps, domains.Names = slices.Collect(maps.Keys(c.Apps)), names
 	}
-	if all, err := httpapi.AskOne(ctx, f, placement.AskReasons, apps, leader); err == nil && all != nil {
+	if all, err := api.AskOne(ctx, f, placement.AskReasons, apps, leader); err == nil && all != nil {
 		answer.short = *all
 	}
-	if all, err := httpapi.AskOne(ctx, f, certs.AskWaits, domains, leader); err == nil && all != nil {
+	if all, err := api.AskOne(ctx, f, certs.AskWaits, domains, leader); err == nil && all != nil {
 		answer.waits = *all
 	}
 	return answer

@@ -11,19 +11,19 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type endAppInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name          string `path:"name" maxLength:"255"`
 	DeleteVolumes bool   `query:"delete_volumes" doc:"true: delete its volume and its kept volumes, even if the app was stopped before"`
 	FreeName      bool   `query:"free_name" doc:"true: other accounts can have its name and port at once. Only for staff"`
 	Account       string `query:"account" maxLength:"255" doc:"Change nothing unless the app belongs to this account"`
 }
 
-func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput) (*stopOutput, error) {
+func (s *service) stopApp(ctx context.Context, f api.Fleet, in *endAppInput) (*stopOutput, error) {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	a := c.Apps[in.Name]
 	if done, known := v.Remembered(f.Caller(ctx), in.Key); known && a == nil { // the answer to an earlier try was lost
 		done.Replayed = true
-		return &stopOutput{httpapi.Wrote(done, 0)}, nil
+		return &stopOutput{api.Wrote(done, 0)}, nil
 	}
 	if in.DeleteVolumes || in.FreeName {
 		a = c.AppOrEnded(in.Name)
@@ -41,9 +41,9 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, apitypes.ErrNoApp(in.Name)
 	case in.FreeName && f.Customer(ctx) != "":
-		return nil, httpapi.Refuse(wire.CodeForbidden, "only the hoster can free a name")
+		return nil, api.Refuse(wire.CodeForbidden, "only the hoster can free a name")
 	case in.Account != "" && in.Account != a.Account:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the app %s belongs to %s, not to %s; nothing was changed",
+		return nil, api.Refuse(wire.CodeConflict, "the app %s belongs to %s, not to %s; nothing was changed",
 			a.ID, cmp.Or(a.Account, "no account"), in.Account)
 	}
 	// A stop normally fails if the app has changed since it was read. That check is off for staff, so that a customer can't prevent
@@ -52,18 +52,18 @@ func (s *service) stopApp(ctx context.Context, f httpapi.Fleet, in *endAppInput)
 	p := s.contacts.Snapshot(ctx, c)
 	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName, Force: force})
 	if len(ops) == 0 {
-		return &stopOutput{httpapi.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
+		return &stopOutput{api.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}
 	res, err := proposeAll(ctx, f, in.WriteInput, ops)
 	if err != nil {
 		return nil, err
 	}
-	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+	return &stopOutput{api.Wrote(res, 0)}, nil
 }
 
 // proposeAll writes all ops or none. The result has the object of the first one.
-func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops []fsm.Op) (fsm.Result, error) {
-	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+func proposeAll(ctx context.Context, f api.Fleet, in api.WriteInput, ops []fsm.Op) (fsm.Result, error) {
+	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, api.Fields{})
 	if err != nil {
 		return res, err
 	}
@@ -80,7 +80,7 @@ func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops
 func inherit(v *fsm.View, a *state.App) error {
 	c := state.ReadApps(v, a.ID)
 	if old := c.RestsFor(a.ID, a.Account); old != nil && old.Account != "" { // staff may give away the name of an app without an account
-		return httpapi.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
+		return api.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
 			`still come; "palisade app stop %[1]s --free-name --account=%[4]s" frees it`,
 			a.ID, old.Account, old.Ended.Add(state.KeepName).Format(time.DateOnly), shellQuote(old.Account))
 	}
@@ -109,7 +109,7 @@ func inheritVolume(v *fsm.View, a *state.App, candidates []*state.Volume) error 
 		}
 		a.SetFolders(slices.Concat(folders, added), folders)
 		if why := state.FoldersFault(a.AllFolders()); why != "" {
-			return httpapi.RefuseField("body.volume", nil, "with the folders of the kept volume %s, it %s", kept.Place, why)
+			return api.RefuseField("body.volume", nil, "with the folders of the kept volume %s, it %s", kept.Place, why)
 		}
 		a.Reuses, a.Tenure, a.Volume.Size = kept.Place, kept.Tenure, max(a.Volume.Size, kept.Kept.Spec.Size)
 		break

@@ -9,47 +9,47 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type taskInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Name string `path:"name" maxLength:"255"`
 	Body apitypes.TaskRequest
 }
 
 type taskOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body state.AppTask
 }
 
-func (s *service) startTask(ctx context.Context, f httpapi.Fleet, in *taskInput) (*taskOutput, error) {
+func (s *service) startTask(ctx context.Context, f api.Fleet, in *taskInput) (*taskOutput, error) {
 	c, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	if t, done := s.startedBefore(f.View(), f.Caller(ctx), in, c.TasksOf(a)); t != nil {
-		return &taskOutput{httpapi.Wrote(done, 0), *t}, nil
+		return &taskOutput{api.Wrote(done, 0), *t}, nil
 	}
 	if err := checkFinal(f.View()); err != nil {
 		return nil, err
 	}
 	if why := state.CommandFault(in.Body.Command); why != "" {
-		return nil, httpapi.RefuseField("body.command", nil, "%s", why)
+		return nil, api.RefuseField("body.command", nil, "%s", why)
 	}
 	if a.Volume.Path != "" {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s has a volume, which a task would not see", a.ID)
+		return nil, api.Refuse(wire.CodeConflict, "%s has a volume, which a task would not see", a.ID)
 	}
 	if c.OpenTask(a) != nil || a.Before != nil && c.TaskBefore(a) == nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
+		return nil, api.Refuse(wire.CodeConflict, `a task of %[1]s has not ended yet; "palisade app task %[1]s --cancel" ends it`, a.ID)
 	}
 	t := state.AppTask{ID: state.NewID(a.PlacePrefix()), App: a.ID, Command: in.Body.Command, Version: a.Version, Asked: s.node.Now()}
-	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, t, nil), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, t, nil), api.Fields{})
 	if err != nil {
 		return nil, err
 	}
-	return &taskOutput{httpapi.Wrote(res, 0), t}, nil
+	return &taskOutput{api.Wrote(res, 0), t}, nil
 }
 
 // startedBefore returns the task that an earlier try of this request has started, or nil. A refusal of the retry would make the caller
@@ -69,21 +69,21 @@ func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks
 	return nil, done
 }
 
-func (s *service) cancelTask(ctx context.Context, f httpapi.Fleet, in *stopInput) (*stopOutput, error) {
+func (s *service) cancelTask(ctx context.Context, f api.Fleet, in *stopInput) (*stopOutput, error) {
 	c, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	t := c.OpenTask(a)
 	if t == nil {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "no task of %s runs", a.ID)
+		return nil, api.Refuse(wire.CodeNotFound, "no task of %s runs", a.ID)
 	}
 	t.Ended, t.Reason = s.node.Now(), "was cancelled; it may have run in part"
-	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, *t, t.Stored), httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, state.Tasks.Put(t.ID, *t, t.Stored), api.Fields{})
 	if err != nil {
 		return nil, err
 	}
-	return &stopOutput{httpapi.Wrote(res, 0)}, nil
+	return &stopOutput{api.Wrote(res, 0)}, nil
 }
 
 // addTasks adds the tasks of an app to its status, and what App.Before means for the app.

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 func (s *service) month() string { return metering.MonthOf(s.node.Now()) }
@@ -37,10 +37,10 @@ type usageInput struct {
 
 var aMonth = regexp.MustCompile(`^\d{4}-(0[1-9]|1[0-2])$`)
 
-func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput) (*feature.Output[UsageList], error) {
+func (s *service) showUsage(ctx context.Context, f api.Fleet, in *usageInput) (*feature.Output[UsageList], error) {
 	out := UsageList{Month: cmp.Or(in.Month, s.month())}
 	if !aMonth.MatchString(out.Month) {
-		return nil, httpapi.RefuseField("query.month", in.Month, "is not a month, such as 2026-12")
+		return nil, api.RefuseField("query.month", in.Month, "is not a month, such as 2026-12")
 	}
 	account, err := askedAccount(ctx, f, in.Account)
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *service) showUsage(ctx context.Context, f httpapi.Fleet, in *usageInput
 
 // ownUsage tells the owner of a host what ran there. It leaves out the accounts that the apps belong to: they are not the host owner's
 // business.
-func (s *service) ownUsage(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
+func (s *service) ownUsage(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -63,7 +63,7 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 		a.Volume.Size = cmp.Or(asked.Size, a.Volume.Size, 1<<30)
 	}
 	if asked.Path != "" && !a.SetFolders(append([]string{asked.Path}, b.VolumeFolders...), a.AllFolders()) {
-		return httpapi.RefuseField("body.volume", asked.Path, "would lose data: name all folders that it has (%s), and any new ones",
+		return api.RefuseField("body.volume", asked.Path, "would lose data: name all folders that it has (%s), and any new ones",
 			strings.Join(a.AllFolders(), ", "))
 	}
 	a.DailyCopy = *cmp.Or(b.DailyCopy, &a.DailyCopy)
@@ -75,15 +75,15 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 	}
 	switch why := a.VolumeFault(state.MaxVolumeBytes); {
 	case asked.Path == "" && len(b.VolumeFolders) > 0:
-		return httpapi.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")
+		return api.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")
 	case a.DailyCopy && a.Volume.Path == "":
-		return httpapi.RefuseField("body.daily_copy", true, "is only for an app with a volume")
+		return api.RefuseField("body.daily_copy", true, "is only for an app with a volume")
 	case b.StopForCopy != nil && a.Volume.Path == "":
-		return httpapi.RefuseField("body.stop_for_copy", *b.StopForCopy, "is only for an app with a volume")
+		return api.RefuseField("body.stop_for_copy", *b.StopForCopy, "is only for an app with a volume")
 	case why != "":
-		return httpapi.RefuseField("body.volume", nil, "%s", why)
+		return api.RefuseField("body.volume", nil, "%s", why)
 	case a.Volume.Size < before.Volume.Size:
-		return httpapi.RefuseField("body.volume", nil, "has %d MiB and can't shrink; save it, and load it into a new app", before.Volume.Size>>20)
+		return api.RefuseField("body.volume", nil, "has %d MiB and can't shrink; save it, and load it into a new app", before.Volume.Size>>20)
 	case before.Volume.Path == "", a.Volume == before.Volume && slices.Equal(a.Folders, before.Folders):
 		return nil
 	}
@@ -108,29 +108,29 @@ func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App)
 	case p.Contacts[place.Host].LacksVolumeCare():
 		return errOldHost(a)
 	case a.Volume.Size-place.Volume > max(free, 0):
-		return httpapi.Refuse(wire.CodeConflict,
+		return api.Refuse(wire.CodeConflict,
 			"the app host of %s has no room for a volume of this size; ask for less, or save the volume and load it into a new app", a.ID)
 	}
 	return nil
 }
 
 func errVolumeBusy(a *state.App) error {
-	return httpapi.Refuse(wire.CodeConflict, "the volume of %s is being copied; try again afterwards", a.ID)
+	return api.Refuse(wire.CodeConflict, "the volume of %s is being copied; try again afterwards", a.ID)
 }
 
 func errOldHost(a *state.App) error {
-	return httpapi.Refuse(wire.CodeConflict, "the app host of %s runs an earlier version of Palisade, and must be upgraded for this", a.ID)
+	return api.Refuse(wire.CodeConflict, "the app host of %s runs an earlier version of Palisade, and must be upgraded for this", a.ID)
 }
 
 // idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
-func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) (*state.App, state.Volume, error) {
+func (s *service) idleVolume(ctx context.Context, f api.Fleet, name string) (*state.App, state.Volume, error) {
 	c, a, err := s.existingApp(ctx, f, name)
 	if err != nil {
 		return nil, state.Volume{}, err
 	}
 	switch v := c.VolumeOf(a); {
 	case v.Place == "":
-		return nil, v, httpapi.Refuse(wire.CodeConflict, "the app %s has no volume, or no app host for it yet", a.ID)
+		return nil, v, api.Refuse(wire.CodeConflict, "the app %s has no volume, or no app host for it yet", a.ID)
 	case v.Job != nil:
 		return nil, v, errVolumeBusy(a)
 	default:
@@ -139,7 +139,7 @@ func (s *service) idleVolume(ctx context.Context, f httpapi.Fleet, name string) 
 }
 
 // startJob stores a job for the volume of an app. It loads the archive in body, or saves the volume if body is nil.
-func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, body io.Reader) (*apitypes.AppVolume, error) {
+func (s *service) startJob(ctx context.Context, f api.Fleet, name string, body io.Reader) (*apitypes.AppVolume, error) {
 	save := body == nil
 	a, _, err := s.idleVolume(ctx, f, name)
 	if err != nil {
@@ -178,12 +178,12 @@ func (s *service) startJob(ctx context.Context, f httpapi.Fleet, name string, bo
 	return &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Job: job.ID}, problem(err)
 }
 
-func (s *service) saveVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*feature.Output[*apitypes.AppVolume], error) {
+func (s *service) saveVolume(ctx context.Context, f api.Fleet, in *appInput) (*feature.Output[*apitypes.AppVolume], error) {
 	out, err := s.startJob(ctx, f, in.Name, nil)
 	return &feature.Output[*apitypes.AppVolume]{Body: out}, err
 }
 
-func (s *service) loadVolume(ctx context.Context, f httpapi.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) loadVolume(ctx context.Context, f api.Fleet, in *appInput, w http.ResponseWriter, r *http.Request) error {
 	if err := checkLegalHold(ctx, f); err != nil {
 		return err
 	}
@@ -201,13 +201,13 @@ func (s *service) storeArchive(body io.Reader, volumeSize int64) (hostapi.Image,
 
 // archiveResult translates the outcome of storing an archive for the API.
 func archiveResult(archive hostapi.Image, err error) (hostapi.Image, error) {
-	switch p := httpapi.BodyFault(err); {
+	switch p := api.BodyFault(err); {
 	case p != nil:
 		return archive, p
 	case errors.Is(err, imagestore.ErrFull):
-		return archive, httpapi.Refuse(wire.CodeConflict, "there is no room for the volume on this node's disk")
+		return archive, api.Refuse(wire.CodeConflict, "there is no room for the volume on this node's disk")
 	case err == nil && archive.Size == 0:
-		return archive, httpapi.Refuse(wire.CodeInvalid, "the archive is empty")
+		return archive, api.Refuse(wire.CodeInvalid, "the archive is empty")
 	}
 	return archive, err
 }
@@ -217,7 +217,7 @@ type savedInput struct {
 	Job  string `path:"job" maxLength:"64" doc:"The last job of the volume, which has saved it"`
 }
 
-func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) sendVolume(ctx context.Context, f api.Fleet, in *savedInput, w http.ResponseWriter, r *http.Request) error {
 	a, v, err := s.idleVolume(ctx, f, in.Name)
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (s *service) sendVolume(ctx context.Context, f httpapi.Fleet, in *savedInpu
 		defer file.Close()
 	}
 	if err != nil || v.Last.Job != in.Job || v.Saved.Digest == "" {
-		return httpapi.Refuse(wire.CodeNotFound, "this copy of the volume of %s is not kept any more; save it again", a.ID)
+		return api.Refuse(wire.CodeNotFound, "this copy of the volume of %s is not kept any more; save it again", a.ID)
 	}
 	if err := f.Record(ctx, "volume of account "+a.Account); err != nil {
 		return err
@@ -242,7 +242,7 @@ type jobInput struct {
 }
 
 // takeVolume takes the archive of a volume from the host that was told to save it.
-func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) takeVolume(ctx context.Context, f api.Fleet, in *jobInput, w http.ResponseWriter, r *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -290,7 +290,7 @@ func (s *service) takeVolume(ctx context.Context, f httpapi.Fleet, in *jobInput,
 }
 
 // savedBy returns the volume that a host is to save in a job, and the id of its object. Its Job is nil if the job is for a copy.
-func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string) (id string, v state.Volume, err error) {
+func (s *service) savedBy(ctx context.Context, f api.Fleet, host, job string) (id string, v state.Volume, err error) {
 	var view *fsm.View
 	if view, err = f.ReadStrong(ctx); err != nil {
 		return "", v, err
@@ -308,5 +308,5 @@ func (s *service) savedBy(ctx context.Context, f httpapi.Fleet, host, job string
 			return id, *v, nil
 		}
 	}
-	return "", v, httpapi.Refuse(wire.CodeNotFound, "this host has no job %s", httpapi.Echo(job))
+	return "", v, api.Refuse(wire.CodeNotFound, "this host has no job %s", api.Echo(job))
 }

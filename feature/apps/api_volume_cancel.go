@@ -3,7 +3,7 @@ package apps
 import (
 	"context"
 
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -13,7 +13,7 @@ type cancelRestoreInput struct {
 }
 
 // cancelRestore ends a restore or a load. It also succeeds if that job has failed already.
-func (s *service) cancelRestore(ctx context.Context, f httpapi.Fleet, in *cancelRestoreInput) (*noOutput, error) {
+func (s *service) cancelRestore(ctx context.Context, f api.Fleet, in *cancelRestoreInput) (*noOutput, error) {
 	c, a, err := s.existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func (s *service) cancelRestore(ctx context.Context, f httpapi.Fleet, in *cancel
 		v.End(s.node.Now(), why)
 		_, err = s.commitVolume(ctx, f, a, &v)
 	case v.Last.Job != in.Job || v.Last.Fault == "":
-		err = httpapi.Refuse(wire.CodeConflict, `it has ended already, or is neither a restore nor a load; see "palisade app show %s"`, a.ID)
+		err = api.Refuse(wire.CodeConflict, `it has ended already, or is neither a restore nor a load; see "palisade app show %s"`, a.ID)
 	}
 	return &noOutput{}, err
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -31,7 +31,7 @@ func (s *service) roomForCopies(v *state.Volume) int64 {
 }
 
 // copyVolume starts a job that copies a volume. It replaces a job that is under way, whose data would be older than the request.
-func (s *service) copyVolume(ctx context.Context, f httpapi.Fleet, in *appInput) (*volumeOutput, error) {
+func (s *service) copyVolume(ctx context.Context, f api.Fleet, in *appInput) (*volumeOutput, error) {
 	a, v, err := s.idleVolume(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -66,12 +66,12 @@ func (s *service) storeCopy(body io.ReadCloser, a *state.App, v *state.Volume) (
 	limited := http.MaxBytesReader(nil, body, limit)
 	archive, err := archiveResult(s.images.AddChecked(limited, func(r io.Reader) error {
 		if err := checkArchive(r, maxSparseRatio*a.Volume.Size); err != nil {
-			return httpapi.Refuse(wire.CodeInvalid, "its app host has sent an unusable archive: %s", err)
+			return api.Refuse(wire.CodeInvalid, "its app host has sent an unusable archive: %s", err)
 		}
 		return nil
 	}))
 	if _, stopped := limited.Read(nil); errors.As(stopped, new(*http.MaxBytesError)) { // the reader repeats its error
-		return archive, httpapi.Refuse(wire.CodeConflict, "%s", fault)
+		return archive, api.Refuse(wire.CodeConflict, "%s", fault)
 	}
 	return archive, err
 }
@@ -102,7 +102,7 @@ type restoreInput struct {
 }
 
 // restoreVolume starts a job that loads a copy into a new volume. The old volume is kept, even if its host is down.
-func (s *service) restoreVolume(ctx context.Context, f httpapi.Fleet, in *restoreInput) (*volumeOutput, error) {
+func (s *service) restoreVolume(ctx context.Context, f api.Fleet, in *restoreInput) (*volumeOutput, error) {
 	a, v, err := s.idleVolume(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
@@ -112,13 +112,13 @@ func (s *service) restoreVolume(ctx context.Context, f httpapi.Fleet, in *restor
 		chosen, name = v.Copies.Previous, "previous copy"
 	}
 	if chosen.At.IsZero() {
-		return nil, httpapi.Refuse(wire.CodeConflict, `the volume of %s has no %s; "palisade app volume load" takes an archive`, a.ID, name)
+		return nil, api.Refuse(wire.CodeConflict, `the volume of %s has no %s; "palisade app volume load" takes an archive`, a.ID, name)
 	}
 	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	place := p.Places[v.Place]
 	hostWorks := place != nil && p.Heard(place.Host)
 	if hostWorks && f.Customer(ctx) != "" && countReplaced(state.ReadAccount(f.View(), a.Account), a.Account) >= maxReplaced {
-		return nil, httpapi.Refuse(wire.CodeConflict,
+		return nil, api.Refuse(wire.CodeConflict,
 			`the account keeps %d volumes from earlier restores; delete one first, see "palisade app volume ls"`, maxReplaced)
 	}
 	v.Job, v.Made = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now(), Archive: chosen.Archive, Restore: true}, true
@@ -135,7 +135,7 @@ func countReplaced(c *state.Catalog, account string) (n int) {
 }
 
 // commitVolume stores a changed volume, and returns its status.
-func (s *service) commitVolume(ctx context.Context, f httpapi.Fleet, a *state.App, v *state.Volume) (*volumeOutput, error) {
+func (s *service) commitVolume(ctx context.Context, f api.Fleet, a *state.App, v *state.Volume) (*volumeOutput, error) {
 	if _, err := s.node.Commit(ctx, f.Caller(ctx), v.Put(a.ID)); err != nil {
 		return nil, problem(err)
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/nodereport"
 )
@@ -85,11 +85,11 @@ func New() feature.Feature {
 				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
 			Routes:   s.routes(),
-			Callers:  &httpapi.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
+			Callers:  &api.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
 			Listen:   cfg.Listen,
 			Screen:   s.screen,
 			Screened: []string{state.Apps.Name()},
-			Services: &httpapi.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
+			Services: &api.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
 		}
 	}}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -70,14 +71,14 @@ func newBed(t testing.TB, configure ...func(*Config)) *bed {
 	}
 	b.customers = "http://" + forCustomers.Addr().String()
 	accounts := map[[sha256.Size]byte]string{sha256.Sum256([]byte("ann")): "ann", sha256.Sum256([]byte("bob")): "bob"}
-	s, err := httpapi.New(httpapi.Options{
-		Customers: &httpapi.Customers{
-			Listener: forCustomers, Page: func(_ httpapi.Fleet, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) },
+	s, err := httpapi.New(api.Options{
+		Customers: &api.Customers{
+			Listener: forCustomers, Page: func(_ api.Fleet, w http.ResponseWriter, r *http.Request) { http.NotFound(w, r) },
 			Find: func(_ *fsm.View, hash [sha256.Size]byte) string { return accounts[hash] },
 		},
 		Backend: b, Version: "test", Routes: b.routes(),
-		Services: []*httpapi.Services{{Kind: state.Apps.Name(), Of: b.services, Change: describeChange}},
-		Callers:  []*httpapi.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},
+		Services: []*api.Services{{Kind: state.Apps.Name(), Of: b.services, Change: describeChange}},
+		Callers:  []*api.Callers{{Kind: "host", Find: findHost, Routes: b.hostRoutes(), Listener: tls.NewListener(l, certify(t, authority))}},
 	})
 	if err != nil {
 		t.Fatal(err)

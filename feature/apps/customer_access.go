@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -27,12 +27,12 @@ const (
 )
 
 // mayUse reports whether the caller may see and change what an account has.
-func mayUse(ctx context.Context, f httpapi.Fleet, account string) bool {
+func mayUse(ctx context.Context, f api.Fleet, account string) bool {
 	return f.Customer(ctx) == "" || f.Customer(ctx) == account
 }
 
 // callersCatalog returns a catalog with at least all that the caller may list. Each item must still pass mayUse.
-func callersCatalog(ctx context.Context, f httpapi.Fleet) *state.Catalog {
+func callersCatalog(ctx context.Context, f api.Fleet) *state.Catalog {
 	if customer := f.Customer(ctx); customer != "" {
 		return state.ReadAccount(f.View(), customer)
 	}
@@ -40,9 +40,9 @@ func callersCatalog(ctx context.Context, f httpapi.Fleet) *state.Catalog {
 }
 
 // askedAccount returns the account that a request is about: for a customer his own.
-func askedAccount(ctx context.Context, f httpapi.Fleet, asked string) (string, error) {
+func askedAccount(ctx context.Context, f api.Fleet, asked string) (string, error) {
 	if asked != "" && !mayUse(ctx, f, asked) {
-		return "", httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", f.Customer(ctx))
+		return "", api.Refuse(wire.CodeForbidden, "this token is for the account %s", f.Customer(ctx))
 	}
 	return cmp.Or(asked, f.Customer(ctx)), nil
 }
@@ -58,9 +58,9 @@ func (s *service) admitChange(v *fsm.View, account string, in *putAppInput, a *s
 	}
 	switch {
 	case b.Account != nil && *b.Account != account:
-		return httpapi.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
+		return api.Refuse(wire.CodeForbidden, "this token is for the account %s", account)
 	case b.Listen != 0 && (taken || a == nil || b.Listen != a.Listen):
-		return httpapi.Refuse(wire.CodeForbidden, "the fleet chooses the port for visitors; leave it out")
+		return api.Refuse(wire.CodeForbidden, "the fleet chooses the port for visitors; leave it out")
 	case b.Image != "" && !hasImage(state.ReadAccount(v, account), account, b.Image) &&
 		!slices.ContainsFunc(readQuota(v, account, s.node.Now()).Uploads, func(u state.Upload) bool { return u.Digest == b.Image }):
 		return errNotStored(b.Image)
@@ -83,8 +83,8 @@ func errNameTaken(name, account string, worker bool) error {
 	if worker {
 		advice += fmt.Sprintf(". With --connect %[1]s=%[2]s:PORT, your apps still reach it as %[1]s", name, own)
 	}
-	return httpapi.Refuse(wire.CodeConflict, "the name %s is taken, because all accounts share the names of apps; add your own prefix: %s",
-		httpapi.Echo(name), advice)
+	return api.Refuse(wire.CodeConflict, "the name %s is taken, because all accounts share the names of apps; add your own prefix: %s",
+		api.Echo(name), advice)
 }
 
 // hasImage reports whether an app of an account runs an image, or can be rolled back to it.
@@ -110,18 +110,18 @@ func (s *service) admitUpload(v *fsm.View, account string, save bool) (done func
 	case q.Stored == nil:
 		return nil, errNoQuota()
 	case usedUp && save:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")
+		return nil, api.Refuse(wire.CodeConflict, "the account has saved as much as it may in an hour")
 	case usedUp:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the account has uploaded as much as it may in an hour")
+		return nil, api.Refuse(wire.CodeConflict, "the account has uploaded as much as it may in an hour")
 	}
 	if _, busy := s.uploading.LoadOrStore(account, true); busy {
-		return nil, httpapi.Refuse(wire.CodeConflict, "another upload of the account is not finished yet")
+		return nil, api.Refuse(wire.CodeConflict, "another upload of the account is not finished yet")
 	}
 	return func() { s.uploading.Delete(account) }, nil
 }
 
 // noteUpload lets a customer use an image that he has uploaded.
-func (s *service) noteUpload(ctx context.Context, f httpapi.Fleet, image hostapi.Image, save bool) error {
+func (s *service) noteUpload(ctx context.Context, f api.Fleet, image hostapi.Image, save bool) error {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
 		return err
@@ -152,13 +152,13 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 	previous := c.Domains[name]
 	switch {
 	case (previous == nil || previous.App != a.ID) && len(c.DomainsOf[a.ID]) >= maxCustomerDomains:
-		return httpapi.Refuse(wire.CodeConflict, "an app can have %d host names; remove one first", maxCustomerDomains)
+		return api.Refuse(wire.CodeConflict, "an app can have %d host names; remove one first", maxCustomerDomains)
 	case previous == nil || c.AccountOf(previous) == a.Account:
 		return nil
 	case !previous.Proven.IsZero() || !previous.Free.IsZero():
-		return httpapi.Refuse(wire.CodeConflict, "%s is taken; ask the hoster if it is yours", name)
+		return api.Refuse(wire.CodeConflict, "%s is taken; ask the hoster if it is yours", name)
 	case (&domain.Resolver{Server: s.cfg.Resolver}).Leads(ctx, name, c.OwnName(a)) != nil:
-		return httpapi.Refuse(wire.CodeConflict, "set this DNS record first: %s. CNAME %s.", name, c.OwnName(a))
+		return api.Refuse(wire.CodeConflict, "set this DNS record first: %s. CNAME %s.", name, c.OwnName(a))
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 const noRoom = "the fleet has too few app hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
-func (s *service) statusFor(ctx context.Context, f httpapi.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
+func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
+func (s *service) join(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
 	id, ok := strings.CutPrefix(f.CallerID(ctx), invitation)
 	if !ok {
-		return httpapi.Refuse(wire.CodeConflict, "this is the key of a host that has joined already, not that of a join token")
+		return api.Refuse(wire.CodeConflict, "this is the key of a host that has joined already, not that of a join token")
 	}
 	var q hostapi.JoinRequest
 	if err := read(r, &q); err != nil {
@@ -26,7 +26,7 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	v := s.node.View()
 	o, known := state.Hosts.Object(v, id)
 	if !known {
-		return httpapi.Refuse(wire.CodeUnauthorized, "this token was withdrawn; ask for a new one")
+		return api.Refuse(wire.CodeUnauthorized, "this token was withdrawn; ask for a new one")
 	}
 	h, _ := state.Hosts.Decode(o)
 	_, taken := state.HostKeys.Object(v, state.KeyID(q.Token))
@@ -34,12 +34,12 @@ func (s *service) join(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http
 	case h.Token != hostapi.Hash{} && h.Token == q.Token: // the first answer was lost
 		return write(w, s.admitted(id, h.Role))
 	case h.State != state.Invited || !s.node.Now().Before(h.Until):
-		return httpapi.Refuse(wire.CodeUnauthorized, "this token was used already, or its hour is over; ask for a new one")
+		return api.Refuse(wire.CodeUnauthorized, "this token was used already, or its hour is over; ask for a new one")
 	case q.Token == hostapi.Hash{} || q.Key == hostapi.Key{} || taken:
-		return httpapi.Refuse(wire.CodeInvalid, "the request has no key of this host, or that of another one")
+		return api.Refuse(wire.CodeInvalid, "the request has no key of this host, or that of another one")
 	}
 	if why := offerFault(h.Role, q); why != "" {
-		return httpapi.Refuse(wire.CodeInvalid, "%s", why)
+		return api.Refuse(wire.CodeInvalid, "%s", why)
 	}
 	h.State, h.Token, h.Key, h.Offer = state.Ready, q.Token, q.Key, q.Offer
 	h.Name, h.Arch, h.Kernel, h.Runtime = short(q.Name), short(q.Arch), short(q.Kernel), short(q.Runtime)
@@ -99,7 +99,7 @@ func short(s string) string {
 // could fill the raft log with new keys.
 const keyPause = time.Minute
 
-func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
+func (s *service) report(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (s *service) report(ctx context.Context, f httpapi.Fleet, _ *struct{}, w ht
 		return err
 	}
 	if err := q.Clean(); err != nil {
-		return httpapi.Refuse(wire.CodeInvalid, "%s", err)
+		return api.Refuse(wire.CodeInvalid, "%s", err)
 	}
 	c := s.catalogs.Now()
 	now := s.node.Now()
@@ -163,9 +163,9 @@ func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p
 	case place.Host != host || place.Key == p.Key:
 		return nil
 	case holder != "" && holder != p.ID:
-		return httpapi.Refuse(wire.CodeConflict, "another replica has this key")
+		return api.Refuse(wire.CodeConflict, "another replica has this key")
 	case place.Key != hostapi.Key{} && s.node.Now().Sub(o.ChangedAt) < keyPause:
-		return httpapi.Refuse(wire.CodeConflict, "the key was changed a moment ago")
+		return api.Refuse(wire.CodeConflict, "the key was changed a moment ago")
 	}
 	place.Key = p.Key
 	_, err := s.node.Commit(ctx, "host:"+host, state.Places.Put(p.ID, place, o))

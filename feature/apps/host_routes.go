@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -42,50 +42,50 @@ func findHost(v *fsm.View, hash [sha256.Size]byte) string {
 	return ""
 }
 
-func (s *service) hostRoutes() []httpapi.Route {
-	jsonOf := func(v any) httpapi.Body { return httpapi.Body{Types: map[string]any{"application/json": v}} }
-	op := func(method, path, id, summary string) httpapi.Operation {
+func (s *service) hostRoutes() []api.Route {
+	jsonOf := func(v any) api.Body { return api.Body{Types: map[string]any{"application/json": v}} }
+	op := func(method, path, id, summary string) api.Operation {
 		// Each change by a host is a command. Hosts have no rate limit, so their repeated requests must not reach the raft log.
-		return httpapi.Operation{
+		return api.Operation{
 			Method: method, Path: "/v1/host/" + path, ID: id, Summary: summary, MaxBody: hostapi.MaxReportBytes, NoSideEffects: true,
 		}
 	}
 	volume := op(http.MethodPut, "volumes/{job}", "host-volume", "Send the files of a volume that this host is to save")
 	exec := op(http.MethodPut, "execs/{id}", "host-exec", "Send the output and the result of a command that this host is to run")
 	volume.MaxBody, exec.MaxBody = state.ArchiveLimit(state.MaxVolumeBytes), s.cfg.MaxImageBytes
-	return []httpapi.Route{
-		httpapi.Stream(httpapi.Streaming{
-			Operation: volume, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
+	return []api.Route{
+		api.Stream(api.Streaming{
+			Operation: volume, Request: api.Body{Types: map[string]any{"application/octet-stream": nil}},
 			ReadTimeout: state.SaveTime, WriteTimeout: state.SaveTime + 10*time.Minute,
 		}, s.takeVolume),
-		httpapi.Stream(httpapi.Streaming{
-			Operation: exec, Request: httpapi.Body{Types: map[string]any{"application/octet-stream": nil}},
+		api.Stream(api.Streaming{
+			Operation: exec, Request: api.Body{Types: map[string]any{"application/octet-stream": nil}},
 			ReadTimeout: state.ExecTime + time.Minute, WriteTimeout: state.ExecTime + 10*time.Minute,
 		}, s.takeExec),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodPost, "join", "host-join", "Join the fleet with a machine that others own; the key is that of the join token"),
 			Request:   jsonOf(hostapi.JoinRequest{}), Response: jsonOf(hostapi.JoinAnswer{}),
 		}, s.join),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodGet, "assignments", "host-assignments",
 				"Get the assignments of this host, as soon as their revision differs from after"),
 			Response: jsonOf(hostapi.Assignments{}), ReadTimeout: hostapi.WaitFor + 10*time.Second, WriteTimeout: hostapi.WaitFor + 30*time.Second,
 		}, s.assignments),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodGet, "images/{digest}", "host-image", "Get the image of an app that this host runs"),
-			Response:  httpapi.Body{Types: map[string]any{"application/octet-stream": nil}}, WriteTimeout: time.Hour,
+			Response:  api.Body{Types: map[string]any{"application/octet-stream": nil}}, WriteTimeout: time.Hour,
 		}, s.sendImage),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodPost, "report", "host-report", "Report what runs on this host"),
 			Request:   jsonOf(hostapi.Report{}), ReadTimeout: 30 * time.Second,
 		}, s.report),
-		httpapi.Stream(httpapi.Streaming{Operation: op(http.MethodPost, "leave", "host-leave", "Leave the fleet once others have taken over")},
+		api.Stream(api.Streaming{Operation: op(http.MethodPost, "leave", "host-leave", "Leave the fleet once others have taken over")},
 			s.leave),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodGet, "usage", "host-usage", "Get what apps have used on this host in this month"),
 			Response:  jsonOf(hostapi.HostUsage{}),
 		}, s.ownUsage),
-		httpapi.Stream(httpapi.Streaming{
+		api.Stream(api.Streaming{
 			Operation: op(http.MethodGet, "departure", "host-departure", "Get what this host waits for before it can leave"),
 			Response:  jsonOf(hostapi.Departure{}),
 		}, s.departure),
@@ -93,10 +93,10 @@ func (s *service) hostRoutes() []httpapi.Route {
 }
 
 // caller returns the id of the host that sends a request. It refuses the key of a join token.
-func caller(ctx context.Context, f httpapi.Fleet) (string, error) {
+func caller(ctx context.Context, f api.Fleet) (string, error) {
 	id := f.CallerID(ctx)
 	if strings.HasPrefix(id, invitation) {
-		return "", httpapi.Refuse(wire.CodeUnauthorized, "this is the key of a join token; join first")
+		return "", api.Refuse(wire.CodeUnauthorized, "this is the key of a join token; join first")
 	}
 	return id, nil
 }
@@ -105,7 +105,7 @@ type afterInput struct {
 	After string `query:"after" maxLength:"64" doc:"Revision that the host has"`
 }
 
-func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) assignments(ctx context.Context, f api.Fleet, in *afterInput, w http.ResponseWriter, r *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (s *service) assignments(ctx context.Context, f httpapi.Fleet, in *afterInp
 		case hostSeen > seen || c.Hosts[host] == nil && s.known(host): // the catalog is older than what the host has seen, or lacks the host
 			select {
 			case <-timeout:
-				return httpapi.Refuse(wire.CodeNotReady, "this node does not have the present state of the fleet")
+				return api.Refuse(wire.CodeNotReady, "this node does not have the present state of the fleet")
 			case <-time.After(catchUpPause):
 				continue
 			case <-ctx.Done():
@@ -169,7 +169,7 @@ type digestInput struct {
 	Digest string `path:"digest" maxLength:"80"`
 }
 
-func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInput, w http.ResponseWriter, r *http.Request) error {
+func (s *service) sendImage(ctx context.Context, f api.Fleet, in *digestInput, w http.ResponseWriter, r *http.Request) error {
 	host, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 		if isImage || isArchive || isInput {
 			file, err := s.images.Open(ctx, in.Digest)
 			if err != nil {
-				return httpapi.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
+				return api.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)
 			}
 			defer file.Close()
 			w.Header().Set("Content-Type", "application/octet-stream")
@@ -191,10 +191,10 @@ func (s *service) sendImage(ctx context.Context, f httpapi.Fleet, in *digestInpu
 			return nil
 		}
 	}
-	return httpapi.Refuse(wire.CodeNotFound, "this host runs no app with the image %s", httpapi.Echo(in.Digest))
+	return api.Refuse(wire.CodeNotFound, "this host runs no app with the image %s", api.Echo(in.Digest))
 }
 
-func (s *service) leave(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
+func (s *service) leave(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
 	id, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (s *service) leave(ctx context.Context, f httpapi.Fleet, _ *struct{}, w htt
 	return nil
 }
 
-func (s *service) departure(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
+func (s *service) departure(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, _ *http.Request) error {
 	id, err := caller(ctx, f)
 	if err != nil {
 		return err
@@ -218,7 +218,7 @@ func (s *service) departure(ctx context.Context, f httpapi.Fleet, _ *struct{}, w
 func (s *service) sendAway(ctx context.Context, actor, id string) error {
 	o, known := state.Hosts.Object(s.node.View(), id)
 	if !known {
-		return httpapi.Refuse(wire.CodeNotFound, "there is no host %s", httpapi.Echo(id))
+		return api.Refuse(wire.CodeNotFound, "there is no host %s", api.Echo(id))
 	}
 	h, _ := state.Hosts.Decode(o)
 	if h.State != state.Ready {
@@ -244,14 +244,14 @@ func write(w http.ResponseWriter, v any) error {
 // read decodes the body of a request. It ignores unknown fields, because owners upgrade their hosts before or after the fleet.
 func read(r *http.Request, out any) error {
 	body, err := io.ReadAll(r.Body)
-	if p := httpapi.BodyFault(err); p != nil {
+	if p := api.BodyFault(err); p != nil {
 		return p
 	}
 	if err := text.CheckJSONSize(body); err != nil {
-		return httpapi.Refuse(wire.CodeTooLarge, "the body is too large: %s", err)
+		return api.Refuse(wire.CodeTooLarge, "the body is too large: %s", err)
 	}
 	if err = cmp.Or(err, json.Unmarshal(body, out)); err != nil {
-		return httpapi.Refuse(wire.CodeMalformedJSON, "the body is not what this route takes: %s", err)
+		return api.Refuse(wire.CodeMalformedJSON, "the body is not what this route takes: %s", err)
 	}
 	return nil
 }
@@ -263,9 +263,9 @@ func problem(err error) error {
 	case err == nil:
 		return nil
 	case ok && refused.Code == fsm.CodeRevision:
-		return httpapi.Refuse(wire.CodeConflict, "something else has changed this at the same moment; try again")
+		return api.Refuse(wire.CodeConflict, "something else has changed this at the same moment; try again")
 	case ok:
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
-	return httpapi.Refuse(wire.CodeNoQuorum, "the fleet can't write this now: %s", err)
+	return api.Refuse(wire.CodeNoQuorum, "the fleet can't write this now: %s", err)
 }

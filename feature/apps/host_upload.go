@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -25,7 +25,7 @@ func (s *service) lockUpload(ctx context.Context, host, job string) (unlock func
 		select {
 		case <-other.(chan struct{}):
 		case <-ctx.Done():
-			return nil, httpapi.Refuse(wire.CodeConflict, "an earlier upload for this job has not ended")
+			return nil, api.Refuse(wire.CodeConflict, "an earlier upload for this job has not ended")
 		}
 	}
 }

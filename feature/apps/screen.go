@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -18,7 +18,7 @@ import (
 func checkBuilds(v *fsm.View) error {
 	for n := range v.Members() {
 		if n.Format < state.AppsFormat {
-			return httpapi.Refuse(wire.CodeUpgrade, "the build of %s does not know apps; upgrade it first, nothing was written", n.ID)
+			return api.Refuse(wire.CodeUpgrade, "the build of %s does not know apps; upgrade it first, nothing was written", n.ID)
 		}
 	}
 	return nil
@@ -109,13 +109,13 @@ func sameContainer(a, b *state.App) bool {
 const askSettings fsm.Question[struct{}, bool] = "app_settings"
 
 // checkLeader refuses a change that a leader with an earlier version would store only in part.
-func (s *service) checkLeader(ctx context.Context, f httpapi.Fleet) error {
+func (s *service) checkLeader(ctx context.Context, f api.Fleet) error {
 	leader := f.Leader()
 	if leader == "" || leader == s.node.ID {
 		return nil
 	}
-	if known, err := httpapi.AskOne(ctx, f, askSettings, struct{}{}, leader); err == nil && known == nil {
-		return httpapi.Refuse(wire.CodeUpgrade, "the build of %s, which leads, does not know this change of an app; upgrade it first", leader)
+	if known, err := api.AskOne(ctx, f, askSettings, struct{}{}, leader); err == nil && known == nil {
+		return api.Refuse(wire.CodeUpgrade, "the build of %s, which leads, does not know this change of an app; upgrade it first", leader)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (s *service) checkLeader(ctx context.Context, f httpapi.Fleet) error {
 // when it changes the app, and would not tell them to its hosts.
 func checkFinal(v *fsm.View) error {
 	if refused := v.Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil { // an op of that format
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func checkLifecycleFormat(v *fsm.View) error { return requireFormat(v, state.Lif
 // requireFormat refuses a request until the upgrade to a command format is final.
 func requireFormat(v *fsm.View, format uint32) error {
 	if refused := v.ReadableFormat(fsm.PutObject{}, format); refused != nil {
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
 	return nil
 }

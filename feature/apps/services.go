@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// services implements httpapi.Services.Of.
+// services implements api.Services.Of.
 func (s *service) services(account string) (all []wire.AccountService) {
 	c := s.catalogs.Now()
 	apps := c.OfAccount[account]
@@ -23,7 +23,7 @@ func (s *service) services(account string) (all []wire.AccountService) {
 	return all
 }
 
-// running implements httpapi.Services.Running.
+// running implements api.Services.Running.
 func (s *service) running(ctx context.Context, account string) (names []string) {
 	p := s.contacts.Snapshot(ctx, state.ReadAccount(s.node.View(), account))
 	for _, a := range p.OfAccount[account] {
@@ -34,21 +34,21 @@ func (s *service) running(ctx context.Context, account string) (names []string) 
 	return names
 }
 
-// describeChange implements httpapi.Services.Change.
-func describeChange(before, after string) (event httpapi.ServiceEvent, account string) {
+// describeChange implements api.Services.Change.
+func describeChange(before, after string) (event api.ServiceEvent, account string) {
 	old, existed := state.Apps.Parse(before)
 	a, exists := state.Apps.Parse(after)
 	switch {
 	case !exists:
-		return httpapi.ServiceEnded, old.Account
+		return api.ServiceEnded, old.Account
 	case !existed:
-		return httpapi.ServiceBegan, a.Account
+		return api.ServiceBegan, a.Account
 	case a.Account != old.Account:
-		return httpapi.ServiceTransferred, a.Account
+		return api.ServiceTransferred, a.Account
 	case a.Failed != nil && a.Failed.Version == old.Version:
-		return httpapi.ServiceChangeFailed, a.Account
+		return api.ServiceChangeFailed, a.Account
 	case a.Version != old.Version:
-		return httpapi.ServiceChanged, a.Account
+		return api.ServiceChanged, a.Account
 	}
 	return "", a.Account
 }

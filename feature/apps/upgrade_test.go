@@ -9,17 +9,18 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 // upgradingFleet returns what a handler gets from a fleet that still writes an older format.
-func upgradingFleet(t *testing.T, format uint32) (fleet httpapi.Fleet) {
-	capture := func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[struct{}], error) {
+func upgradingFleet(t *testing.T, format uint32) (fleet api.Fleet) {
+	capture := func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[struct{}], error) {
 		fleet = f
 		return &feature.Output[struct{}]{}, nil
 	}
-	route := httpapi.Handle(operation(http.MethodGet, "/v1/capture", "capture", "Capture the fleet", httpapi.ScopeViewer), capture)
-	s, err := httpapi.New(httpapi.Options{Backend: apitest.NewUpgraded(t, format), Routes: []httpapi.Route{route}})
+	route := api.Handle(operation(http.MethodGet, "/v1/capture", "capture", "Capture the fleet", api.ScopeViewer), capture)
+	s, err := httpapi.New(api.Options{Backend: apitest.NewUpgraded(t, format), Routes: []api.Route{route}})
 	if err != nil {
 		t.Fatal(err)
 	}

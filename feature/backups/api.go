@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/overview"
@@ -20,35 +20,35 @@ type getOutput struct {
 }
 
 type putInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
-	httpapi.CreateInput
+	api.WriteInput
+	api.MatchInput
+	api.CreateInput
 	Body shared.BackupSchedule
 }
 
 type putOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body shared.BackupSchedule
 }
 
 type deleteInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 }
 
-func routes(now func() time.Time) []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(schedulePath, "backup-schedule", "Show the backup schedule", httpapi.ScopeViewer, getSchedule, wire.CodeNotFound),
-		httpapi.Handle(httpapi.Operation{
+func routes(now func() time.Time) []api.Route {
+	return []api.Route{
+		api.Get(schedulePath, "backup-schedule", "Show the backup schedule", api.ScopeViewer, getSchedule, wire.CodeNotFound),
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: schedulePath, ID: "put-backup-schedule", Summary: "Create or replace the backup schedule",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
 		}, putSchedule),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: schedulePath, ID: "delete-backup-schedule", Summary: "Stop scheduled backups, and keep their files",
-			Status: http.StatusNoContent, Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
+			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deleteSchedule),
-		httpapi.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", httpapi.ScopeViewer,
-			func(ctx context.Context, f httpapi.Fleet, in *httpapi.ReadInput) (*feature.Output[overview.BackupStatus], error) {
+		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", api.ScopeViewer,
+			func(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[overview.BackupStatus], error) {
 				view, _, err := f.Read(ctx, *in)
 				if err != nil {
 					return nil, err
@@ -58,19 +58,19 @@ func routes(now func() time.Time) []httpapi.Route {
 	}
 }
 
-func getSchedule(ctx context.Context, f httpapi.Fleet, in *httpapi.ReadInput) (*getOutput, error) {
+func getSchedule(ctx context.Context, f api.Fleet, in *api.ReadInput) (*getOutput, error) {
 	view, _, err := f.Read(ctx, *in)
 	if err != nil {
 		return nil, err
 	}
 	p := planOf(view)
 	if p == nil {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "backups are not scheduled")
+		return nil, api.Refuse(wire.CodeNotFound, "backups are not scheduled")
 	}
-	return &getOutput{ETag: httpapi.ETag(p.revision), Body: p.BackupSchedule}, nil
+	return &getOutput{ETag: api.ETag(p.revision), Body: p.BackupSchedule}, nil
 }
 
-func putSchedule(ctx context.Context, f httpapi.Fleet, in *putInput) (*putOutput, error) {
+func putSchedule(ctx context.Context, f api.Fleet, in *putInput) (*putOutput, error) {
 	if err := normalize(&in.Body); err != nil {
 		return nil, err
 	}
@@ -89,12 +89,12 @@ func putSchedule(ctx context.Context, f httpapi.Fleet, in *putInput) (*putOutput
 		return nil, err
 	}
 	if res.Object == nil {
-		return nil, httpapi.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
+		return nil, api.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
 	}
-	return &putOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision), Body: in.Body}, nil
+	return &putOutput{WriteHeaders: api.Wrote(res, res.Object.Revision), Body: in.Body}, nil
 }
 
-func deleteSchedule(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*struct{}, error) {
+func deleteSchedule(ctx context.Context, f api.Fleet, in *deleteInput) (*struct{}, error) {
 	revision, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -103,6 +103,6 @@ func deleteSchedule(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*str
 	return nil, err
 }
 
-func revisionField(in httpapi.MatchInput) httpapi.Fields {
-	return httpapi.Fields{"if_revision": {Location: "header.If-Match", Value: in.IfMatch}}
+func revisionField(in api.MatchInput) api.Fields {
+	return api.Fields{"if_revision": {Location: "header.If-Match", Value: in.IfMatch}}
 }

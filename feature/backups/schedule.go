@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -43,7 +43,7 @@ func normalize(s *shared.BackupSchedule) error {
 		return err
 	}
 	if !filepath.IsAbs(s.Folder) || strings.ContainsFunc(s.Folder, unicode.IsControl) {
-		return httpapi.RefuseField("body.folder", s.Folder, "must be an absolute path, such as %s", defaultFolder)
+		return api.RefuseField("body.folder", s.Folder, "must be an absolute path, such as %s", defaultFolder)
 	}
 	return checkRecipients(s.Recipients)
 }
@@ -52,11 +52,11 @@ func normalize(s *shared.BackupSchedule) error {
 func parseTimes(s *shared.BackupSchedule) (every, offset time.Duration, err error) {
 	every, err = wire.ParseDuration(s.Every)
 	if err != nil || every < minEvery || every > maxEvery {
-		return 0, 0, httpapi.RefuseField("body.every", s.Every, "must be a duration from 1m to 30d, such as 6h or 1d")
+		return 0, 0, api.RefuseField("body.every", s.Every, "must be a duration from 1m to 30d, such as 6h or 1d")
 	}
 	at, err := time.Parse(timeOfDay, s.At)
 	if err != nil {
-		return 0, 0, httpapi.RefuseField("body.at", s.At, "must be a time of day in UTC, such as %s", defaultAt)
+		return 0, 0, api.RefuseField("body.at", s.At, "must be a time of day in UTC, such as %s", defaultAt)
 	}
 	return every, time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute, nil
 }
@@ -64,11 +64,11 @@ func parseTimes(s *shared.BackupSchedule) (every, offset time.Duration, err erro
 func checkRecipients(keys []string) error {
 	const field = "body.recipients"
 	if len(keys) == 0 {
-		return httpapi.RefuseField(field, nil, "needs a public key; palisade backup keygen makes one")
+		return api.RefuseField(field, nil, "needs a public key; palisade backup keygen makes one")
 	}
 	for _, key := range keys {
 		if strings.Contains(strings.ToUpper(key), "AGE-SECRET-KEY") { // the error below would quote it
-			return httpapi.RefuseField(field, nil, "this is a secret key; give its public key, which begins with age1")
+			return api.RefuseField(field, nil, "this is a secret key; give its public key, which begins with age1")
 		}
 	}
 	to, err := backup.ParseRecipients(keys)
@@ -76,7 +76,7 @@ func checkRecipients(keys []string) error {
 		err = backup.Write(io.Discard, to, backup.Header{}, nil, fsm.NewStore().View())
 	}
 	if err != nil {
-		return httpapi.RefuseField(field, nil, "%v", err)
+		return api.RefuseField(field, nil, "%v", err)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/text"
@@ -50,23 +50,23 @@ type sharedClients struct {
 }
 
 type sharedClientsInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body sharedClients
 }
 
-func accountRoutes() []httpapi.Route {
-	return []httpapi.Route{httpapi.Handle(httpapi.Operation{
-		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+func accountRoutes() []api.Route {
+	return []api.Route{api.Handle(api.Operation{
+		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system shares its client numbers with others", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 	}, shareClients), trustedNamesRoute()}
 }
 
-func shareClients(ctx context.Context, f httpapi.Fleet, in *sharedClientsInput) (*struct{}, error) {
+func shareClients(ctx context.Context, f api.Fleet, in *sharedClientsInput) (*struct{}, error) {
 	state := syncstate.Read(f.View(), in.Body.Actor, fsm.ReasonUnpaid)
 	if state.Revision == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%q has reported no services; palisade billing syncs lists the billing systems", in.Body.Actor)
+		return nil, api.Refuse(wire.CodeNotFound, "%q has reported no services; palisade billing syncs lists the billing systems", in.Body.Actor)
 	}
 	state.SharesClients = in.Body.Shared
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), httpapi.Fields{})
+	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }

@@ -6,32 +6,32 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 const path = "/v1/billing-limit"
 
-type output = feature.Output[httpapi.BillingRate]
+type output = feature.Output[api.BillingRate]
 
 type limitInput struct {
-	httpapi.WriteInput
-	Body httpapi.BillingRate
+	api.WriteInput
+	Body api.BillingRate
 }
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
-				return &output{Body: httpapi.BillingRateOf(f.View())}, nil
+func routes() []api.Route {
+	return []api.Route{
+		api.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
+				return &output{Body: api.BillingRateOf(f.View())}, nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many accounts a caller with the role billing may block within an hour",
-		}, func(ctx context.Context, f httpapi.Fleet, in *limitInput) (*output, error) {
-			op := shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate(in.Body), nil)
-			if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+		}, func(ctx context.Context, f api.Fleet, in *limitInput) (*output, error) {
+			op := shared.BillingRates.Put(api.BillingLimit, shared.BillingRate(in.Body), nil)
+			if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 				return nil, err
 			}
 			return &output{Body: in.Body}, nil
@@ -48,10 +48,10 @@ type limitCmd struct {
 }
 
 func (c *limitCmd) Run(ctx context.Context, t feature.Terminal) error {
-	var rate httpapi.BillingRate
+	var rate api.BillingRate
 	var err error
 	if c.Accounts != nil {
-		err = t.Put(ctx, path, httpapi.BillingRate{AccountsPerHour: *c.Accounts}, &rate)
+		err = t.Put(ctx, path, api.BillingRate{AccountsPerHour: *c.Accounts}, &rate)
 	} else {
 		err = t.Get(ctx, path, nil, &rate)
 	}

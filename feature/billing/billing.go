@@ -1,5 +1,5 @@
 // Package billing limits how many accounts a caller with the scope billing can block within an hour. It warns when a caller has reached the
-// limit, because the caller's token may be stolen. The API counts and refuses, see httpapi.BillingRateOf. It also reports syncs that have
+// limit, because the caller's token may be stolen. The API counts and refuses, see api.BillingRateOf. It also reports syncs that have
 // refused lines or stopped, because nobody reads the output of a cron job. And it gives VMs the addresses of their services.
 package billing
 
@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
@@ -78,7 +78,7 @@ func parts(n feature.Node) feature.Parts {
 			},
 		}, addressProblem}, serviceProblems...),
 		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes(), accountRoutes()),
-		VMDetail: httpapi.Detail(detail),
+		VMDetail: api.Detail(detail),
 	}
 }
 
@@ -102,8 +102,8 @@ func hasBillingCallers(v *fsm.View) bool {
 // or user is deleted.
 func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 	var out []string
-	blocked := httpapi.BlockedByBilling(v, past.FormerOwners(v, now.Add(-time.Hour)), now)
-	limit := sync.OnceValue(func() int { return httpapi.BillingRateOf(v).AccountsPerHour }) // slow: it counts the accounts of all VMs
+	blocked := api.BlockedByBilling(v, past.FormerOwners(v, now.Add(-time.Hour)), now)
+	limit := sync.OnceValue(func() int { return api.BillingRateOf(v).AccountsPerHour }) // slow: it counts the accounts of all VMs
 	for _, actor := range slices.Sorted(maps.Keys(blocked)) {
 		if n := len(blocked[actor]); scopeOf(v, actor) == fsm.ScopeBilling && n >= limit() {
 			out = append(out, fmt.Sprintf("%s has blocked %d accounts for unpaid within an hour, which is the limit", actor, n))

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -27,12 +28,12 @@ type bed struct {
 	setOwners bool // for report
 }
 
-func newBed(t *testing.T, accounts int, past httpapi.Past) *bed {
+func newBed(t *testing.T, accounts int, past api.Past) *bed {
 	t.Helper()
 	f := apitest.New(t)
 	f.Form()
 	b := &bed{t: t, f: f, now: time.Now()}
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: routes(), Past: past, Now: func() time.Time { return b.now }})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: routes(), Past: past, Now: func() time.Time { return b.now }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestAStolenTokenDoesNotCutOffEverybody(t *testing.T) {
 
 // history is a Past that reads former owners from the state.
 type history struct {
-	httpapi.Past
+	api.Past
 	read *tenancy.Reader
 }
 
@@ -134,7 +135,7 @@ func TestAStolenTokenDoesNotGatherVMs(t *testing.T) {
 }
 
 // sold is a Past in which acct-0 had vm0 before, and the addresses of all other VMs belonged to a VM of acct-9.
-type sold struct{ httpapi.Past }
+type sold struct{ api.Past }
 
 func (sold) ChangedHands(_ *fsm.View, t fsm.Target) []wire.Tenancy {
 	if t.VM == "vm0" {

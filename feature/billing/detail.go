@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -28,7 +28,7 @@ type vmService struct {
 }
 
 // detail returns the services that have or name a VM. Those of earlier customers with its id are left out.
-func detail(_ context.Context, f httpapi.Fleet, vm *fsm.VM) *vmBilling {
+func detail(_ context.Context, f api.Fleet, vm *fsm.VM) *vmBilling {
 	var out vmBilling
 	view := f.View()
 	for o, s := range syncstate.ServicesOf(view, vm.ID) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -55,7 +55,7 @@ func TestATransferWaitsForWhatATokenMayNotDo(t *testing.T) {
 func TestOneReportCannotGatherVMsInABlockedAccount(t *testing.T) {
 	b := newShop(t)
 	b.cronWithOwners("ann", "bob", "cy")
-	b.f.Apply(shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
+	b.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
 	b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid})
 	b.later(2 * time.Hour)
 	b.cronWithOwners("ann", "ann", "ann")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
@@ -31,22 +31,22 @@ type billingService struct {
 }
 
 type listServicesInput struct {
-	httpapi.PageInput
+	api.PageInput
 	Search string `query:"search" maxLength:"255" doc:"Only services with exactly this id, client, VM, state or match"`
 }
 
 type rebindInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID    string `path:"id" maxLength:"64" example:"17"`
 	Actor string `query:"actor" maxLength:"255" doc:"The billing system's token or user; needed if several have a service with this id"`
 }
 
-func serviceRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", httpapi.ScopeViewer,
+func serviceRoutes() []api.Route {
+	return []api.Route{
+		api.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", api.ScopeViewer,
 			listServices),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: servicesPath + "/{id}/rebind", ID: "rebind-billing-service", Scope: httpapi.ScopeOperator,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: servicesPath + "/{id}/rebind", ID: "rebind-billing-service", Scope: api.ScopeOperator,
 			Summary: "Let the next report bind a service to whichever VM it names then",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 		}, rebind),
@@ -63,7 +63,7 @@ func billingSystems(v *fsm.View) (all []*syncstate.State) {
 	return all
 }
 
-func listServices(_ context.Context, f httpapi.Fleet, in *listServicesInput) (*feature.Output[wire.Page[billingService]], error) {
+func listServices(_ context.Context, f api.Fleet, in *listServicesInput) (*feature.Output[wire.Page[billingService]], error) {
 	list := func(after string) iter.Seq[billingService] {
 		return func(yield func(billingService) bool) {
 			for _, state := range billingSystems(f.View()) {
@@ -79,12 +79,12 @@ func listServices(_ context.Context, f httpapi.Fleet, in *listServicesInput) (*f
 			}
 		}
 	}
-	page, err := httpapi.Paginate(in.PageInput, "service", list, func(s billingService) string { return s.key },
+	page, err := api.Paginate(in.PageInput, "service", list, func(s billingService) string { return s.key },
 		func(s billingService) billingService { return s })
 	return &feature.Output[wire.Page[billingService]]{Body: page}, err
 }
 
-func rebind(ctx context.Context, f httpapi.Fleet, in *rebindInput) (*struct{}, error) {
+func rebind(ctx context.Context, f api.Fleet, in *rebindInput) (*struct{}, error) {
 	var op fsm.Op
 	var actors []string
 	for _, state := range billingSystems(f.View()) {
@@ -95,10 +95,10 @@ func rebind(ctx context.Context, f httpapi.Fleet, in *rebindInput) (*struct{}, e
 	}
 	switch {
 	case len(actors) == 0:
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no service %q; palisade billing services lists them", in.ID)
+		return nil, api.Refuse(wire.CodeNotFound, "there is no service %q; palisade billing services lists them", in.ID)
 	case len(actors) > 1:
-		return nil, httpapi.Refuse(wire.CodeAmbiguous, "%s each have a service %q; choose one with --actor", strings.Join(actors, " and "), in.ID)
+		return nil, api.Refuse(wire.CodeAmbiguous, "%s each have a service %q; choose one with --actor", strings.Join(actors, " and "), in.ID)
 	}
-	_, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{})
+	_, err := f.Propose(ctx, in.WriteInput, op, api.Fields{})
 	return &struct{}{}, err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -27,7 +28,7 @@ func newShop(t testing.TB) *bed {
 func newShopInFormat(t testing.TB, format uint32) *bed {
 	t.Helper()
 	b := &bed{t: t, f: apitest.NewUpgraded(t, format), now: time.Now()}
-	s, err := httpapi.New(httpapi.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes()),
+	s, err := httpapi.New(api.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes()),
 		Now: func() time.Time { return b.now }})
 	if err != nil {
 		t.Fatal(err)
@@ -304,7 +305,7 @@ func TestAServiceFollowsAConfirmedSuccessorAndKeepsItsGracePeriod(t *testing.T) 
 
 func TestReportsKeepTheLimitsOfAToken(t *testing.T) {
 	b := newShop(t)
-	b.f.Apply(shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
+	b.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
 	b.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "c"}, Reason: fsm.ReasonUnpaid}) // by staff
 	b.cron("1/a/suspended", "2/b/suspended", "3/c/active")
 	b.expect("a c", "palisade account limit")
@@ -355,7 +356,7 @@ func TestASyncThatStopsIsAProblem(t *testing.T) {
 func BenchmarkReconcile(bench *testing.B) {
 	for _, n := range []int{3000, 30000} {
 		b := newShop(bench)
-		b.f.Apply(shared.BillingRates.Put(httpapi.BillingLimit, shared.BillingRate{AccountsPerHour: n}, nil))
+		b.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: n}, nil))
 		services := make([]string, n)
 		for i := range services {
 			b.create(fmt.Sprint("vm", i))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
@@ -32,19 +32,19 @@ type billingSyncs struct {
 }
 
 type forgetInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Actor  string `query:"actor" required:"true" maxLength:"255" doc:"The token or user that ran the sync" example:"token:billing"`
 	Reason string `query:"reason" default:"unpaid" maxLength:"64" doc:"Reason of its blocks"`
 }
 
-func syncRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[billingSyncs], error) {
+func syncRoutes() []api.Route {
+	return []api.Route{
+		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[billingSyncs], error) {
 				return &feature.Output[billingSyncs]{Body: billingSyncs{syncsOf(f.View())}}, nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: syncsPath, ID: "forget-billing-sync", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: syncsPath, ID: "forget-billing-sync", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
 			Summary: "Forget the schedule, problems and services of a sync that is no longer used; its blocks stay",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, forgetSync),
@@ -63,22 +63,22 @@ func syncsOf(v *fsm.View) []billingSync {
 	return all
 }
 
-func forgetSync(ctx context.Context, f httpapi.Fleet, in *forgetInput) (*struct{}, error) {
+func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, error) {
 	state := syncstate.Read(f.View(), in.Actor, in.Reason)
 	if state.Revision == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%q has no sync for %q; palisade billing syncs lists them", in.Actor, in.Reason)
+		return nil, api.Refuse(wire.CodeNotFound, "%q has no sync for %q; palisade billing syncs lists them", in.Actor, in.Reason)
 	}
 	var deletions []fsm.Op
 	for _, s := range state.Services() {
 		deletions = append(deletions, state.DeleteService(s.ID))
 	}
 	for ops := range slices.Chunk(deletions, fsm.MaxBatchOps) {
-		if _, err := f.Propose(ctx, httpapi.WriteInput{}, fsm.Batch{Ops: ops}, httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, api.WriteInput{}, fsm.Batch{Ops: ops}, api.Fields{}); err != nil {
 			return nil, err
 		}
 	}
 	state.Run = syncstate.Run{Actor: state.Actor, Reason: state.Reason, Parts: state.Parts}
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), httpapi.Fields{})
+	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
@@ -20,30 +20,30 @@ type trustedNames struct {
 }
 
 type trustedNamesInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body trustedNames
 }
 
-func trustedNamesRoute() httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
-		Method: http.MethodPut, Path: trustedNamesPath, ID: "put-trusted-names", Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+func trustedNamesRoute() api.Route {
+	return api.Handle(api.Operation{
+		Method: http.MethodPut, Path: trustedNamesPath, ID: "put-trusted-names", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system that matches VMs by name may give them owners and addresses",
 		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 	}, trustNames)
 }
 
-func trustNames(ctx context.Context, f httpapi.Fleet, in *trustedNamesInput) (*struct{}, error) {
+func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struct{}, error) {
 	view := f.View()
 	state := syncstate.Read(view, in.Body.Actor, fsm.ReasonUnpaid)
 	if state.Revision == 0 && scopeOf(view, in.Body.Actor) == "" {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
+		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
 			in.Body.Actor)
 	}
 	if view.Format() < syncstate.AddressesFormat {
-		return nil, httpapi.Refuse(wire.CodeUpgrade, "names can be trusted once the upgrade is final; see palisade upgrade")
+		return nil, api.Refuse(wire.CodeUpgrade, "names can be trusted once the upgrade is final; see palisade upgrade")
 	}
 	state.TrustsNames = in.Body.Trusted
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), httpapi.Fields{})
+	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/overview"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -21,13 +21,13 @@ const namedIncidents = 3
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "checklist", New: func(feature.Node) feature.Parts {
-		return feature.Parts{Routes: []httpapi.Route{
-			httpapi.Get(overview.ChecklistPath, "checklist", "Show the open incidents, and what the set-up lacks", httpapi.ScopeViewer, get),
+		return feature.Parts{Routes: []api.Route{
+			api.Get(overview.ChecklistPath, "checklist", "Show the open incidents, and what the set-up lacks", api.ScopeViewer, get),
 		}}
 	}}
 }
 
-func get(ctx context.Context, f httpapi.Fleet, in *httpapi.ReadInput) (*feature.Output[overview.Checklist], error) {
+func get(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[overview.Checklist], error) {
 	view, _, err := f.Read(ctx, *in)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/harm"
 )
@@ -25,21 +25,21 @@ type fleetClock struct {
 
 type output = feature.Output[fleetClock]
 
-func (s *service) routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(showPath, "clock", "Compare the state's time with the voters' clocks", httpapi.ScopeAdmin,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
+func (s *service) routes() []api.Route {
+	return []api.Route{
+		api.Get(showPath, "clock", "Compare the state's time with the voters' clocks", api.ScopeAdmin,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: describe(f.View(), s.node.Now())}, nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: resetPath, ID: "reset-clock", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: resetPath, ID: "reset-clock", Scope: api.ScopeAdmin,
 			Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict}, Summary: "Set the state's time back to the voters' clocks",
 		}, s.reset),
 	}
 }
 
-func (s *service) reset(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteInput) (*output, error) {
-	res, err := f.Propose(ctx, *in, fsm.ResetTime{}, httpapi.Fields{})
+func (s *service) reset(ctx context.Context, f api.Fleet, in *api.WriteInput) (*output, error) {
+	res, err := f.Propose(ctx, *in, fsm.ResetTime{}, api.Fields{})
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (s *service) reset(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteI
 	out := describe(view, s.node.Now())
 	commit := func(ctx context.Context, c fsm.Command) (fsm.Result, error) { return f.Commit(ctx, c.Op) }
 	if err := harm.Record(ctx, view, commit, f.Caller(ctx), harmOf(view, s.node.Now())...); err != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the time was reset, but the harm was not recorded; run the reset again: %v", err)
+		return nil, api.Refuse(wire.CodeConflict, "the time was reset, but the harm was not recorded; run the reset again: %v", err)
 	}
 	for _, item := range res.Items {
 		out.Rescheduled = append(out.Rescheduled, item.Block.ID)

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/harm"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -56,7 +57,7 @@ func TestAResetRecordsWhatItLeavesWrong(t *testing.T) {
 	f.Later(-26 * time.Hour)
 
 	s := &service{node: new(featuretest.Node(f, feature.Node{}))}
-	api, err := httpapi.New(httpapi.Options{Backend: f, Routes: s.routes()})
+	api, err := httpapi.New(api.Options{Backend: f, Routes: s.routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 )
 
@@ -48,7 +48,7 @@ func New() feature.Feature {
 			Loops:     []feature.Loop{{Name: "tokens", Run: tokens.Run}},
 			Answers:   map[string]fsm.Answerer{topic: sign},
 			Routes:    append(slices.Concat(linkRoutes(n.Now), tokenRoutes(), languageRoutes()), fixedRoute()),
-			Customers: &httpapi.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+			Customers: &api.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
 		}
 	}}
 }

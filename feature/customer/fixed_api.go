@@ -9,13 +9,13 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-func fixedRoute() httpapi.Route {
-	return httpapi.Get("/v1/fixed", "list-fixed", `List the customers who have pressed "I have fixed it" and are still blocked`,
-		httpapi.ScopeViewer, listFixed)
+func fixedRoute() api.Route {
+	return api.Get("/v1/fixed", "list-fixed", `List the customers who have pressed "I have fixed it" and are still blocked`,
+		api.ScopeViewer, listFixed)
 }
 
 type fixedInput struct {
@@ -39,7 +39,7 @@ type fixedList struct {
 	Items []fixedClaim `json:"items" nullable:"false" doc:"The oldest first"`
 }
 
-func listFixed(_ context.Context, f httpapi.Fleet, in *fixedInput) (*feature.Output[fixedList], error) {
+func listFixed(_ context.Context, f api.Fleet, in *fixedInput) (*feature.Output[fixedList], error) {
 	view, items := f.View(), []fixedClaim{}
 	for o, fixed := range customers.KindFixed.All(view) {
 		c := fixedClaim{ID: o.ID, Account: fixed.Account, VM: fixed.VM, Incident: fixed.Incident, Kind: fixed.Kind, At: fixed.At}

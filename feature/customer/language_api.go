@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/language"
 )
@@ -39,34 +39,34 @@ type exportLanguageInput struct {
 }
 
 type removeLanguageInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Tag string `path:"tag" maxLength:"35" example:"de"`
 }
 
 type loadLanguageInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Tag  string `path:"tag" maxLength:"35" example:"de"`
 	Body languageFile
 }
 
-func languageRoutes() []httpapi.Route {
+func languageRoutes() []api.Route {
 	const path = languagesPath + "/{tag}"
-	return []httpapi.Route{
-		httpapi.Get(languagesPath, "list-languages", "List the languages of the texts for customers", httpapi.ScopeViewer, listLanguages),
-		httpapi.Get(path, "export-language", "Export all texts of a language, with English for missing ones", httpapi.ScopeViewer,
+	return []api.Route{
+		api.Get(languagesPath, "list-languages", "List the languages of the texts for customers", api.ScopeViewer, listLanguages),
+		api.Get(path, "export-language", "Export all texts of a language, with English for missing ones", api.ScopeViewer,
 			exportLanguage),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: path, ID: "load-language", Summary: "Load some or all texts of a language; its other texts stay",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
 		}, loadLanguage),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: path, ID: "delete-language", Summary: "Delete the loaded texts of a language",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 		}, removeLanguage),
 	}
 }
 
-func listLanguages(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[languageList], error) {
+func listLanguages(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[languageList], error) {
 	view, out := f.View(), &feature.Output[languageList]{}
 	for _, tag := range language.Tags(view) {
 		texts := language.For(view, tag)
@@ -80,12 +80,12 @@ func listLanguages(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Ou
 func parseTag(field, typed string) (string, error) {
 	tag, err := language.ParseTag(typed)
 	if err != nil {
-		return "", httpapi.RefuseField(field, typed, "%s", err)
+		return "", api.RefuseField(field, typed, "%s", err)
 	}
 	return tag, nil
 }
 
-func exportLanguage(_ context.Context, f httpapi.Fleet, in *exportLanguageInput) (*feature.Output[languageFile], error) {
+func exportLanguage(_ context.Context, f api.Fleet, in *exportLanguageInput) (*feature.Output[languageFile], error) {
 	tag, err := parseTag("path.tag", in.Tag)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func exportLanguage(_ context.Context, f httpapi.Fleet, in *exportLanguageInput)
 	return &feature.Output[languageFile]{Body: languageFile{language.For(f.View(), tag).Export()}}, nil
 }
 
-func loadLanguage(ctx context.Context, f httpapi.Fleet, in *loadLanguageInput) (*feature.Output[languageChange], error) {
+func loadLanguage(ctx context.Context, f api.Fleet, in *loadLanguageInput) (*feature.Output[languageChange], error) {
 	tag, err := parseTag("path.tag", in.Tag)
 	if err != nil {
 		return nil, err
@@ -103,16 +103,16 @@ func loadLanguage(ctx context.Context, f httpapi.Fleet, in *loadLanguageInput) (
 		return nil, err
 	}
 	if refused := language.CheckFormat(view); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
 	ops, err := language.Load(view, tag, in.Body.File)
 	if err != nil {
-		return nil, httpapi.RefuseField("body.file", nil, "%s", err)
+		return nil, api.RefuseField("body.file", nil, "%s", err)
 	}
 	return changeTexts(ctx, f, in.WriteInput, ops)
 }
 
-func removeLanguage(ctx context.Context, f httpapi.Fleet, in *removeLanguageInput) (*feature.Output[languageChange], error) {
+func removeLanguage(ctx context.Context, f api.Fleet, in *removeLanguageInput) (*feature.Output[languageChange], error) {
 	tag, err := parseTag("path.tag", in.Tag)
 	if err != nil {
 		return nil, err
@@ -122,17 +122,17 @@ func removeLanguage(ctx context.Context, f httpapi.Fleet, in *removeLanguageInpu
 		return nil, err
 	}
 	if site, _ := customers.KindSite.Get(view, customers.Fleet); site.Language == tag && !language.IsShipped(tag) {
-		return nil, httpapi.Refuse(wire.CodeConflict, `%s is the default language; first run "palisade account site --language en"`, tag)
+		return nil, api.Refuse(wire.CodeConflict, `%s is the default language; first run "palisade account site --language en"`, tag)
 	}
 	ops := language.Remove(view, tag)
 	if len(ops) == 0 && !f.Answered(ctx, in.Key) {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "no texts are loaded for %s", tag)
+		return nil, api.Refuse(wire.CodeNotFound, "no texts are loaded for %s", tag)
 	}
 	return changeTexts(ctx, f, in.WriteInput, ops)
 }
 
 // changeTexts commits all ops or none.
-func changeTexts(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops []fsm.Op) (*feature.Output[languageChange], error) {
+func changeTexts(ctx context.Context, f api.Fleet, in api.WriteInput, ops []fsm.Op) (*feature.Output[languageChange], error) {
 	out := &feature.Output[languageChange]{Body: languageChange{len(ops)}}
 	if len(ops) == 0 {
 		return out, nil
@@ -140,7 +140,7 @@ func changeTexts(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, op
 	res, err := f.Propose(ctx, in, fsm.Batch{Atomic: true, Ops: ops}, nil)
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return nil, httpapi.Refusal(item.Err, nil)
+			return nil, api.Refusal(item.Err, nil)
 		}
 	}
 	return out, err

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -25,31 +25,31 @@ const (
 	signTimeout = 7 * time.Second
 )
 
-func linkRoutes(now func() time.Time) []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
+func linkRoutes(now func() time.Time) []api.Route {
+	return []api.Route{
+		api.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
 				site, _ := customers.KindSite.Get(f.View(), customers.Fleet)
 				return &feature.Output[customers.Site]{Body: site}, nil
 			}),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: sitePath, ID: "put-customer-site", Summary: "Set where and under which name customers see their pages",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putSite),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: httpapi.ScopeOperator, Billing: true,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: api.ScopeOperator, Billing: true,
 			Summary: "Make a signed URL of the page of an account", Codes: []wire.Code{wire.CodeConflict},
-		}, func(ctx context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
+		}, func(ctx context.Context, f api.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
 			link, err := linkFor(ctx, f, in.ID)
 			if err == nil {
 				err = f.Record(ctx, "")
 			}
 			return &feature.Output[customers.Link]{Body: link}, err
 		}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: httpapi.ScopeOperator,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: api.ScopeOperator,
 			Summary: "Revoke all signed URLs that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
-		}, func(ctx context.Context, f httpapi.Fleet, in *revokeInput) (*struct{}, error) {
+		}, func(ctx context.Context, f api.Fleet, in *revokeInput) (*struct{}, error) {
 			revoked := shared.Revocation{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead
 			_, err := f.Propose(ctx, in.WriteInput, shared.Revocations.Put(customers.AccountID(in.ID), revoked, nil), nil)
 			return nil, err
@@ -62,30 +62,30 @@ type accountInput struct {
 }
 
 type revokeInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"The account"`
 }
 
 type siteInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body customers.Site
 }
 
-func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Output[customers.Site], error) {
+func putSite(ctx context.Context, f api.Fleet, in *siteInput) (*feature.Output[customers.Site], error) {
 	site := in.Body
 	site.URL = strings.TrimSuffix(site.URL, "/")
 	if u, err := url.Parse(site.URL); err != nil || u.Host == "" || site.URL != "https://"+u.Host {
-		return nil, httpapi.RefuseField("body.url", site.URL, "want https and a host without a path, such as https://status.example.net")
+		return nil, api.RefuseField("body.url", site.URL, "want https and a host without a path, such as https://status.example.net")
 	}
 	if strings.TrimSpace(site.Name) == "" {
-		return nil, httpapi.RefuseField("body.name", site.Name, "is missing: customers must see whose page it is")
+		return nil, api.RefuseField("body.name", site.Name, "is missing: customers must see whose page it is")
 	}
 	if err := checkLocale(f.View(), &site); err != nil {
 		return nil, err
 	}
 	// A leader of an earlier release would neither sign links nor put them into messages.
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
 	if _, err := f.Propose(ctx, in.WriteInput, customers.KindSite.Put(customers.Fleet, site, nil), nil); err != nil {
 		return nil, err
@@ -97,21 +97,21 @@ func putSite(ctx context.Context, f httpapi.Fleet, in *siteInput) (*feature.Outp
 // checkLocale checks the site's time zone, payment link and language, and normalizes the language's tag.
 func checkLocale(view *fsm.View, site *customers.Site) error {
 	if _, err := time.LoadLocation(site.TimeZone); err != nil || strings.HasPrefix(strings.ToLower(site.TimeZone), "local") {
-		return httpapi.RefuseField("body.time_zone", site.TimeZone, "want the name of a time zone, such as Europe/Berlin")
+		return api.RefuseField("body.time_zone", site.TimeZone, "want the name of a time zone, such as Europe/Berlin")
 	}
 	if site.PayURL != "" && !isPayURL(site.PayURL) {
-		return httpapi.RefuseField("body.pay_url", site.PayURL, "want a URL such as https://pay.example/ or https://pay.example/?id={account}")
+		return api.RefuseField("body.pay_url", site.PayURL, "want a URL such as https://pay.example/ or https://pay.example/?id={account}")
 	}
 	if site.Language != "" {
 		tag, _ := language.ParseTag(site.Language) // a wrong tag is not in the list
 		if tags := language.Tags(view); !slices.Contains(tags, tag) {
-			return httpapi.RefuseField("body.language", site.Language, `want one of %s; "palisade language load" adds others`,
+			return api.RefuseField("body.language", site.Language, `want one of %s; "palisade language load" adds others`,
 				strings.Join(tags, ", "))
 		}
 		site.Language = tag
 	}
 	if refused := customers.KindSite.CheckFormat(view, site); refused != nil {
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
 	return nil
 }
@@ -131,13 +131,13 @@ type signed struct {
 // askLink asks the leader for a link to the page of an account. Other nodes may not have the key.
 const askLink fsm.Question[string, signed] = "customer_link"
 
-func linkFor(ctx context.Context, f httpapi.Fleet, account string) (customers.Link, error) {
-	answer, err := httpapi.AskOneFor(ctx, f, signTimeout, askLink, account, f.Leader())
+func linkFor(ctx context.Context, f api.Fleet, account string) (customers.Link, error) {
+	answer, err := api.AskOneFor(ctx, f, signTimeout, askLink, account, f.Leader())
 	switch {
 	case err != nil || answer == nil:
-		return customers.Link{}, httpapi.Refuse(wire.CodeNoQuorum, "the leader, which signs URLs, did not answer; try again")
+		return customers.Link{}, api.Refuse(wire.CodeNoQuorum, "the leader, which signs URLs, did not answer; try again")
 	case answer.NoSite:
-		return customers.Link{}, httpapi.Refuse(wire.CodeConflict, "%s", customers.ErrNoSite)
+		return customers.Link{}, api.Refuse(wire.CodeConflict, "%s", customers.ErrNoSite)
 	}
 	return answer.Link, nil
 }

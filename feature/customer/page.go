@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/causes"
 	"github.com/palisade/palisade/internal/state/language"
@@ -64,7 +64,7 @@ type thing struct {
 
 // visit makes the page of an account.
 type visit struct {
-	fleet   httpapi.Fleet
+	fleet   api.Fleet
 	view    *fsm.View
 	history *tenancy.History
 	secrets customers.Secrets

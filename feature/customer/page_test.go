@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -55,7 +56,7 @@ func newBed(t *testing.T) *bed {
 		t.Fatal(err)
 	}
 	parts.Customers.Listener, b.site = ln, "http://"+ln.Addr().String()
-	server, err := httpapi.New(httpapi.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
+	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
 	if err != nil {
 		t.Fatal(err)
 	}

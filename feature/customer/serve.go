@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/language"
@@ -91,12 +91,12 @@ func (d *document) ContactLink() template.URL {
 func refuseRoute(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(http.StatusNotFound)
-	refusal := httpapi.Refuse(wire.CodeNotFound, `customers can only manage their own apps here; try "palisade app ls"`)
+	refusal := api.Refuse(wire.CodeNotFound, `customers can only manage their own apps here; try "palisade app ls"`)
 	_ = json.NewEncoder(w).Encode(refusal) // an error means that the caller has hung up
 }
 
-// serve implements httpapi.Customers.Page.
-func (p *pages) serve(f httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
+// serve implements api.Customers.Page.
+func (p *pages) serve(f api.Fleet, w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, "/v1/") {
 		refuseRoute(w)
 		return

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -25,23 +25,23 @@ type accountTokens struct {
 	Items []shared.AccountToken `json:"items" nullable:"false"`
 }
 
-func tokenRoutes() []httpapi.Route {
+func tokenRoutes() []api.Route {
 	const path = "/v1/accounts/{id}/tokens"
-	return []httpapi.Route{
-		httpapi.Get(path, "list-account-tokens", "List the tokens of an account", httpapi.ScopeAuditor, listTokens),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: httpapi.ScopeAdmin, Status: http.StatusCreated,
+	return []api.Route{
+		api.Get(path, "list-account-tokens", "List the tokens of an account", api.ScopeAuditor, listTokens),
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: api.ScopeAdmin, Status: http.StatusCreated,
 			Summary: "Make a token with which a customer manages their own apps, at the customers' listener",
 			Codes:   []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
 		}, createToken),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: path + "/{token}", ID: "delete-account-token", Summary: "Delete a token of an account",
-			Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound},
+			Scope: api.ScopeAdmin, Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound},
 		}, deleteToken),
 	}
 }
 
-func listTokens(_ context.Context, f httpapi.Fleet, in *accountInput) (*feature.Output[accountTokens], error) {
+func listTokens(_ context.Context, f api.Fleet, in *accountInput) (*feature.Output[accountTokens], error) {
 	out := accountTokens{Items: []shared.AccountToken{}}
 	for _, t := range shared.AccountTokens.All(f.View()) {
 		if t.Account == in.ID {
@@ -58,33 +58,33 @@ type createTokenInput struct {
 }
 
 // createToken takes no idempotency key: the answer to a retry could not have the same token.
-func createToken(ctx context.Context, f httpapi.Fleet, in *createTokenInput) (*feature.Output[newAccountToken], error) {
+func createToken(ctx context.Context, f api.Fleet, in *createTokenInput) (*feature.Output[newAccountToken], error) {
 	// A leader of an earlier release would store only part of the customer's changes.
 	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
-	secret, hash := httpapi.NewToken()
+	secret, hash := api.NewToken()
 	id := hex.EncodeToString(hash[:])
 	t := shared.AccountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC(), Label: text.OneLine(in.Label, -1)}
 	if in.ValidDays > 0 {
 		t.ExpiresAt = t.CreatedAt.AddDate(0, 0, in.ValidDays)
 	}
 	if refused := shared.AccountTokens.CheckFormat(f.View(), &t); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
-	if _, err := f.Propose(ctx, httpapi.WriteInput{}, shared.AccountTokens.Put(id, t, nil), nil); err != nil {
+	if _, err := f.Propose(ctx, api.WriteInput{}, shared.AccountTokens.Put(id, t, nil), nil); err != nil {
 		return nil, err
 	}
 	return &feature.Output[newAccountToken]{Body: newAccountToken{t.ID, secret}}, nil
 }
 
 type tokenInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID    string `path:"id" maxLength:"255" doc:"The account"`
 	Token string `path:"token" maxLength:"64" doc:"The id of the token"`
 }
 
-func deleteToken(ctx context.Context, f httpapi.Fleet, in *tokenInput) (*struct{}, error) {
+func deleteToken(ctx context.Context, f api.Fleet, in *tokenInput) (*struct{}, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -95,5 +95,5 @@ func deleteToken(ctx context.Context, f httpapi.Fleet, in *tokenInput) (*struct{
 			return nil, err
 		}
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "the account %s has no token %s", httpapi.Echo(in.ID), httpapi.Echo(in.Token))
+	return nil, api.Refuse(wire.CodeNotFound, "the account %s has no token %s", api.Echo(in.ID), api.Echo(in.Token))
 }

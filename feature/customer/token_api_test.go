@@ -11,13 +11,14 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 func TestATokenStandsForItsAccountUntilItIsDeleted(t *testing.T) {
 	fleet := apitest.New(t)
-	server, err := httpapi.New(httpapi.Options{Backend: fleet, Version: "test", Routes: tokenRoutes()})
+	server, err := httpapi.New(api.Options{Backend: fleet, Version: "test", Routes: tokenRoutes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func newTokenChecker(n feature.Node) *tokenChecker {
 	return &tokenChecker{node: n, used: make(chan string, 64)}
 }
 
-// find implements httpapi.Customers.Find.
+// find implements api.Customers.Find.
 func (c *tokenChecker) find(view *fsm.View, hash [sha256.Size]byte) string {
 	id, now := hex.EncodeToString(hash[:]), c.node.Now()
 	t, known := shared.AccountTokens.Get(view, id)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/harm"
 )
@@ -36,20 +36,20 @@ type harmDismissal struct {
 const maxDismissed = 250
 
 type dismissInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body harmDismissal
 }
 
 type output = feature.Output[harmList]
 
-func (s *service) routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(listPath, "list-harm", "List the known harm that is neither gone nor dismissed", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
+func (s *service) routes() []api.Route {
+	return []api.Route{
+		api.Get(listPath, "list-harm", "List the known harm that is neither gone nor dismissed", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return s.list(f.View(), nil), nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: dismissPath, ID: "dismiss-harm", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: dismissPath, ID: "dismiss-harm", Scope: api.ScopeAdmin,
 			Codes: []wire.Code{wire.CodeRevision}, Summary: "Stop reporting cases of known harm, and list the remaining ones",
 		}, s.dismiss),
 	}
@@ -67,7 +67,7 @@ func (s *service) list(view *fsm.View, except []string) *output {
 	return out
 }
 
-func (s *service) dismiss(ctx context.Context, f httpapi.Fleet, in *dismissInput) (*output, error) {
+func (s *service) dismiss(ctx context.Context, f api.Fleet, in *dismissInput) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -77,18 +77,18 @@ func (s *service) dismiss(ctx context.Context, f httpapi.Fleet, in *dismissInput
 		o, _ := harm.Records.Object(view, id)
 		h, known := harm.Records.Decode(o)
 		if !known {
-			return nil, httpapi.RefuseField("body.ids", id, "no such case: %q. It may be resolved already; nothing was dismissed", id)
+			return nil, api.RefuseField("body.ids", id, "no such case: %q. It may be resolved already; nothing was dismissed", id)
 		}
 		h.Dismissed = true
 		ops = append(ops, harm.Records.Put(id, h, o))
 	}
-	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, api.Fields{})
 	if err != nil {
 		return nil, err
 	}
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return nil, httpapi.Refusal(item.Err, httpapi.Fields{})
+			return nil, api.Refusal(item.Err, api.Fields{})
 		}
 	}
 	return s.list(view, in.Body.IDs), nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
@@ -31,7 +31,7 @@ func New() feature.Feature {
 			Loops:    loops,
 			Answers:  map[string]fsm.Answerer{topic: answer},
 			Problems: problems(&cfg.Norms, s.Now),
-			Routes: []httpapi.Route{httpapi.Get("/v1/health", "health", "Show the load and health of nodes", httpapi.ScopeViewer,
+			Routes: []api.Route{api.Get("/v1/health", "health", "Show the load and health of nodes", api.ScopeViewer,
 				health, wire.CodeNotFound)},
 		}
 	}}
@@ -64,10 +64,10 @@ type NodeHealth struct {
 	Figures
 }
 
-func health(ctx context.Context, f httpapi.Fleet, in *healthInput) (*feature.Output[Health], error) {
+func health(ctx context.Context, f api.Fleet, in *healthInput) (*feature.Output[Health], error) {
 	span, err := wire.ParseDuration(in.Since)
 	if err != nil || span < time.Minute || span > fsm.DropsCoarseSpan {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "since: want a duration from 1m to 24h, for example 6h")
+		return nil, api.Refuse(wire.CodeInvalid, "since: want a duration from 1m to 24h, for example 6h")
 	}
 	q := question{Cores: in.Node != "", Step: stepFor(span)}
 	nodes, err := f.OnlyNamed(in.Node)

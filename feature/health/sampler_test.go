@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/linux/cores"
 )
@@ -109,7 +110,7 @@ func TestTheHealthOfTheFleet(t *testing.T) {
 		f.Peers[id].Answers = map[string]fsm.Answerer{topic: answer}
 	}
 	f.Peers["n3"].Fails = errors.New("no")
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: New().New(feature.Node{Log: slog.New(slog.DiscardHandler)}).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: New().New(feature.Node{Log: slog.New(slog.DiscardHandler)}).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

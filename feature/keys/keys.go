@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/sealed"
 )
@@ -31,10 +31,10 @@ func New() feature.Feature {
 			Leading:  []feature.Loop{{Name: "replace", Run: loop.Run}, {Name: "monitor", Run: monitor.run}},
 			Problems: []feature.Problem{monitor.problem()},
 			Answers:  map[string]fsm.Answerer{topic: answer},
-			Routes: []httpapi.Route{
-				httpapi.Get("/v1/keys", "keys", "Show how far a rotation of all keys is, and which secrets must be changed", httpapi.ScopeAdmin, s.show),
-				httpapi.Handle(httpapi.Operation{
-					Method: http.MethodPost, Path: "/v1/keys/rotate", ID: "rotate-keys", Scope: httpapi.ScopeAdmin,
+			Routes: []api.Route{
+				api.Get("/v1/keys", "keys", "Show how far a rotation of all keys is, and which secrets must be changed", api.ScopeAdmin, s.show),
+				api.Handle(api.Operation{
+					Method: http.MethodPost, Path: "/v1/keys/rotate", ID: "rotate-keys", Scope: api.ScopeAdmin,
 					Codes:   []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
 					Summary: "Begin to replace all keys, unless that is under way",
 				}, s.rotate),
@@ -83,7 +83,7 @@ type keyRotation struct {
 
 // rotate replaces the seal key, from which all other steps follow. A rotation that is under way begins anew only if a node was retired
 // meanwhile, because that node may have the new keys.
-func (s service) rotate(ctx context.Context, f httpapi.Fleet, in *rotateInput) (*feature.Output[keyRotation], error) {
+func (s service) rotate(ctx context.Context, f api.Fleet, in *rotateInput) (*feature.Output[keyRotation], error) {
 	shown, err := s.show(ctx, f, nil)
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (s service) rotate(ctx context.Context, f httpapi.Fleet, in *rotateInput) (
 			return nil, err
 		}
 		if res.Err != nil {
-			return nil, httpapi.Refusal(res.Err, nil)
+			return nil, api.Refusal(res.Err, nil)
 		}
 	}
 	return &feature.Output[keyRotation]{Body: out}, nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/sealed"
 	"github.com/palisade/palisade/internal/util/text"
@@ -39,19 +39,19 @@ type outsideSecret struct {
 	Tracked bool     `json:"tracked" doc:"A name leaves the list when its secret is set again"`
 }
 
-func (s service) show(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[keyStatus], error) {
+func (s service) show(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[keyStatus], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	status := statusOf(view, s.node.Secrets)
 	if leader := f.Leader(); status == nil && leader != "" {
-		if status, err = httpapi.AskOne(ctx, f, askStatus, struct{}{}, leader); err != nil {
+		if status, err = api.AskOne(ctx, f, askStatus, struct{}{}, leader); err != nil {
 			return nil, err
 		}
 	}
 	if status == nil {
-		return nil, httpapi.Refuse(wire.CodeNoQuorum, "the leader has not received the current seal key yet; try again")
+		return nil, api.Refuse(wire.CodeNoQuorum, "the leader has not received the current seal key yet; try again")
 	}
 	return &feature.Output[keyStatus]{Body: *status}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -21,68 +21,68 @@ const (
 	contentWriteLimit = 10 * time.Minute
 )
 
-func routes(maxBytes int64) []httpapi.Route {
+func routes(maxBytes int64) []api.Route {
 	changing := []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision}
-	return []httpapi.Route{
-		httpapi.Get("/v1/lists", "list-lists", "List the lists", httpapi.ScopeViewer, listLists),
-		httpapi.Get("/v1/lists/{name}", "get-list", "Show a list", httpapi.ScopeViewer, getList, wire.CodeNotFound),
-		httpapi.Stream(httpapi.Streaming{
-			Operation: httpapi.Operation{
+	return []api.Route{
+		api.Get("/v1/lists", "list-lists", "List the lists", api.ScopeViewer, listLists),
+		api.Get("/v1/lists/{name}", "get-list", "Show a list", api.ScopeViewer, getList, wire.CodeNotFound),
+		api.Stream(api.Streaming{
+			Operation: api.Operation{
 				Method: http.MethodGet, Path: "/v1/lists/{name}/entries", ID: "list-entries", Summary: "Show what is on a list",
-				Scope:       httpapi.ScopeViewer,
+				Scope:       api.ScopeViewer,
 				Codes:       []wire.Code{wire.CodeNotFound},
 				Description: "One address or CIDR on each line, sorted, IPv4 first. PUT takes the same form.",
 			},
-			Response: httpapi.Body{Description: "The entries", Types: map[string]any{"text/plain": nil}},
+			Response: api.Body{Description: "The entries", Types: map[string]any{"text/plain": nil}},
 		}, listEntries),
-		httpapi.Stream(httpapi.Streaming{
-			Operation: httpapi.Operation{
-				Method: http.MethodPut, Path: "/v1/lists/{name}", ID: "put-list", Summary: "Replace a list, or create it", Scope: httpapi.ScopeOperator,
+		api.Stream(api.Streaming{
+			Operation: api.Operation{
+				Method: http.MethodPut, Path: "/v1/lists/{name}", ID: "put-list", Summary: "Replace a list, or create it", Scope: api.ScopeOperator,
 				Codes: []wire.Code{wire.CodeConflict, wire.CodeRevision}, MaxBody: maxBytes, Description: putDescription, NoSideEffects: true,
 			},
-			Request:     httpapi.Body{Types: map[string]any{"text/plain": nil, "application/json": wire.ListPrefixesRequest{}}},
-			Response:    httpapi.Body{Description: http.StatusText(http.StatusOK), Types: map[string]any{"application/json": wire.ListResult{}}},
+			Request:     api.Body{Types: map[string]any{"text/plain": nil, "application/json": wire.ListPrefixesRequest{}}},
+			Response:    api.Body{Description: http.StatusText(http.StatusOK), Types: map[string]any{"application/json": wire.ListResult{}}},
 			ReadTimeout: contentReadLimit, WriteTimeout: contentWriteLimit,
 		}, putList),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPatch, Path: "/v1/lists/{name}", ID: "patch-list", Summary: "Add and remove entries, or describe a list",
-			Scope: httpapi.ScopeOperator,
+			Scope: api.ScopeOperator,
 			Codes: changing, MaxBody: maxPatchBytes,
 		}, patchList),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/lists/{name}", ID: "delete-list", Summary: "Delete a list that no block uses",
-			Scope: httpapi.ScopeOperator,
+			Scope: api.ScopeOperator,
 			Codes: changing, Status: http.StatusNoContent,
 		}, deleteList),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: "/v1/lists/{name}/source", ID: "put-list-source",
 			Summary: "Let the leader load a list from a file or a URL",
-			Scope:   httpapi.ScopeAdmin, Codes: changing, Secret: true,
+			Scope:   api.ScopeAdmin, Codes: changing, Secret: true,
 		}, putFeed),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/lists/{name}/source", ID: "delete-list-source", Summary: "Stop loading a list; its content stays",
-			Scope: httpapi.ScopeAdmin, Codes: changing,
+			Scope: api.ScopeAdmin, Codes: changing,
 		}, deleteFeed),
 	}
 }
 
 type listListsInput struct {
-	httpapi.ReadInput
-	httpapi.PageInput
+	api.ReadInput
+	api.PageInput
 }
 
 type listListsOutput struct {
-	httpapi.ReadHeaders
+	api.ReadHeaders
 	Body wire.Page[wire.List]
 }
 
-func listLists(ctx context.Context, f httpapi.Fleet, in *listListsInput) (*listListsOutput, error) {
+func listLists(ctx context.Context, f api.Fleet, in *listListsInput) (*listListsOutput, error) {
 	v, h, err := f.Read(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
 	}
-	page, err := httpapi.Paginate(in.PageInput, "list", v.Lists, func(l *fsm.List) string { return l.Name },
-		func(l *fsm.List) wire.List { return httpapi.ShowList(v, l) })
+	page, err := api.Paginate(in.PageInput, "list", v.Lists, func(l *fsm.List) string { return l.Name },
+		func(l *fsm.List) wire.List { return api.ShowList(v, l) })
 	if err != nil {
 		return nil, err
 	}
@@ -96,12 +96,12 @@ type ListInput struct {
 }
 
 type getListInput struct {
-	httpapi.ReadInput
+	api.ReadInput
 	ListInput
 }
 
 type getListOutput struct {
-	httpapi.ReadHeaders
+	api.ReadHeaders
 	ETag string `header:"ETag" doc:"Revision of the list, for If-Match"`
 	Body wire.List
 }
@@ -110,14 +110,14 @@ type getListOutput struct {
 func find(v *fsm.View, name string) (*fsm.List, fsm.PrefixSet, error) {
 	l, set, ok := v.List(name)
 	if !ok {
-		p := httpapi.Refuse(wire.CodeNotFound, "there is no list %q", httpapi.Echo(name))
-		p.Errors = []wire.FieldError{{Location: "path.name", Message: "is not the name of a list", Value: httpapi.Echo(name)}}
+		p := api.Refuse(wire.CodeNotFound, "there is no list %q", api.Echo(name))
+		p.Errors = []wire.FieldError{{Location: "path.name", Message: "is not the name of a list", Value: api.Echo(name)}}
 		return nil, set, p
 	}
 	return l, set, nil
 }
 
-func getList(ctx context.Context, f httpapi.Fleet, in *getListInput) (*getListOutput, error) {
+func getList(ctx context.Context, f api.Fleet, in *getListInput) (*getListOutput, error) {
 	v, h, err := f.Read(ctx, in.ReadInput)
 	if err != nil {
 		return nil, err
@@ -126,20 +126,20 @@ func getList(ctx context.Context, f httpapi.Fleet, in *getListInput) (*getListOu
 	if err != nil {
 		return nil, err
 	}
-	one := []wire.List{httpapi.ShowList(v, l)}
+	one := []wire.List{api.ShowList(v, l)}
 	addStatus(ctx, f, one)
-	return &getListOutput{ReadHeaders: h, ETag: httpapi.ETag(l.Revision), Body: one[0]}, nil
+	return &getListOutput{ReadHeaders: h, ETag: api.ETag(l.Revision), Body: one[0]}, nil
 }
 
 type entriesInput struct {
-	httpapi.ReadInput
+	api.ReadInput
 	ListInput
 	Within string `query:"within" maxLength:"64" doc:"Address or CIDR: only the entries that overlap it" example:"192.0.2.7"`
 	Offset int    `query:"offset" minimum:"0" doc:"How many entries to skip"`
 	Limit  int    `query:"limit" minimum:"0" doc:"The largest number of entries to return; 0 or missing: all"`
 }
 
-func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.ResponseWriter, _ *http.Request) error {
+func listEntries(ctx context.Context, f api.Fleet, in *entriesInput, w http.ResponseWriter, _ *http.Request) error {
 	v, h, err := f.Read(ctx, in.ReadInput)
 	if err != nil {
 		return err
@@ -150,9 +150,9 @@ func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.
 	}
 	entries := set.All()
 	if in.Within != "" {
-		p, refused := httpapi.ParsePrefix("within", in.Within)
+		p, refused := api.ParsePrefix("within", in.Within)
 		if refused != nil {
-			return httpapi.Refusal(refused, httpapi.Fields{"within": {Location: "query.within", Value: in.Within}})
+			return api.Refusal(refused, api.Fields{"within": {Location: "query.within", Value: in.Within}})
 		}
 		entries = set.Within(p)
 		if around, ok := set.Covering(p); ok {
@@ -161,7 +161,7 @@ func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.
 	}
 	head := w.Header()
 	head.Set("Content-Type", "text/plain; charset=utf-8")
-	head.Set("ETag", httpapi.ETag(l.Revision))
+	head.Set("ETag", api.ETag(l.Revision))
 	head.Set("Palisade-Index", strconv.FormatUint(h.Index, 10))
 	head.Set("Palisade-Age-Ms", strconv.FormatInt(h.Age, 10))
 	out := bufio.NewWriterSize(w, 64<<10)
@@ -188,20 +188,20 @@ func listEntries(ctx context.Context, f httpapi.Fleet, in *entriesInput, w http.
 }
 
 type deleteListInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ListInput
 }
 
-type deleteListOutput struct{ httpapi.WriteHeaders }
+type deleteListOutput struct{ api.WriteHeaders }
 
-func deleteList(ctx context.Context, f httpapi.Fleet, in *deleteListInput) (*deleteListOutput, error) {
+func deleteList(ctx context.Context, f api.Fleet, in *deleteListInput) (*deleteListOutput, error) {
 	rev, err := in.Revision()
 	if err != nil {
 		return nil, err
 	}
 	if l, _, ok := f.View().List(in.Name); ok && l.Source != (fsm.ListSource{}) {
-		if p := f.Needs(ctx, httpapi.ScopeAdmin, "to delete a list that is loaded from a source"); p != nil {
+		if p := f.Needs(ctx, api.ScopeAdmin, "to delete a list that is loaded from a source"); p != nil {
 			return nil, p
 		}
 	}
@@ -209,12 +209,12 @@ func deleteList(ctx context.Context, f httpapi.Fleet, in *deleteListInput) (*del
 	if err != nil {
 		return nil, err
 	}
-	return &deleteListOutput{httpapi.Wrote(res, 0)}, nil
+	return &deleteListOutput{api.Wrote(res, 0)}, nil
 }
 
 // fields says, for each field that the state machine may refuse, which part of the request has this field.
-func fields(name, ifMatch string) httpapi.Fields {
-	return httpapi.Fields{
+func fields(name, ifMatch string) api.Fields {
+	return api.Fields{
 		"name": {Location: "path.name", Value: name}, "if_revision": {Location: "header.If-Match", Value: ifMatch},
 		"prefixes": {Location: "body"},
 		"owner":    {Location: "body.owner"}, "note": {Location: "body.note"},
@@ -225,5 +225,5 @@ func fields(name, ifMatch string) httpapi.Fields {
 
 // lost returns the error for a committed write whose result lacks the list.
 func lost(res fsm.Result) error {
-	return httpapi.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no list", res.Index)
+	return api.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no list", res.Index)
 }

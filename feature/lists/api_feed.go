@@ -8,19 +8,19 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 const defaultFeedBytes = 32 << 20
 
 // addStatus asks the leader for the outcome of the last load of each list. Without an answer it stays unknown.
-func addStatus(ctx context.Context, f httpapi.Fleet, lists []wire.List) {
+func addStatus(ctx context.Context, f api.Fleet, lists []wire.List) {
 	leader := f.Leader()
 	if leader == "" || !slices.ContainsFunc(lists, func(l wire.List) bool { return l.Source != nil }) {
 		return
 	}
-	statuses, err := httpapi.AskOne(ctx, f, askStatuses, struct{}{}, leader)
+	statuses, err := api.AskOne(ctx, f, askStatuses, struct{}{}, leader)
 	if err != nil || statuses == nil {
 		return
 	}
@@ -32,25 +32,25 @@ func addStatus(ctx context.Context, f httpapi.Fleet, lists []wire.List) {
 }
 
 type putFeedInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ListInput
 	Body wire.ListSourceRequest
 }
 
 type listOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body wire.List
 }
 
-func putFeed(ctx context.Context, f httpapi.Fleet, in *putFeedInput) (*listOutput, error) {
+func putFeed(ctx context.Context, f api.Fleet, in *putFeedInput) (*listOutput, error) {
 	interval, err := wire.ParseDuration(in.Body.Interval)
 	if err != nil {
-		return nil, httpapi.RefuseField("body.interval", in.Body.Interval, "want a duration, for example 1h")
+		return nil, api.RefuseField("body.interval", in.Body.Interval, "want a duration, for example 1h")
 	}
 	u, err := url.Parse(in.Body.URL)
 	if err != nil || u.Scheme != "file" && u.Host == "" || u.Scheme == "file" && (u.Host != "" || u.Path == "") {
-		return nil, httpapi.RefuseField("body.url", nil, "want https://HOST/PATH, http://HOST/PATH or file:///PATH")
+		return nil, api.RefuseField("body.url", nil, "want https://HOST/PATH, http://HOST/PATH or file:///PATH")
 	}
 	source := fsm.ListSource{
 		URL: in.Body.URL, Interval: interval, MaxBytes: cmp.Or(in.Body.MaxBytes, defaultFeedBytes), Column: strings.TrimSpace(in.Body.Column),
@@ -58,23 +58,23 @@ func putFeed(ctx context.Context, f httpapi.Fleet, in *putFeedInput) (*listOutpu
 	}
 	if in.Body.Header != "" {
 		if u.Scheme == "file" {
-			return nil, httpapi.RefuseField("body.header", nil, "needs an http or https URL")
+			return nil, api.RefuseField("body.header", nil, "needs an http or https URL")
 		}
 		if source.HeaderName, source.HeaderValue, err = parseHeader(in.Body.Header); err != nil {
-			return nil, httpapi.RefuseField("body.header", nil, "%s", err)
+			return nil, api.RefuseField("body.header", nil, "%s", err)
 		}
 	}
 	return setFeed(ctx, f, in.WriteInput, in.MatchInput, in.Name, source)
 }
 
-func deleteFeed(ctx context.Context, f httpapi.Fleet, in *deleteListInput) (*listOutput, error) {
+func deleteFeed(ctx context.Context, f api.Fleet, in *deleteListInput) (*listOutput, error) {
 	if _, _, err := find(f.View(), in.Name); err != nil {
 		return nil, err
 	}
 	return setFeed(ctx, f, in.WriteInput, in.MatchInput, in.Name, fsm.ListSource{})
 }
 
-func setFeed(ctx context.Context, f httpapi.Fleet, w httpapi.WriteInput, m httpapi.MatchInput, name string,
+func setFeed(ctx context.Context, f api.Fleet, w api.WriteInput, m api.MatchInput, name string,
 	src fsm.ListSource) (*listOutput, error) {
 	rev, err := m.Revision()
 	if err != nil {
@@ -87,5 +87,5 @@ func setFeed(ctx context.Context, f httpapi.Fleet, w httpapi.WriteInput, m httpa
 	if res.List == nil {
 		return nil, lost(res)
 	}
-	return &listOutput{httpapi.Wrote(res, res.List.Revision), httpapi.ShowList(f.View(), res.List)}, nil
+	return &listOutput{api.Wrote(res, res.List.Revision), api.ShowList(f.View(), res.List)}, nil
 }

@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type patchListInput struct {
-	httpapi.WriteInput
-	httpapi.ChangeInput
+	api.WriteInput
+	api.ChangeInput
 	ListInput
 	ForceInput
 	SkipInvalid bool `query:"skip_invalid" doc:"true: leave out invalid entries, and report them. Otherwise one of them is enough to refuse the request"`
@@ -22,11 +22,11 @@ type patchListInput struct {
 
 type patchListOutput struct {
 	Status int
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body wire.ListResult
 }
 
-func patchList(ctx context.Context, f httpapi.Fleet, in *patchListInput) (*patchListOutput, error) {
+func patchList(ctx context.Context, f api.Fleet, in *patchListInput) (*patchListOutput, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -55,18 +55,18 @@ func patchList(ctx context.Context, f httpapi.Fleet, in *patchListInput) (*patch
 	out.result.Merged = add.merged + remove.merged
 	out.result.Skipped, out.result.Problems = add.Bad+remove.Bad, skipped
 	if in.DryRun {
-		out.result.List = httpapi.ShowList(v, l)
+		out.result.List = api.ShowList(v, l)
 		if rev != 0 && rev != l.Revision {
-			return nil, httpapi.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
+			return nil, api.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
 		}
 		c := change{in.Name, set, nil}
 		out.preview(v, c, admit(ctx, f, v, c, in.Force))
-		return &patchListOutput{http.StatusOK, httpapi.Wrote(fsm.Result{Index: v.Index()}, l.Revision), out.result}, nil
+		return &patchListOutput{http.StatusOK, api.Wrote(fsm.Result{Index: v.Index()}, l.Revision), out.result}, nil
 	}
 	// No second check is needed if another writer changes the list before the commit: a patch removes only what it names.
 	if !answered {
 		if refused := admit(ctx, f, v, change{in.Name, set, nil}, in.Force); refused != nil {
-			return nil, httpapi.Refusal(refused, fields(in.Name, in.IfMatch))
+			return nil, api.Refusal(refused, fields(in.Name, in.IfMatch))
 		}
 	}
 	op, err := in.op(rev, add.set, remove.set)
@@ -79,14 +79,14 @@ func patchList(ctx context.Context, f httpapi.Fleet, in *patchListInput) (*patch
 	}
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return nil, httpapi.Refusal(item.Err, fields(in.Name, in.IfMatch))
+			return nil, api.Refusal(item.Err, fields(in.Name, in.IfMatch))
 		}
 		res.List = item.List
 	}
 	if err := out.done(ctx, f, res, wait); err != nil {
 		return nil, err
 	}
-	return &patchListOutput{out.status(), httpapi.Wrote(res, out.result.List.Revision), out.result}, nil
+	return &patchListOutput{out.status(), api.Wrote(res, out.result.List.Revision), out.result}, nil
 }
 
 // op returns the op that carries out the patch: a change of the entries, of the description, or both at once.
@@ -104,7 +104,7 @@ func (in *patchListInput) op(rev uint64, add, remove fsm.PrefixSet) (fsm.Op, err
 	}
 	switch len(ops) {
 	case 0:
-		return nil, httpapi.RefuseField("body", nil, "changes nothing; give add, remove, owner or note")
+		return nil, api.RefuseField("body", nil, "changes nothing; give add, remove, owner or note")
 	case 1:
 		return ops[0], nil
 	}
@@ -130,13 +130,13 @@ func (in *patchListInput) entries() (add, remove parsed, skipped []wire.ListProb
 	}{{"add", in.Body.Add, &add}, {"remove", in.Body.Remove, &remove}} {
 		for i, text := range part.from {
 			if err := part.to.Add(i+1, strings.TrimSpace(text), nil); err != nil {
-				return add, remove, skipped, httpapi.RefuseField("body."+part.name, nil, "%s", firstLine(err))
+				return add, remove, skipped, api.RefuseField("body."+part.name, nil, "%s", firstLine(err))
 			}
 		}
 		part.to.set, part.to.merged = part.to.Set()
 		for _, p := range part.to.Problems {
 			bad = append(bad, wire.FieldError{Location: fmt.Sprintf("body.%s[%d]", part.name, p.Line-1), Message: p.Detail,
-				Value: httpapi.Echo(p.Text)})
+				Value: api.Echo(p.Text)})
 		}
 		skipped = append(skipped, problemsOf(&part.to.parser)...)
 	}

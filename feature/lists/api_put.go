@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -19,8 +19,8 @@ const putDescription = "The body has an address, a CIDR or a range on each line,
 	"no Idempotency-Key. The response names the first 100 bad lines."
 
 type putListInput struct {
-	httpapi.ChangeInput
-	httpapi.CreateInput
+	api.ChangeInput
+	api.CreateInput
 	ListInput
 	DryRun      bool `query:"dry_run" doc:"true: change nothing and answer with what would happen"`
 	SkipInvalid bool `query:"skip_invalid" doc:"true: leave out invalid entries, and report them. Otherwise one of them is enough to refuse the request"`
@@ -36,11 +36,11 @@ type ForceInput struct {
 }
 
 // check returns an error if the caller sets force without having the scope admin.
-func (in *ForceInput) check(ctx context.Context, f httpapi.Fleet) error {
+func (in *ForceInput) check(ctx context.Context, f api.Fleet) error {
 	if !in.Force {
 		return nil
 	}
-	p := f.Needs(ctx, httpapi.ScopeAdmin, "force")
+	p := f.Needs(ctx, api.ScopeAdmin, "force")
 	if p == nil {
 		return nil
 	}
@@ -48,18 +48,18 @@ func (in *ForceInput) check(ctx context.Context, f httpapi.Fleet) error {
 	return p
 }
 
-func putList(ctx context.Context, f httpapi.Fleet, in *putListInput, w http.ResponseWriter, r *http.Request) error {
+func putList(ctx context.Context, f api.Fleet, in *putListInput, w http.ResponseWriter, r *http.Request) error {
 	out, err := replaceList(ctx, f, in, r)
 	if err != nil {
 		return err
 	}
 	b, err := json.Marshal(out.result)
 	if err != nil {
-		return httpapi.Refuse(wire.CodeInternal, "the response could not be encoded")
+		return api.Refuse(wire.CodeInternal, "the response could not be encoded")
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
-	h.Set("ETag", httpapi.ETag(out.result.List.Revision))
+	h.Set("ETag", api.ETag(out.result.List.Revision))
 	h.Set("Palisade-Index", strconv.FormatUint(out.index, 10))
 	w.WriteHeader(out.status())
 	_, _ = w.Write(append(b, '\n'))
@@ -67,7 +67,7 @@ func putList(ctx context.Context, f httpapi.Fleet, in *putListInput, w http.Resp
 }
 
 // replaceList makes the body of a request the content of a list.
-func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http.Request) (*written, error) {
+func replaceList(ctx context.Context, f api.Fleet, in *putListInput, r *http.Request) (*written, error) {
 	wait, rev, err := in.Change()
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 	}
 	set, merged := p.Set()
 	if set.Len() > fsm.MaxListPrefixes {
-		return nil, httpapi.RefuseField("body", nil, "has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
+		return nil, api.RefuseField("body", nil, "has %d prefixes, a list has at most %d", set.Len(), fsm.MaxListPrefixes)
 	}
 	v := f.View()
 	if !in.DryRun {
@@ -103,34 +103,34 @@ func replaceList(ctx context.Context, f httpapi.Fleet, in *putListInput, r *http
 	out.result.Guarded += p.Reserved
 	out.result.List.Name = in.Name
 	if known {
-		out.result.List = httpapi.ShowList(v, l)
+		out.result.List = api.ShowList(v, l)
 	}
 	same := known && l.Hash == set.Hash() && (in.Origin == "" || in.Origin == l.Origin)
 	switch {
 	case same && !in.DryRun:
 		return out, out.await(ctx, f, wait)
 	case stale:
-		return nil, httpapi.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
+		return nil, api.Refuse(wire.CodeRevision, "the list is not at revision %d", rev)
 	case in.DryRun:
 		c := change{in.Name, set, &p}
 		out.preview(v, c, admit(ctx, f, v, c, in.Force))
 		return out, nil
 	}
 	if refused := admit(ctx, f, v, change{in.Name, set, &p}, in.Force); refused != nil {
-		return nil, httpapi.Refusal(refused, fields(in.Name, in.IfMatch))
+		return nil, api.Refusal(refused, fields(in.Name, in.IfMatch))
 	}
 	res, err := commitContent(ctx, f, in, v, set, &p)
 	if err != nil {
 		return nil, err
 	}
 	if res.Err != nil {
-		return nil, httpapi.Refusal(res.Err, fields(in.Name, in.IfMatch))
+		return nil, api.Refusal(res.Err, fields(in.Name, in.IfMatch))
 	}
 	return out, out.done(ctx, f, res, wait)
 }
 
 // commitContent makes set the content of the list. v is the state for which the change was checked.
-func commitContent(ctx context.Context, f httpapi.Fleet, in *putListInput, v *fsm.View, set fsm.PrefixSet,
+func commitContent(ctx context.Context, f api.Fleet, in *putListInput, v *fsm.View, set fsm.PrefixSet,
 	text *parser) (fsm.Result, error) {
 	l, old, known := v.List(in.Name)
 	origin := in.Origin
@@ -163,13 +163,13 @@ func commitContent(ctx context.Context, f httpapi.Fleet, in *putListInput, v *fs
 }
 
 // abort deletes an unfinished upload. If that fails, a newer upload deletes it.
-func abort(ctx context.Context, f httpapi.Fleet, upload string) {
+func abort(ctx context.Context, f api.Fleet, upload string) {
 	_, _ = f.Commit(context.WithoutCancel(ctx), fsm.AbortList{Upload: upload})
 }
 
 // commitUpload commits an upload on the condition that the list has not changed since the new content was compared with it: content that is
 // much smaller must not replace what a faster writer has just put there. If the list changes, it compares again.
-func commitUpload(ctx context.Context, f httpapi.Fleet, in *putListInput, upload string, set fsm.PrefixSet,
+func commitUpload(ctx context.Context, f api.Fleet, in *putListInput, upload string, set fsm.PrefixSet,
 	text *parser) (fsm.Result, error) {
 	rev, err := in.Revision()
 	if err != nil {
@@ -218,16 +218,16 @@ func (w *written) status() int {
 }
 
 // done completes the answer to a write that was committed.
-func (w *written) done(ctx context.Context, f httpapi.Fleet, res fsm.Result, wait time.Duration) error {
+func (w *written) done(ctx context.Context, f api.Fleet, res fsm.Result, wait time.Duration) error {
 	if res.List == nil {
 		return lost(res)
 	}
-	w.index, w.result.List = res.Index, httpapi.ShowList(f.View(), res.List)
+	w.index, w.result.List = res.Index, api.ShowList(f.View(), res.List)
 	return w.await(ctx, f, wait)
 }
 
 // await waits until the live nodes have the list in their kernels, if the list is blocked.
-func (w *written) await(ctx context.Context, f httpapi.Fleet, wait time.Duration) error {
+func (w *written) await(ctx context.Context, f api.Fleet, wait time.Duration) error {
 	if wait == 0 {
 		return nil
 	}

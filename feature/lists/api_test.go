@@ -14,23 +14,24 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// api is a server with the routes of lists.
-type api struct{ http.Handler }
+// listsAPI is a server with the routes of lists.
+type listsAPI struct{ http.Handler }
 
-func newAPI(t *testing.T, b httpapi.Backend) *api { return newSmallAPI(t, b, maxContentBytes) }
+func newAPI(t *testing.T, b api.Backend) *listsAPI { return newSmallAPI(t, b, maxContentBytes) }
 
 // newSmallAPI returns a server that accepts lists up to a number of bytes.
-func newSmallAPI(t *testing.T, b httpapi.Backend, maxBytes int64) *api {
+func newSmallAPI(t *testing.T, b api.Backend, maxBytes int64) *listsAPI {
 	t.Helper()
-	s, err := httpapi.New(httpapi.Options{Backend: b, Version: "test", Routes: routes(maxBytes)})
+	s, err := httpapi.New(api.Options{Backend: b, Version: "test", Routes: routes(maxBytes)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &api{s.Handler()}
+	return &listsAPI{s.Handler()}
 }
 
 // request is one call, with the token "root" and its scope admin unless it has another token.
@@ -39,7 +40,7 @@ type request struct {
 	header                    map[string]string
 }
 
-func (a *api) do(t *testing.T, q request) *http.Response {
+func (a *listsAPI) do(t *testing.T, q request) *http.Response {
 	t.Helper()
 	if q.method == "" {
 		q.method = http.MethodGet
@@ -74,7 +75,7 @@ func decode[T any](t *testing.T, res *http.Response, status int) (out T) {
 }
 
 // refused sends a request that is refused with a code.
-func refused(t *testing.T, a *api, q request, status int, code wire.Code) wire.Problem {
+func refused(t *testing.T, a *listsAPI, q request, status int, code wire.Code) wire.Problem {
 	t.Helper()
 	p := decode[wire.Problem](t, a.do(t, q), status)
 	if p.Code != code {
@@ -84,7 +85,7 @@ func refused(t *testing.T, a *api, q request, status int, code wire.Code) wire.P
 }
 
 // add adds a block.
-func add(t *testing.T, a *api, body string) wire.Block {
+func add(t *testing.T, a *listsAPI, body string) wire.Block {
 	t.Helper()
 	return decode[wire.Block](t, a.do(t, request{method: http.MethodPost, path: "/v1/blocks", body: body}), http.StatusCreated)
 }
@@ -97,7 +98,7 @@ func putText(path, body string, header ...string) request {
 	return q
 }
 
-func entries(t *testing.T, s *api, path string) []string {
+func entries(t *testing.T, s *listsAPI, path string) []string {
 	t.Helper()
 	res := s.do(t, request{method: "GET", path: path})
 	b, err := io.ReadAll(res.Body)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // broken returns the reasons why new content for a list looks like a broken file: the block on it would no longer drop most addresses
@@ -38,7 +38,7 @@ func conflict(reason string) *fsm.Error { return &fsm.Error{Code: fsm.CodeConfli
 
 // checkContent checks new content that people write. Besides what a feed may not have, it objects to addresses from which the fleet is
 // administered. In the content of feeds, such addresses are left out instead, see spare.
-func checkContent(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change) objections {
+func checkContent(ctx context.Context, f api.Fleet, v *fsm.View, c change) objections {
 	return broken(v, c.name, c.set, c.text).and(f.Strands(ctx, v, c.name, c.set)).and(v.Widened(c.name, c.set))
 }
 
@@ -69,7 +69,7 @@ func (o objections) refusal() *fsm.Error {
 }
 
 // admit returns the refusal of a change. With force, it warns the caller instead.
-func admit(ctx context.Context, f httpapi.Fleet, v *fsm.View, c change, force bool) *fsm.Error {
+func admit(ctx context.Context, f api.Fleet, v *fsm.View, c change, force bool) *fsm.Error {
 	found := checkContent(ctx, f, v, c)
 	if !force {
 		return found.refusal()

@@ -2,7 +2,7 @@ package lists
 
 import (
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/when"
@@ -32,7 +32,7 @@ func listEntriesOfFile(view *fsm.View) map[string]objects.Entry {
 func feedEntries(view *fsm.View) map[string]objects.Entry {
 	entries := map[string]objects.Entry{}
 	for l := range view.Lists("") {
-		if source := httpapi.ShowList(view, l).Source; source != nil {
+		if source := api.ShowList(view, l).Source; source != nil {
 			source.Interval = when.Shortest(source.Interval)
 			entries[l.Name] = objects.Entry{Value: source, Sealed: l.Source.Sealed + l.Source.SealedHeader}
 		}

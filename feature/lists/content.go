@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/networks/forms"
 )
@@ -22,26 +22,26 @@ func read(p *parser, body io.Reader, contentType, column string) error {
 	if contentType != "" && (err != nil || !strings.HasPrefix(media, "text/") && !slices.Contains([]string{
 		"application/json", "application/jsonl", "application/x-ndjson", "application/octet-stream", "application/gzip", "application/x-gzip",
 	}, media)) {
-		return httpapi.Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send text/plain or application/json",
-			httpapi.Echo(contentType))
+		return api.Refuse(wire.CodeMediaType, "Content-Type %q is not supported; send text/plain or application/json",
+			api.Echo(contentType))
 	}
 	if err = listfile.Read(p, body, maxContentBytes, column); err == nil {
 		return nil
 	}
-	fault := httpapi.BodyFault(err)
+	fault := api.BodyFault(err)
 	if _, ok := errors.AsType[*listfile.DocumentError](err); ok && (fault == nil || fault.Code != wire.CodeTooLarge) {
-		return httpapi.Refuse(wire.CodeMalformedJSON, "the body is not {\"prefixes\":[…]}: %s", firstLine(err))
+		return api.Refuse(wire.CodeMalformedJSON, "the body is not {\"prefixes\":[…]}: %s", firstLine(err))
 	}
 	if _, ok := errors.AsType[*forms.ColumnError](err); ok {
-		return httpapi.RefuseField("query.column", column, "%s", firstLine(err))
+		return api.RefuseField("query.column", column, "%s", firstLine(err))
 	}
 	switch {
 	case fault != nil:
 		return fault
 	case errors.Is(err, listfile.ErrTooLarge):
-		return httpapi.Refuse(wire.CodeTooLarge, "the list has more than %d bytes when it is unpacked", maxContentBytes)
+		return api.Refuse(wire.CodeTooLarge, "the list has more than %d bytes when it is unpacked", maxContentBytes)
 	}
-	return httpapi.RefuseField("body", nil, "%s", firstLine(err))
+	return api.RefuseField("body", nil, "%s", firstLine(err))
 }
 
 // noPrefixes returns the refusal of a list because of n invalid lines or entries.
@@ -50,7 +50,7 @@ func noPrefixes(n int, one, many string) *wire.Problem {
 	if n == 1 {
 		subject = "1 " + one + " has"
 	}
-	return httpapi.Refuse(wire.CodeInvalid, "%s no valid address or CIDR; nothing was changed "+
+	return api.Refuse(wire.CodeInvalid, "%s no valid address or CIDR; nothing was changed "+
 		"(skip_invalid=true, or --skip-invalid, leaves out invalid ones)", subject)
 }
 
@@ -58,11 +58,11 @@ func noPrefixes(n int, one, many string) *wire.Problem {
 func badLines(p *parser) *wire.Problem {
 	out := noPrefixes(p.Bad, "line", "lines")
 	if fault := p.Fault(); fault != "" { // for example an HTML page: don't suggest to leave out most of its lines
-		out = httpapi.Refuse(wire.CodeInvalid, "the content %s; nothing was changed", fault)
+		out = api.Refuse(wire.CodeInvalid, "the content %s; nothing was changed", fault)
 	}
 	for _, bad := range p.Problems {
 		out.Errors = append(out.Errors, wire.FieldError{Location: fmt.Sprintf("line %d", bad.Line), Message: bad.Detail,
-			Value: httpapi.Echo(bad.Text)})
+			Value: api.Echo(bad.Text)})
 	}
 	return out
 }
@@ -99,7 +99,7 @@ func (w *written) preview(v *fsm.View, c change, refused *fsm.Error) {
 		w.result.Refused = refused.Detail
 	}
 	i := v.ImpactOfList(c.name, c.set)
-	w.result.Impact = httpapi.ImpactOf(v, &i)
+	w.result.Impact = api.ImpactOf(v, &i)
 }
 
 func firstLine(err error) string {

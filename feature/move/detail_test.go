@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -63,8 +64,8 @@ func TestShownLinks(t *testing.T) {
 			}
 			c.change(f)
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})
-			s, err := httpapi.New(httpapi.Options{Backend: f, NeededBy: parts.NeededBy,
-				VMDetails: map[string]*httpapi.VMDetail{"move": parts.VMDetail}})
+			s, err := httpapi.New(api.Options{Backend: f, NeededBy: parts.NeededBy,
+				VMDetails: map[string]*api.VMDetail{"move": parts.VMDetail}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -119,7 +120,7 @@ func TestStuckVMs(t *testing.T) {
 			topic, answer := protocol.AskHome.By(func(context.Context, protocol.HomeQuestion) *protocol.HomeAnswer { return &c.answer })
 			f.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})
-			s, err := httpapi.New(httpapi.Options{Backend: f, VMDetails: map[string]*httpapi.VMDetail{"move": parts.VMDetail}})
+			s, err := httpapi.New(api.Options{Backend: f, VMDetails: map[string]*api.VMDetail{"move": parts.VMDetail}})
 			if err != nil {
 				t.Fatal(err)
 			}

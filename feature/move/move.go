@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // Config is the section [move] of the config file.
@@ -90,7 +90,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 			{Name: "old moves", Run: moves.Tidy},
 		},
 		Answers:  map[string]fsm.Answerer{},
-		VMDetail: httpapi.Detail(homeapi.Detail),
+		VMDetail: api.Detail(homeapi.Detail),
 		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),
 
 		Steps:    []feature.Step{policystep.New(m.node)},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -34,12 +34,12 @@ type listedNetwork struct {
 
 type output = feature.Output[networks]
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get("/v1/networks", "list-networks", "List the private and the shared networks", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return list(f.View()), nil }),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: httpapi.ScopeAdmin,
+func routes() []api.Route {
+	return []api.Route{
+		api.Get("/v1/networks", "list-networks", "List the private and the shared networks", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return list(f.View()), nil }),
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: api.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeTooMany, wire.CodeConflict, wire.CodeUpgrade},
 			Summary: "Say that a network is shared by all nodes, or private",
 		}, set),
@@ -57,20 +57,20 @@ func list(view *fsm.View) *output {
 }
 
 type setInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body network
 }
 
-func set(ctx context.Context, f httpapi.Fleet, in *setInput) (*output, error) {
-	fields := httpapi.Fields{"prefix": {Location: "body.prefix", Value: in.Body.Prefix}}
-	p, refused := httpapi.ParsePrefix("prefix", in.Body.Prefix)
+func set(ctx context.Context, f api.Fleet, in *setInput) (*output, error) {
+	fields := api.Fields{"prefix": {Location: "body.prefix", Value: in.Body.Prefix}}
+	p, refused := api.ParsePrefix("prefix", in.Body.Prefix)
 	if refused != nil {
-		return nil, httpapi.Refusal(refused, fields)
+		return nil, api.Refusal(refused, fields)
 	}
 	if in.Body.Ours && !in.Body.Shared {
-		return nil, httpapi.RefuseField("body.ours", true, "needs shared: a private network is not only yours")
+		return nil, api.RefuseField("body.ours", true, "needs shared: a private network is not only yours")
 	}
-	write := in.With(httpapi.ForceInput{Force: in.Body.Force})
+	write := in.With(api.ForceInput{Force: in.Body.Force})
 	if _, err := f.Propose(ctx, write, fsm.Network{Prefix: p, Shared: in.Body.Shared, Ours: in.Body.Ours}.Put(), fields); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -43,21 +43,21 @@ type neutronStatus struct {
 
 type output = feature.Output[neutronStatus]
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(route, "get-neutron", "Show what is read from Neutron", httpapi.ScopeOperator, get),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: route, ID: "put-neutron", Scope: httpapi.ScopeAdmin,
+func routes() []api.Route {
+	return []api.Route{
+		api.Get(route, "get-neutron", "Show what is read from Neutron", api.ScopeOperator, get),
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: route, ID: "put-neutron", Scope: api.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeUpgrade, wire.CodeRevision},
 			Summary: "Check and store the credential with which the leader reads Neutron",
 		}, put),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: networksRoute, ID: "put-neutron-networks", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: networksRoute, ID: "put-neutron-networks", Scope: api.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 			Summary: "Replace the list of your own networks, and keep the credential",
 		}, putNetworks),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: api.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 			Summary: "Remove the credential, and the addresses that Neutron has assigned",
 		}, remove),
@@ -65,12 +65,12 @@ func routes() []httpapi.Route {
 }
 
 // get waits for the first round with the stored credential.
-func get(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
+func get(ctx context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 	stored, connected := connections.Object(f.View(), source)
 	if !connected {
 		return statusOf(f.View()), nil
 	}
-	progress, _ := httpapi.AskOneFor(ctx, f, askTimeout, shared.AskSourceProgress, stored.ChangedAt, f.Leader())
+	progress, _ := api.AskOneFor(ctx, f, askTimeout, shared.AskSourceProgress, stored.ChangedAt, f.Leader())
 	view, err := f.ReadStrong(ctx)
 	if progress == nil || err != nil {
 		view, progress = f.View(), &shared.SourceProgress{Error: "the leader does not answer"}
@@ -100,28 +100,28 @@ func statusOf(view *fsm.View) *output {
 }
 
 type putInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	Body neutronRequest
 }
 
 var networkID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
+func put(ctx context.Context, f api.Fleet, in *putInput) (*output, error) {
 	c := connection{AuthURL: in.Body.AuthURL, Networks: in.Body.Networks}
 	if refused := connections.CheckFormat(f.View(), &c); refused != nil {
-		return nil, httpapi.Refusal(refused, nil)
+		return nil, api.Refusal(refused, nil)
 	}
 	revision, err := in.Revision()
 	if err = cmp.Or(err, checkNetworks(c.Networks)); err != nil {
 		return nil, err
 	}
-	checked, _ := httpapi.AskOneFor(ctx, f, askTimeout, askCheck, in.Body.Credential, f.Leader())
+	checked, _ := api.AskOneFor(ctx, f, askTimeout, askCheck, in.Body.Credential, f.Leader())
 	switch {
 	case checked == nil:
-		return nil, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not check the credential; try again")
+		return nil, api.Refuse(wire.CodeNoQuorum, "the leader could not check the credential; try again")
 	case checked.Error != "":
-		return nil, httpapi.Refuse(wire.CodeInvalid, "nothing was stored, because the leader %s can't use it: %s", f.Leader(), checked.Error)
+		return nil, api.Refuse(wire.CodeInvalid, "nothing was stored, because the leader %s can't use it: %s", f.Leader(), checked.Error)
 	}
 	c.Sealed = checked.Sealed
 	op := connections.Put(source, c, nil)
@@ -135,7 +135,7 @@ func put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
 func checkNetworks(ids []string) error {
 	for _, id := range ids {
 		if !networkID.MatchString(id) {
-			return httpapi.RefuseField("body.networks", id, `want a network's UUID, as "openstack network list" prints it`)
+			return api.RefuseField("body.networks", id, `want a network's UUID, as "openstack network list" prints it`)
 		}
 	}
 	return nil
@@ -146,12 +146,12 @@ type neutronNetworks struct {
 }
 
 type networksInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	Body neutronNetworks
 }
 
-func putNetworks(ctx context.Context, f httpapi.Fleet, in *networksInput) (*output, error) {
+func putNetworks(ctx context.Context, f api.Fleet, in *networksInput) (*output, error) {
 	revision, err := in.Revision()
 	if err = cmp.Or(err, checkNetworks(in.Body.Networks)); err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func putNetworks(ctx context.Context, f httpapi.Fleet, in *networksInput) (*outp
 	stored, _ := connections.Object(view, source)
 	c, connected := connections.Decode(stored)
 	if !connected {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "no credential for Neutron is stored")
+		return nil, api.Refuse(wire.CodeNotFound, "no credential for Neutron is stored")
 	}
 	if f.Answered(ctx, in.Key) {
 		return statusOf(view), nil
@@ -177,7 +177,7 @@ func putNetworks(ctx context.Context, f httpapi.Fleet, in *networksInput) (*outp
 	return statusOf(f.View()), nil
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *struct{ httpapi.WriteInput }) (*struct{}, error) {
+func remove(ctx context.Context, f api.Fleet, in *struct{ api.WriteInput }) (*struct{}, error) {
 	var declaring []string
 	for vm := range f.View().VMs("") {
 		stale := func(o fsm.Overruled) bool {
@@ -189,7 +189,7 @@ func remove(ctx context.Context, f httpapi.Fleet, in *struct{ httpapi.WriteInput
 		}
 	}
 	if len(declaring) > 0 {
-		return nil, httpapi.Refuse(wire.CodeConflict, "declared addresses that Neutron contradicts would count again, and could cut off "+
+		return nil, api.Refuse(wire.CodeConflict, "declared addresses that Neutron contradicts would count again, and could cut off "+
 			"their real holders; first remove them with palisade vm set from: %s", text.FirstFew(declaring, 10, ", "))
 	}
 	_, err := f.Propose(ctx, in.WriteInput, connections.Delete(source, 0), nil)

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -48,7 +49,7 @@ func newFleet(t testing.TB) *fleet {
 	f.Form()
 	f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("192.168.0.0/16")}.Put())
 	f.poller = newPoller(new(featuretest.Node(f, feature.Node{Secrets: reversed{}, Now: func() time.Time { return f.now }})))
-	server, err := httpapi.New(httpapi.Options{Backend: f, Routes: routes()})
+	server, err := httpapi.New(api.Options{Backend: f, Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
@@ -18,10 +18,10 @@ import (
 // checkAccount checks the account in a request for a recipient.
 func checkAccount(view *fsm.View, id string, r *Recipient) error {
 	if r.Account != line(r.Account, maxName) || strings.HasSuffix(r.Account, "…") { // events have the account in this form
-		return httpapi.RefuseField("body.account", r.Account, "want an account of up to %d printable characters", maxName)
+		return api.RefuseField("body.account", r.Account, "want an account of up to %d printable characters", maxName)
 	}
 	if refused := kindRecipient.CheckFormat(view, r); refused != nil {
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
 	previous, _ := kindRecipient.Get(view, id)
 	if previous.Account == "" || r.Account != "" {
@@ -31,7 +31,7 @@ func checkAccount(view *fsm.View, id string, r *Recipient) error {
 	for o, rule := range kindRule.All(view) {
 		confined := slices.Equal(rule.Owners, []string{previous.Account}) && !rule.wants(hourly, daily)
 		if slices.Contains(rule.Recipients, id) && !confined {
-			return httpapi.Refuse(wire.CodeConflict, "without its account %q, the rule %s would send this recipient events of others: "+
+			return api.Refuse(wire.CodeConflict, "without its account %q, the rule %s would send this recipient events of others: "+
 				"keep the account, or remove the recipient from the rule first", previous.Account, o.ID)
 		}
 	}

@@ -10,34 +10,34 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func routes() []httpapi.Route {
-	const admin = httpapi.ScopeAdmin
-	return []httpapi.Route{
-		httpapi.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", httpapi.ScopeOperator, setup),
-		httpapi.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindGateway.Name(),
+func routes() []api.Route {
+	const admin = api.ScopeAdmin
+	return []api.Route{
+		api.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", api.ScopeOperator, setup),
+		api.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindGateway.Name(),
 			checkGateway, wire.CodeTooMany).WithSecrets(),
-		httpapi.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of notifications", admin, kindRecipient.Name(),
+		api.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of notifications", admin, kindRecipient.Name(),
 			checkRecipient, wire.CodeTooMany, wire.CodeConflict).WithSecrets(),
-		httpapi.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get notifications about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
+		api.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get notifications about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
 		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a channel", kindGateway.Name()),
 		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient.Name()),
 		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule.Name()),
-		httpapi.Get("/v1/notify/messages", "list-notify-messages", "List sent, waiting and failed notifications, the newest first",
-			httpapi.ScopeOperator, messages),
+		api.Get("/v1/notify/messages", "list-notify-messages", "List sent, waiting and failed notifications, the newest first",
+			api.ScopeOperator, messages),
 		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a notification; if it waits, it is not sent", kindMessage.Name()),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/messages/{id}/retry", ID: "retry-notify-message",
-			Summary: "Retry a failed notification", Scope: httpapi.ScopeOperator, Status: http.StatusNoContent,
+			Summary: "Retry a failed notification", Scope: api.ScopeOperator, Status: http.StatusNoContent,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision},
 		}, retry),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/recipients/{id}/test", ID: "test-notify-recipient",
 			Summary: "Send a test notification, and return the response of the channel",
-			Scope:   httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany, wire.CodeNoQuorum},
+			Scope:   api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany, wire.CodeNoQuorum},
 		}, sendTest),
 	}
 }
@@ -70,7 +70,7 @@ type NamedRule struct {
 	Warning string `json:"warning,omitempty" doc:"Names what the rule selects although it does not exist now, for example an account without VMs"`
 }
 
-func setup(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Setup], error) {
+func setup(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Setup], error) {
 	out := Setup{Gateways: []NamedGateway{}, Recipients: []NamedRecipient{}, Rules: []NamedRule{}, Revisions: map[string]uint64{}}
 	view := f.View() // values and revisions must come from the same state
 	kindByPath := map[string]string{"gateways/": kindGateway.Name(), "recipients/": kindRecipient.Name(), "rules/": kindRule.Name()}
@@ -102,19 +102,19 @@ func setup(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Set
 }
 
 type removeInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ID string `path:"id" maxLength:"255"`
 }
 
-type removeOutput struct{ httpapi.WriteHeaders }
+type removeOutput struct{ api.WriteHeaders }
 
 // remove returns the route that deletes an object of a kind.
-func remove(path, id, summary, kind string) httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
-		Method: http.MethodDelete, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeAdmin, Status: http.StatusNoContent,
+func remove(path, id, summary, kind string) api.Route {
+	return api.Handle(api.Operation{
+		Method: http.MethodDelete, Path: path, ID: id, Summary: summary, Scope: api.ScopeAdmin, Status: http.StatusNoContent,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision},
-	}, func(ctx context.Context, f httpapi.Fleet, in *removeInput) (*removeOutput, error) {
+	}, func(ctx context.Context, f api.Fleet, in *removeInput) (*removeOutput, error) {
 		rev, err := in.Revision()
 		if err != nil {
 			return nil, err
@@ -125,11 +125,11 @@ func remove(path, id, summary, kind string) httpapi.Route {
 			}
 		}
 		res, err := f.Propose(ctx, in.WriteInput, fsm.DeleteObject{Kind: kind, ID: in.ID, IfRevision: rev},
-			httpapi.Fields{"id": {Location: "path.id", Value: in.ID}, "if_revision": {Location: "header.If-Match", Value: in.IfMatch}})
+			api.Fields{"id": {Location: "path.id", Value: in.ID}, "if_revision": {Location: "header.If-Match", Value: in.IfMatch}})
 		if err != nil {
 			return nil, err
 		}
-		return &removeOutput{httpapi.Wrote(res, 0)}, nil
+		return &removeOutput{api.Wrote(res, 0)}, nil
 	})
 }
 
@@ -153,7 +153,7 @@ type ListedMessage struct {
 	Next    time.Time `json:"next,omitzero" doc:"When the next attempt begins"`
 }
 
-func messages(ctx context.Context, f httpapi.Fleet, in *messagesInput) (*feature.Output[Messages], error) {
+func messages(ctx context.Context, f api.Fleet, in *messagesInput) (*feature.Output[Messages], error) {
 	out := Messages{Items: []ListedMessage{}}
 	delayed := false
 	for o, m := range kindMessage.All(f.View()) {
@@ -166,7 +166,7 @@ func messages(ctx context.Context, f httpapi.Fleet, in *messagesInput) (*feature
 	slices.Reverse(out.Items)
 	out.Items = out.Items[:min(in.Limit, len(out.Items))]
 	if leader := f.Leader(); delayed && leader != "" {
-		if failures, err := httpapi.AskOne(ctx, f, askWaiting, struct{}{}, leader); err == nil && failures != nil {
+		if failures, err := api.AskOne(ctx, f, askWaiting, struct{}{}, leader); err == nil && failures != nil {
 			for i := range out.Items {
 				reason, failing := (*failures)[out.Items[i].ID]
 				if !failing {
@@ -182,27 +182,27 @@ func messages(ctx context.Context, f httpapi.Fleet, in *messagesInput) (*feature
 }
 
 type retryInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255"`
 }
 
 // retry makes the leader send a message again that was given up. Like a new message, it is tried for a day.
-func retry(ctx context.Context, f httpapi.Fleet, in *retryInput) (*removeOutput, error) {
+func retry(ctx context.Context, f api.Fleet, in *retryInput) (*removeOutput, error) {
 	o, known := kindMessage.Object(f.View(), in.ID)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no notification %q", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no notification %q", api.Echo(in.ID))
 	}
 	m, _ := kindMessage.Decode(o)
 	if m.State != failed {
-		return nil, httpapi.Refuse(wire.CodeConflict, "the notification is %s: only those that failed can be sent again", m.State)
+		return nil, api.Refuse(wire.CodeConflict, "the notification is %s: only those that failed can be sent again", m.State)
 	}
 	m.State, m.After, m.Done, m.Answer = waiting, time.Now().UTC(), time.Time{}, ""
 	res, err := f.Propose(ctx, in.WriteInput, kindMessage.Put(in.ID, m, o),
-		httpapi.Fields{"id": {Location: "path.id", Value: in.ID}})
+		api.Fields{"id": {Location: "path.id", Value: in.ID}})
 	if err != nil {
 		return nil, err
 	}
-	return &removeOutput{httpapi.Wrote(res, 0)}, nil
+	return &removeOutput{api.Wrote(res, 0)}, nil
 }
 
 type testInput struct {
@@ -213,18 +213,18 @@ type testInput struct {
 // time left to say that the server did not answer.
 const testWait = gateway.Timeout + 5*time.Second
 
-func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Output[TestResult], error) {
+func sendTest(ctx context.Context, f api.Fleet, in *testInput) (*feature.Output[TestResult], error) {
 	if _, known := kindRecipient.Object(f.View(), in.ID); !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no recipient %q", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no recipient %q", api.Echo(in.ID))
 	}
 	leader := f.Leader()
 	if leader == "" {
-		return nil, httpapi.Refuse(wire.CodeNoQuorum, "notifications are sent by the leader, and there is none now")
+		return nil, api.Refuse(wire.CodeNoQuorum, "notifications are sent by the leader, and there is none now")
 	}
 	if err := f.Record(ctx, ""); err != nil {
 		return nil, err
 	}
-	res, err := httpapi.AskOneFor(ctx, f, testWait, askTest, testQuestion{Recipient: in.ID, ID: "test-" + rand.Text()}, leader)
+	res, err := api.AskOneFor(ctx, f, testWait, askTest, testQuestion{Recipient: in.ID, ID: "test-" + rand.Text()}, leader)
 	switch {
 	case err != nil:
 		result := TestResult{Answer: "the leader " + leader + " " + err.Error()}
@@ -233,7 +233,7 @@ func sendTest(ctx context.Context, f httpapi.Fleet, in *testInput) (*feature.Out
 		result := TestResult{Answer: "the leader " + leader + " has an older version, which can't send test notifications"}
 		return &feature.Output[TestResult]{Body: result}, nil
 	case res.Wait > 0:
-		return nil, httpapi.Refuse(wire.CodeTooMany,
+		return nil, api.Refuse(wire.CodeTooMany,
 			"%d test notifications were sent in the last hour, and no more are allowed, as each can cost money; try again in %s",
 			maxTests, res.Wait.Round(time.Minute)+time.Minute)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // bearerFormat is the command format of the first release whose channels have bearer tokens.
@@ -18,11 +18,11 @@ func checkBearer(view *fsm.View, g *Gateway, u *url.URL) error {
 	switch {
 	case g.Bearer == "":
 	case u.Scheme != "https" && u.Scheme != "http":
-		return httpapi.RefuseField("body.bearer", nil, "is only for https and http URLs")
+		return api.RefuseField("body.bearer", nil, "is only for https and http URLs")
 	case u.User != nil:
-		return httpapi.RefuseField("body.url", nil, "a channel with a bearer token has no user or password in its URL")
+		return api.RefuseField("body.url", nil, "a channel with a bearer token has no user or password in its URL")
 	case strings.ContainsFunc(g.Bearer, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return httpapi.RefuseField("body.bearer", nil, "want only the token: ASCII without spaces, and without the word Bearer")
+		return api.RefuseField("body.bearer", nil, "want only the token: ASCII without spaces, and without the word Bearer")
 	case view.Writes() < bearerFormat:
 		return refuseBeforeUpgrade("would ignore a bearer token")
 	}

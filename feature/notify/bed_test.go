@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -49,7 +50,7 @@ func newBed(t *testing.T) *bed {
 		Guests:  func() iter.Seq2[string, []fsm.NIC] { return func(func(string, []fsm.NIC) bool) {} },
 		Secrets: secrets{make([]byte, pki.KeyBytes)},
 	})
-	s, err := httpapi.New(httpapi.Options{Backend: b, Version: "test", Routes: routes()})
+	s, err := httpapi.New(api.Options{Backend: b, Version: "test", Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/gateway/sms"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -28,7 +28,7 @@ const (
 )
 
 // room returns an error if a new object of this kind would exceed the limit. Replacing an existing one is always possible.
-func room(f httpapi.Fleet, kind, id string, limit int) error {
+func room(f api.Fleet, kind, id string, limit int) error {
 	n := 0
 	for o := range f.View().Objects(kind) {
 		if n++; o.ID == id {
@@ -36,45 +36,45 @@ func room(f httpapi.Fleet, kind, id string, limit int) error {
 		}
 	}
 	if n >= limit {
-		return httpapi.Refuse(wire.CodeTooMany, "there are %d already, and no more are allowed", n)
+		return api.Refuse(wire.CodeTooMany, "there are %d already, and no more are allowed", n)
 	}
 	return nil
 }
 
 // checkGateway checks the body of a request. A secret in it may be xxxxx, as the API shows secrets: then the stored secret stays.
-func checkGateway(f httpapi.Fleet, id string, g *Gateway) (object string, err error) {
+func checkGateway(f api.Fleet, id string, g *Gateway) (object string, err error) {
 	u, err := url.Parse(g.URL)
 	if err != nil || u.Host == "" || gateway.ChannelOf(u.Scheme) == "" {
-		return "", httpapi.RefuseField("body.url", nil,
+		return "", api.RefuseField("body.url", nil,
 			"want a URL with a host: smtp://USER:PASSWORD@HOST for e-mail, or smpp://USER:PASSWORD@HOST, https://HOST/PATH?to={to}&text={text} or gammu://NODE for SMS")
 	}
 	switch u.Scheme {
 	case "smtp", "smtps", "smtp+plain":
 		if !isMail(g.From) {
-			return "", httpapi.RefuseField("body.from", g.From, "want the sender's e-mail address")
+			return "", api.RefuseField("body.from", g.From, "want the sender's e-mail address")
 		}
 		if auth := u.Query().Get("auth"); auth != "" && !slices.Contains(email.LoginMethods(), strings.ToUpper(auth)) {
-			return "", httpapi.RefuseField("body.url", nil, "want auth=METHOD with one of %s", strings.Join(email.LoginMethods(), ", "))
+			return "", api.RefuseField("body.url", nil, "want auth=METHOD with one of %s", strings.Join(email.LoginMethods(), ", "))
 		}
 	case "gammu":
 		if n, known := f.View().Node(u.Hostname()); !known || !n.Member() {
-			return "", httpapi.RefuseField("body.url", nil, "there is no node %s; want gammu:// and the id of the node with the phone", u.Hostname())
+			return "", api.RefuseField("body.url", nil, "there is no node %s; want gammu:// and the id of the node with the phone", u.Hostname())
 		}
 	case "smpp", "smpps":
 		if a := u.Query().Get("alphabet"); a != "" && !strings.EqualFold(a, sms.Latin1) {
-			return "", httpapi.RefuseField("body.url", nil, "want alphabet=%s, or no alphabet for that of GSM", sms.Latin1)
+			return "", api.RefuseField("body.url", nil, "want alphabet=%s, or no alphabet for that of GSM", sms.Latin1)
 		}
 	case "http", "https":
 		if !strings.Contains(u.RawQuery+g.Body, "{text}") && u.RawQuery != feature.Hidden && g.Body != feature.Hidden {
-			return "", httpapi.RefuseField("body.url", nil,
+			return "", api.RefuseField("body.url", nil,
 				"want {to} and {text} in the query of the URL or in the body, in place of the number and the text")
 		}
 	}
 	if g.Plain && u.Scheme != "smpp" {
-		return "", httpapi.RefuseField("body.plain", g.Plain, "is only for smpp URLs")
+		return "", api.RefuseField("body.plain", g.Plain, "is only for smpp URLs")
 	}
 	if g.MaxConnections != 0 && g.connectionLimit() == 0 {
-		return "", httpapi.RefuseField("body.max_connections", g.MaxConnections, "is only for mail servers and HTTP channels")
+		return "", api.RefuseField("body.max_connections", g.MaxConnections, "is only for mail servers and HTTP channels")
 	}
 	if err := checkBearer(f.View(), g, u); err != nil {
 		return "", err
@@ -120,45 +120,45 @@ const chatFormat = 6
 const discordFormat = 16
 
 func refuseBeforeUpgrade(why string) error {
-	return httpapi.Refuse(wire.CodeUpgrade,
+	return api.Refuse(wire.CodeUpgrade,
 		`the earlier version %s: upgrade all nodes and run "palisade upgrade finish" first; nothing was written`, why)
 }
 
-func checkRecipient(f httpapi.Fleet, id string, r *Recipient) (object string, err error) {
+func checkRecipient(f api.Fleet, id string, r *Recipient) (object string, err error) {
 	switch r.Channel {
 	case gateway.Email:
 		if !isMail(r.Address) {
-			return "", httpapi.RefuseField("body.address", r.Address, "want an e-mail address such as ann@example.com")
+			return "", api.RefuseField("body.address", r.Address, "want an e-mail address such as ann@example.com")
 		}
 	case gateway.SMS:
 		if number := plainNumber(r.Address); phoneForm.MatchString(number) {
 			r.Address = number
 		} else {
-			return "", httpapi.RefuseField("body.address", r.Address, "want a phone number with + and country code, such as +4915112345678")
+			return "", api.RefuseField("body.address", r.Address, "want a phone number with + and country code, such as +4915112345678")
 		}
 	case gateway.Webhook:
 		if u, err := url.Parse(r.Address); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-			return "", httpapi.RefuseField("body.address", nil, "want a URL such as https://billing.example.com/palisade")
+			return "", api.RefuseField("body.address", nil, "want a URL such as https://billing.example.com/palisade")
 		}
 	case gateway.Chat:
 		c, err := chat.Find(r.Address)
 		if err != nil {
-			return "", httpapi.RefuseField("body.address", nil, "%v", err)
+			return "", api.RefuseField("body.address", nil, "%v", err)
 		}
 		if c.Service == "discord" && f.View().Writes() < discordFormat {
 			return "", refuseBeforeUpgrade("can't send to Discord")
 		}
 		for n := range f.View().Members() { // as the leader, an older build would write the address into the log unencrypted
 			if n.Format < chatFormat {
-				return "", httpapi.Refuse(wire.CodeUpgrade, "the build of %s does not know chats; upgrade it first, nothing was written", n.ID)
+				return "", api.Refuse(wire.CodeUpgrade, "the build of %s does not know chats; upgrade it first, nothing was written", n.ID)
 			}
 		}
 	}
 	if r.Secret != "" && r.Channel != gateway.Webhook {
-		return "", httpapi.RefuseField("body.secret", nil, "only webhooks have a secret")
+		return "", api.RefuseField("body.secret", nil, "only webhooks have a secret")
 	}
 	if _, err := time.LoadLocation(r.TimeZone); err != nil || r.TimeZone == "Local" {
-		return "", httpapi.RefuseField("body.time_zone", r.TimeZone, "want a time zone such as Europe/Moscow")
+		return "", api.RefuseField("body.time_zone", r.TimeZone, "want a time zone such as Europe/Moscow")
 	}
 	if err := checkAccount(f.View(), id, r); err != nil {
 		return "", err
@@ -170,30 +170,30 @@ func checkRecipient(f httpapi.Fleet, id string, r *Recipient) (object string, er
 var eventForm = regexp.MustCompile(
 	`^(incident|incident_over|decision|block_set|block_started|block_lifted|block_ended|exemption_(granted|ending|ended)|problem|problem_over)(:[a-z0-9_-]{1,64})?$`)
 
-func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
+func checkRule(f api.Fleet, id string, r *Rule) (object string, err error) {
 	r.Generation = kinds.Present()
 	for _, e := range r.Events {
 		kind := unknownIncident(e)
 		switch {
 		case !eventForm.MatchString(e) && e != hourly && e != daily && e != volumeFull:
-			return "", httpapi.RefuseField("body.events", e,
+			return "", api.RefuseField("body.events", e,
 				"want incident, incident_over, decision, block_set, block_started, block_lifted, block_ended, exemption_granted, exemption_ending, exemption_ended, problem or problem_over, each also with a kind as in incident:mail; volume_full; hourly; or daily")
 		case kind != "":
-			return "", httpapi.RefuseField("body.events", e, "there are no incidents of the kind %s; want one of %s", kind, incidentKinds())
+			return "", api.RefuseField("body.events", e, "there are no incidents of the kind %s; want one of %s", kind, incidentKinds())
 		}
 	}
 	for _, to := range r.Recipients {
 		if _, known := kindRecipient.Object(f.View(), to); !known {
-			return "", httpapi.RefuseField("body.recipients", to, "there is no recipient %s: add it first", to)
+			return "", api.RefuseField("body.recipients", to, "there is no recipient %s: add it first", to)
 		}
 	}
 	if _, err := r.on(); err != nil {
-		return "", httpapi.RefuseField("body.days", r.Days, "%v", err)
+		return "", api.RefuseField("body.days", r.Days, "%v", err)
 	}
 	sent := r.Hours
 	r.Hours = strings.Replace(sent, "-24:00", "-00:00", 1) // the page and earlier releases know midnight only as 00:00
 	if _, _, err := r.between(); err != nil {
-		return "", httpapi.RefuseField("body.hours", sent, "%v", err)
+		return "", api.RefuseField("body.hours", sent, "%v", err)
 	}
 	return id, room(f, kindRule.Name(), id, maxRules)
 }
@@ -202,7 +202,7 @@ func checkRule(f httpapi.Fleet, id string, r *Rule) (object string, err error) {
 func checkUnused(view *fsm.View, recipient string) error {
 	for o, r := range kindRule.All(view) {
 		if slices.Contains(r.Recipients, recipient) {
-			return httpapi.Refuse(wire.CodeConflict, "the rule %s names this recipient: change or delete the rule first", o.ID)
+			return api.Refuse(wire.CodeConflict, "the rule %s names this recipient: change or delete the rule first", o.ID)
 		}
 	}
 	return nil

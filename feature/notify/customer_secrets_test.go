@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/internal/customermail"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -39,7 +40,7 @@ func newCustomerBed(t *testing.T) *customerBed {
 		t.Fatal(err)
 	}
 	parts.Customers.Listener, b.answers = listener, parts.Answers
-	server, err := httpapi.New(httpapi.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
+	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -56,7 +56,7 @@ func (e *Occurrence) setAnswer(view *fsm.View) {
 	var done []string
 	for _, id := range answer.Blocks {
 		if b, known := view.Block(id); known && b.State == fsm.BlockActive && !view.WatchOnly() {
-			_, what := httpapi.EffectOf(b)
+			_, what := api.EffectOf(b)
 			if b.Target.Prefix.IsValid() {
 				what = "attackers blocked"
 			}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/causes"
 )
@@ -92,7 +92,7 @@ func (f *finder) ofExemption(view *fsm.View, c exemptionChange, others []*Occurr
 
 // occurrence returns the event without its VM and its owner.
 func (c exemptionChange) occurrence(view *fsm.View, waivers []causes.Waiver) *Occurrence {
-	shown := httpapi.ExemptionOf(view, c.Exemption)
+	shown := api.ExemptionOf(view, c.Exemption)
 	shown.Note, shown.VMName = "", "" // the event has them in a harmless form
 	e := &Occurrence{
 		Type: c.event, At: c.at, Kind: cmp.Or(c.From.Incident, c.From.Reason), Index: c.index, By: c.by, Text: line(c.Note, maxText),

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway/email"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // checkOAuth checks the OAuth credentials in a request, if it has any. u is the channel's URL.
@@ -23,14 +23,14 @@ func checkOAuth(g *Gateway, u *url.URL) error {
 	case g.OAuth == "":
 		return nil
 	case u.Scheme != "smtp" && u.Scheme != "smtps":
-		return httpapi.RefuseField("body.oauth", nil, "is only for smtp and smtps URLs")
+		return api.RefuseField("body.oauth", nil, "is only for smtp and smtps URLs")
 	case hasPassword || u.Query().Has("auth"):
-		return httpapi.RefuseField("body.url", nil, "a channel with OAuth has no password and no login method: want %s://%s", u.Scheme, u.Host)
+		return api.RefuseField("body.url", nil, "a channel with OAuth has no password and no login method: want %s://%s", u.Scheme, u.Host)
 	case g.OAuth == feature.Hidden:
 		return nil
 	}
 	if _, err := oauth.Parse(g.OAuth); err != nil {
-		return httpapi.RefuseField("body.oauth", nil, "%v", err)
+		return api.RefuseField("body.oauth", nil, "%v", err)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -28,7 +28,7 @@ func (w words) staffEffect(b *fsm.Block) string {
 	if b.NewOnly {
 		return w["state new only"]
 	}
-	effect, _ := httpapi.EffectOf(b)
+	effect, _ := api.EffectOf(b)
 	var ports []string
 	for _, p := range effect.Ports {
 		ports = append(ports, p.String())

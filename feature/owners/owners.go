@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -36,9 +36,9 @@ func New() feature.Feature {
 				Look:   inherited.problem,
 			}},
 			Past:     p,
-			VMDetail: httpapi.Detail(p.detail),
-			Routes: []httpapi.Route{httpapi.Get(
-				"/v1/owners", "owners", "Show who had an address or a VM, and when", httpapi.ScopeViewer, p.list, wire.CodeAmbiguous,
+			VMDetail: api.Detail(p.detail),
+			Routes: []api.Route{api.Get(
+				"/v1/owners", "owners", "Show who had an address or a VM, and when", api.ScopeViewer, p.list, wire.CodeAmbiguous,
 			)},
 			// In an hour, up to one object a second is added. Then the leader joins small ones.
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -34,8 +35,8 @@ func newBed(t *testing.T) *bed {
 	t.Helper()
 	b := &bed{Fleet: apitest.New(t), t: t}
 	parts := New().New(feature.Node{})
-	s, err := httpapi.New(httpapi.Options{
-		Backend: b, Routes: parts.Routes, Past: parts.Past, VMDetails: map[string]*httpapi.VMDetail{"owners": parts.VMDetail},
+	s, err := httpapi.New(api.Options{
+		Backend: b, Routes: parts.Routes, Past: parts.Past, VMDetails: map[string]*api.VMDetail{"owners": parts.VMDetail},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -9,13 +9,13 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
-// past answers questions about the history. It implements httpapi.Past.
+// past answers questions about the history. It implements api.Past.
 type past struct {
 	tenancy.Reader
 
@@ -26,7 +26,7 @@ type past struct {
 }
 
 type listInput struct {
-	httpapi.ReadInput
+	api.ReadInput
 	Address string    `query:"address" maxLength:"64" example:"192.0.2.7" doc:"Who had this address, or addresses in this prefix"`
 	VM      string    `query:"vm" maxLength:"255" doc:"Who had the VM with this id, or with a name that only one has"`
 	At      time.Time `query:"at" example:"2026-12-20T14:45:00Z" doc:"Only those who had it at this time"`
@@ -40,12 +40,12 @@ type Owners struct {
 	Since time.Time      `json:"since,omitzero" doc:"The history begins here. Earlier owners are only known if they still had the VM or address at this time"`
 }
 
-func (p *past) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[Owners], error) {
+func (p *past) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[Owners], error) {
 	if (in.Address == "") == (in.VM == "") {
-		return nil, httpapi.RefuseField("query", nil, "want either address or vm")
+		return nil, api.RefuseField("query", nil, "want either address or vm")
 	}
 	if !in.Until.IsZero() && (in.At.IsZero() || in.Until.Before(in.At)) {
-		return nil, httpapi.RefuseField("query.until", in.Until, "needs at, and must not be before it")
+		return nil, api.RefuseField("query.until", in.Until, "needs at, and must not be before it")
 	}
 	view, _, err := f.Read(ctx, in.ReadInput)
 	if err != nil {
@@ -60,14 +60,14 @@ func (p *past) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*featu
 		case refused == nil:
 			id = vm.ID
 		case refused.Code != fsm.CodeNotFound: // the history knows forgotten VMs by their ids
-			return nil, httpapi.Refusal(refused, httpapi.Fields{"vm": {Location: "query.vm", Value: in.VM}})
+			return nil, api.Refusal(refused, api.Fields{"vm": {Location: "query.vm", Value: in.VM}})
 		}
 		periods = history.Periods(id)
 		slices.Reverse(periods)
 	} else {
-		prefix, refused := httpapi.ParsePrefix("address", in.Address)
+		prefix, refused := api.ParsePrefix("address", in.Address)
 		if refused != nil {
-			return nil, httpapi.Refusal(refused, httpapi.Fields{"address": {Location: "query.address", Value: in.Address}})
+			return nil, api.Refusal(refused, api.Fields{"address": {Location: "query.address", Value: in.Address}})
 		}
 		periods = history.Had(prefix)
 	}
@@ -107,13 +107,13 @@ func show(p *tenancy.Period) wire.Tenancy {
 // maxPeriods limits the periods in previews of blocks, searches and pages of VMs. GET /v1/owners returns more.
 const maxPeriods = 10
 
-// Had implements httpapi.Past.
+// Had implements api.Past.
 func (p *past) Had(view *fsm.View, prefix netip.Prefix) []wire.Tenancy {
 	periods := p.Read(view).Had(prefix)
 	return shown(periods[:min(len(periods), maxPeriods)])
 }
 
-// Then implements httpapi.Past.
+// Then implements api.Past.
 func (p *past) Then(view *fsm.View, vm string, at time.Time) (t wire.Tenancy, known bool) {
 	history := p.Read(view)
 	then, known := history.Then(vm, at)
@@ -126,7 +126,7 @@ func (p *past) Then(view *fsm.View, vm string, at time.Time) (t wire.Tenancy, kn
 // lately is how long people are warned after a VM or an address has changed hands.
 const lately = 7 * 24 * time.Hour
 
-// ChangedHands implements httpapi.Past.
+// ChangedHands implements api.Past.
 func (p *past) ChangedHands(view *fsm.View, t fsm.Target) []wire.Tenancy {
 	since := time.Now().Add(-lately)
 	history := p.since(view, since)
@@ -193,7 +193,7 @@ type PastOwners struct {
 }
 
 // detail returns nil if nobody else had the VM or its addresses.
-func (p *past) detail(_ context.Context, f httpapi.Fleet, vm *fsm.VM) *PastOwners {
+func (p *past) detail(_ context.Context, f api.Fleet, vm *fsm.VM) *PastOwners {
 	out := PastOwners{VM: []wire.Tenancy{}, Addresses: []wire.Tenancy{}}
 	view := f.View()
 	for _, t := range formerly(view, p.Read(view), vm) {

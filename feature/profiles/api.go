@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -20,29 +20,29 @@ const (
 	frozenPath   = profilesPath + "/frozen"
 )
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodGet, Path: "/v1/account-names", ID: "list-account-names", Scope: httpapi.ScopeViewer, Billing: true,
+func routes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{
+			Method: http.MethodGet, Path: "/v1/account-names", ID: "list-account-names", Scope: api.ScopeViewer, Billing: true,
 			Summary: "Look up the names of accounts",
 		}, listNames),
-		httpapi.Get("/v1/accounts/{id}/profile", "get-account-profile", "Show an account's contact data, which may be empty",
-			httpapi.ScopeOperator, getProfile),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: profilesPath, ID: "set-account-profiles", Scope: httpapi.ScopeOperator, Billing: true,
+		api.Get("/v1/accounts/{id}/profile", "get-account-profile", "Show an account's contact data, which may be empty",
+			api.ScopeOperator, getProfile),
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: profilesPath, ID: "set-account-profiles", Scope: api.ScopeOperator, Billing: true,
 			Summary: "Set the name, e-mail address and language of accounts", Secret: true, NoSideEffects: true,
 			Description: "A missing field stays, and an empty one is cleared. For staff, one wrong item refuses the request. " +
 				"For the role billing, an invalid value is stored as empty and listed in problems.",
 			Codes: []wire.Code{wire.CodeUpgrade, wire.CodeRevision},
 		}, setProfiles),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: erasePath, ID: "erase-account-profiles", Scope: httpapi.ScopeOperator,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: erasePath, ID: "erase-account-profiles", Scope: api.ScopeOperator,
 			Summary: "Erase the contact data of accounts", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, eraseProfiles),
-		httpapi.Get(frozenPath, "list-frozen-account-profiles", "List the contact data that overrides billing, but may come from an import",
-			httpapi.ScopeOperator, listFrozen),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: frozenPath, ID: "resolve-frozen-account-profiles", Scope: httpapi.ScopeOperator,
+		api.Get(frozenPath, "list-frozen-account-profiles", "List the contact data that overrides billing, but may come from an import",
+			api.ScopeOperator, listFrozen),
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: frozenPath, ID: "resolve-frozen-account-profiles", Scope: api.ScopeOperator,
 			Summary: "Release frozen contact data to billing, or keep it", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, resolveFrozen),
 	}
@@ -56,7 +56,7 @@ type accountNames struct {
 	Names map[string]string `json:"names" doc:"By account. Accounts without a name are left out"`
 }
 
-func listNames(_ context.Context, f httpapi.Fleet, in *namesInput) (*feature.Output[accountNames], error) {
+func listNames(_ context.Context, f api.Fleet, in *namesInput) (*feature.Output[accountNames], error) {
 	view, names := f.View(), map[string]string{}
 	add := func(p shared.Profile) {
 		if p.Name != "" {
@@ -88,7 +88,7 @@ type accountProfile struct {
 	EraseAt    time.Time `json:"erase_at,omitzero" doc:"When the data will be erased, if the account has no VM, app or service"`
 }
 
-func getProfile(_ context.Context, f httpapi.Fleet, in *profileInput) (*feature.Output[accountProfile], error) {
+func getProfile(_ context.Context, f api.Fleet, in *profileInput) (*feature.Output[accountProfile], error) {
 	view := f.View()
 	p, _ := kindProfile.Get(view, shared.ProfileID(text.Trim(in.ID)))
 	out := accountProfile{Name: p.Name, Email: p.Email, Language: p.Language, SetByStaff: p.SetByStaff, SentBy: p.SentBy}

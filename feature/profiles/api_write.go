@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -38,17 +38,17 @@ type profilesResult struct {
 	WithoutVM []string         `json:"without_vm,omitempty" doc:"In an import by staff: the accounts that own no VM, whose ids may be wrong"`
 }
 
-func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.Output[profilesResult], error) {
+func setProfiles(ctx context.Context, f api.Fleet, in *setInput) (*feature.Output[profilesResult], error) {
 	view, err := f.ReadStrong(ctx) // billing may just have reported the services to another node
 	if err != nil {
 		return nil, err
 	}
 	if refused := kindProfile.CheckFormat(view, &profile{}); refused != nil {
-		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+		return nil, api.Refusal(refused, api.Fields{})
 	}
 	p := plan{view: view, origin: fromEdit}
 	switch {
-	case f.Needs(ctx, httpapi.ScopeOperator, "") != nil:
+	case f.Needs(ctx, api.ScopeOperator, "") != nil:
 		p.origin, p.billing, in.Key = fromBilling, f.Caller(ctx), ""
 	case in.Body.Import:
 		p.origin = fromImport
@@ -57,7 +57,7 @@ func setProfiles(ctx context.Context, f httpapi.Fleet, in *setInput) (*feature.O
 	}
 	problems := p.addAll(in.Body.Items)
 	if len(problems) > 0 && p.billing == "" {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "%s (account %q)", problems[0].Problem, problems[0].Account)
+		return nil, api.Refuse(wire.CodeInvalid, "%s (account %q)", problems[0].Problem, problems[0].Account)
 	}
 	if !in.Body.CheckOnly {
 		err = commit(ctx, f, in.Key, p.ops)
@@ -101,21 +101,21 @@ func (p *plan) addAll(changes []profileChange) []profileProblem {
 }
 
 // commit writes ops in atomic batches. An idempotency key needs the role operator, and at most batchSize ops.
-func commit(ctx context.Context, f httpapi.Fleet, key string, ops []fsm.Op) (err error) {
+func commit(ctx context.Context, f api.Fleet, key string, ops []fsm.Op) (err error) {
 	for some := range slices.Chunk(ops, batchSize) {
 		var res fsm.Result
 		batch := fsm.Batch{Ops: some, Atomic: true}
 		if key == "" {
 			res, err = f.Commit(ctx, batch)
 		} else {
-			res, err = f.Propose(ctx, httpapi.WriteInput{Key: key}, batch, nil)
+			res, err = f.Propose(ctx, api.WriteInput{Key: key}, batch, nil)
 		}
 		if err != nil {
 			return err
 		}
 		for _, r := range slices.Concat(res.Items, []fsm.Result{res}) {
 			if r.Err != nil && r.Err.Code != fsm.CodeAborted {
-				return httpapi.Refusal(r.Err, httpapi.Fields{})
+				return api.Refusal(r.Err, api.Fields{})
 			}
 		}
 	}
@@ -134,7 +134,7 @@ type erasedProfiles struct {
 	StillBilled int `json:"still_billed" doc:"How many of them have a live service, so that billing may send their data again"`
 }
 
-func eraseProfiles(ctx context.Context, f httpapi.Fleet, in *eraseInput) (*feature.Output[erasedProfiles], error) {
+func eraseProfiles(ctx context.Context, f api.Fleet, in *eraseInput) (*feature.Output[erasedProfiles], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -158,11 +158,11 @@ func eraseProfiles(ctx context.Context, f httpapi.Fleet, in *eraseInput) (*featu
 // changes refuses what has no data, so that a mistyped id is not reported as erased.
 func (e *profileErasure) changes(view *fsm.View) (changes []profileChange, err error) {
 	if byAccount, bySender := len(e.Accounts) > 0, e.SentBy != ""; byAccount == bySender {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "name either accounts, or the billing system that has sent the data")
+		return nil, api.Refuse(wire.CodeInvalid, "name either accounts, or the billing system that has sent the data")
 	}
 	for _, account := range slices.Compact(slices.Sorted(slices.Values(e.Accounts))) {
 		if _, exists := kindProfile.Object(view, shared.ProfileID(account)); !exists {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "account %.255q has no contact data; nothing was erased", account)
+			return nil, api.Refuse(wire.CodeNotFound, "account %.255q has no contact data; nothing was erased", account)
 		}
 		changes = append(changes, profileChange{Account: account, Name: new(""), Email: new(""), Language: new("")})
 	}
@@ -175,7 +175,7 @@ func (e *profileErasure) changes(view *fsm.View) (changes []profileChange, err e
 		}
 	}
 	if len(changes) == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%q has sent no contact data; palisade billing syncs lists the billing systems", e.SentBy)
+		return nil, api.Refuse(wire.CodeNotFound, "%q has sent no contact data; palisade billing syncs lists the billing systems", e.SentBy)
 	}
 	return changes, nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -64,7 +64,7 @@ type frozenProfiles struct {
 	Items []frozenProfile `json:"items" nullable:"false" doc:"By account"`
 }
 
-func listFrozen(ctx context.Context, f httpapi.Fleet, in *httpapi.ReadInput) (*feature.Output[frozenProfiles], error) {
+func listFrozen(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[frozenProfiles], error) {
 	view, _, err := f.Read(ctx, *in)
 	if err != nil {
 		return nil, err
@@ -96,9 +96,9 @@ type resolvedProfiles struct {
 }
 
 // resolveFrozen gives frozen fields the origin that staff name. It changes no value, and no other field.
-func resolveFrozen(ctx context.Context, f httpapi.Fleet, in *resolveInput) (*feature.Output[resolvedProfiles], error) {
+func resolveFrozen(ctx context.Context, f api.Fleet, in *resolveInput) (*feature.Output[resolvedProfiles], error) {
 	if byAccount := len(in.Body.Accounts) > 0; byAccount == in.Body.All {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "name either accounts, or all")
+		return nil, api.Refuse(wire.CodeInvalid, "name either accounts, or all")
 	}
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
@@ -122,7 +122,7 @@ func resolveFrozen(ctx context.Context, f httpapi.Fleet, in *resolveInput) (*fea
 			p.setOrigin(name, decided)
 		}
 		if len(p.Changed) == 0 {
-			return nil, httpapi.Refuse(wire.CodeNotFound, "account %.255q has no frozen contact data; nothing was changed", account)
+			return nil, api.Refuse(wire.CodeNotFound, "account %.255q has no frozen contact data; nothing was changed", account)
 		}
 		ops = append(ops, kindProfile.Put(old.ID, p, old))
 	}

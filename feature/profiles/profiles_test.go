@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/agent/recovery"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -30,7 +31,7 @@ type fixture struct {
 // newFixture returns a fleet with the billing tokens shop and other.
 func newFixture(t *testing.T, format uint32) *fixture {
 	f := &fixture{Fleet: apitest.NewUpgraded(t, format), t: t, tokens: apitest.Tokens()}
-	s, err := httpapi.New(httpapi.Options{Backend: f.Fleet, Routes: routes()})
+	s, err := httpapi.New(api.Options{Backend: f.Fleet, Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

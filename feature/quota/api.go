@@ -14,41 +14,41 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 const path = "/v1/quotas"
 
-// api has the handlers of the routes.
-type api struct {
+// handlers has the handlers of the routes.
+type handlers struct {
 	now     func() time.Time // the fleet's clock
 	tenancy *tenancy.Reader
 	archive *statements.Archive
 }
 
-func (a *api) routes() []httpapi.Route {
-	on := func(method, below, id, summary string) httpapi.Operation {
-		o := httpapi.Operation{
-			Method: method, Path: path + below, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true,
+func (a *handlers) routes() []api.Route {
+	on := func(method, below, id, summary string) api.Operation {
+		o := api.Operation{
+			Method: method, Path: path + below, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous},
 		}
 		if method != http.MethodGet {
-			o.Scope, o.Codes = httpapi.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+			o.Scope, o.Codes = api.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
 		}
 		return o
 	}
-	return []httpapi.Route{
-		httpapi.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), a.list),
-		httpapi.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), a.get),
-		httpapi.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), a.put),
-		httpapi.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), a.remove),
-		httpapi.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), a.add),
-		httpapi.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), a.reset),
-		httpapi.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), a.periods),
-		httpapi.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), a.periodsCSV),
-		httpapi.Handle(on(http.MethodGet, "/{id}/changes", "quota-changes", "Show the history of terms, owners and purchases"), a.changes),
+	return []api.Route{
+		api.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), a.list),
+		api.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), a.get),
+		api.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), a.put),
+		api.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), a.remove),
+		api.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), a.add),
+		api.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), a.reset),
+		api.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), a.periods),
+		api.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), a.periodsCSV),
+		api.Handle(on(http.MethodGet, "/{id}/changes", "quota-changes", "Show the history of terms, owners and purchases"), a.changes),
 	}
 }
 
@@ -82,7 +82,7 @@ func (q *trafficQuota) percent() float64 {
 
 type output = feature.Output[trafficQuota]
 
-func (a *api) present(ctx context.Context, f httpapi.Fleet, q *state.Quota) *output {
+func (a *handlers) present(ctx context.Context, f api.Fleet, q *state.Quota) *output {
 	return &output{Body: showQuota(q, f.Caller(ctx), a.history(ctx, f, q, 1)[0])}
 }
 
@@ -96,7 +96,7 @@ type listInput struct {
 	Near    int    `query:"near" minimum:"0" maximum:"1000" doc:"Only those of which at least this percentage is used, the highest first"`
 }
 
-func (a *api) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[quotaList], error) {
+func (a *handlers) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[quotaList], error) {
 	answers := stored.Ask(ctx, f, 0, ledger.AskUsed, struct{}{})
 	sums := addUp(answers.Of)
 	view, now, out := f.View(), a.now(), quotaList{Items: []trafficQuota{}, Silent: answers.Silent}
@@ -126,7 +126,7 @@ type idInput struct {
 }
 
 // find returns the quota that a request names. It has no revision if it is not set yet.
-func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) {
+func (in requestID) find(f api.Fleet, view *fsm.View) (*state.Quota, error) {
 	var id string
 	account, isAccount := strings.CutPrefix(string(in), state.OfAccount)
 	switch name, isVM := strings.CutPrefix(string(in), feature.OfVM); {
@@ -139,7 +139,7 @@ func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) 
 	case isAccount && account != "":
 		id = state.AccountID(account)
 	default:
-		return nil, httpapi.RefuseField("path.id", string(in), "want vm:NAME or account:NAME")
+		return nil, api.RefuseField("path.id", string(in), "want vm:NAME or account:NAME")
 	}
 	if q, known := state.Load(view, id); known {
 		return q, nil
@@ -150,7 +150,7 @@ func (in requestID) find(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) 
 }
 
 // existing is like find, but returns an error if the quota is not set.
-func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*state.Quota, error) {
+func (in requestID) existing(f api.Fleet, view *fsm.View) (*state.Quota, error) {
 	q, err := in.find(f, view)
 	if err != nil || q.Revision() != 0 {
 		return q, err
@@ -161,10 +161,10 @@ func (in requestID) existing(f httpapi.Fleet, view *fsm.View) (*state.Quota, err
 			hint = ", but its account has one; name the account instead"
 		}
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "%s has no quota%s", httpapi.Echo(string(in)), hint)
+	return nil, api.Refuse(wire.CodeNotFound, "%s has no quota%s", api.Echo(string(in)), hint)
 }
 
-func (a *api) get(ctx context.Context, f httpapi.Fleet, in *idInput) (*output, error) {
+func (a *handlers) get(ctx context.Context, f api.Fleet, in *idInput) (*output, error) {
 	q, err := in.ID.existing(f, f.View())
 	if err != nil {
 		return nil, err
@@ -176,7 +176,7 @@ type periodList struct {
 	Items []quotaPeriod `json:"items" nullable:"false" doc:"The present one first"`
 }
 
-func (a *api) periods(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[periodList], error) {
+func (a *handlers) periods(ctx context.Context, f api.Fleet, in *idInput) (*feature.Output[periodList], error) {
 	q, err := in.ID.existing(f, f.View())
 	if err != nil {
 		return nil, err
@@ -189,7 +189,7 @@ type csvOutput struct {
 	Body        []byte
 }
 
-func (a *api) periodsCSV(ctx context.Context, f httpapi.Fleet, in *idInput) (*csvOutput, error) {
+func (a *handlers) periodsCSV(ctx context.Context, f api.Fleet, in *idInput) (*csvOutput, error) {
 	all, err := a.periods(ctx, f, in)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -57,7 +58,7 @@ func serveQuotas(b *testing.B, count int) http.Handler {
 	}
 	parts := New().New(featuretest.Node(f, feature.Node{DataDir: b.TempDir()}))
 	f.answers = parts.Answers
-	api, err := httpapi.New(httpapi.Options{Backend: f, Routes: parts.Routes})
+	api, err := httpapi.New(api.Options{Backend: f, Routes: parts.Routes})
 	if err != nil {
 		b.Fatal(err)
 	}

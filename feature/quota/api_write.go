@@ -10,13 +10,13 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // changeInput is a request without a body that changes a quota.
 type changeInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 }
 
@@ -26,7 +26,7 @@ var errSoAlready = errors.New("it is so already")
 type editor func(q *state.Quota, now time.Time) error
 
 // change reads a quota, lets edit change it, and writes it back. A repeated request changes nothing.
-func (a *api) change(ctx context.Context, f httpapi.Fleet, in changeInput, create bool, edit editor) (*output, error) {
+func (a *handlers) change(ctx context.Context, f api.Fleet, in changeInput, create bool, edit editor) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -40,12 +40,12 @@ func (a *api) change(ctx context.Context, f httpapi.Fleet, in changeInput, creat
 		return nil, err
 	}
 	if refused := view.Readable(fsm.AddBlock{PublicOnly: true}); refused != nil { // earlier builds count nothing
-		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+		return nil, api.Refusal(refused, api.Fields{})
 	}
 	if !f.Answered(ctx, in.Key) {
 		if err = edit(q, a.now().UTC().Truncate(time.Millisecond)); err == nil {
 			var res fsm.Result
-			res, err = f.Propose(ctx, in.WriteInput, q.Put(), httpapi.Fields{})
+			res, err = f.Propose(ctx, in.WriteInput, q.Put(), api.Fields{})
 			if res.Object != nil {
 				q.Stored = res.Object
 			}
@@ -58,36 +58,36 @@ func (a *api) change(ctx context.Context, f httpapi.Fleet, in changeInput, creat
 }
 
 // checkRevision refuses a change that is meant for another revision of the quota. It returns the revision that was asked for, if any.
-func checkRevision(q *state.Quota, match httpapi.MatchInput) (revision uint64, err error) {
+func checkRevision(q *state.Quota, match api.MatchInput) (revision uint64, err error) {
 	if match.IfMatch != `"0"` { // which means that there must be no quota yet
 		revision, err = match.Revision()
 	}
 	if err == nil && match.IfMatch != "" && revision != q.Revision() {
-		return 0, httpapi.Refuse(wire.CodeRevision, "the quota has changed since you read it; read it again")
+		return 0, api.Refuse(wire.CodeRevision, "the quota has changed since you read it; read it again")
 	}
 	return revision, err
 }
 
 type putInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 	Tag  string    `query:"tag" maxLength:"64" doc:"Marks the quota as this caller's, until the terms are changed without it"`
 	Body state.QuotaTerms
 }
 
-func (a *api) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*output, error) {
+func (a *handlers) put(ctx context.Context, f api.Fleet, in *putInput) (*output, error) {
 	t := in.Body
 	t.Day, t.Zone = cmp.Or(t.Day, 1), cmp.Or(t.Zone, "UTC")
 	t.Counts, t.Then = cmp.Or(t.Counts, state.CountBoth), cmp.Or(t.Then, state.ThenBill)
 	_, noZone := time.LoadLocation(t.Zone)
 	switch {
 	case noZone != nil || t.Zone == "Local":
-		return nil, httpapi.RefuseField("body.zone", t.Zone, `is not a valid time zone: want for example "Europe/Berlin" or "UTC"`)
+		return nil, api.RefuseField("body.zone", t.Zone, `is not a valid time zone: want for example "Europe/Berlin" or "UTC"`)
 	case t.Then != state.ThenLimit && t.Rate != 0:
-		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "belongs to then: limit")
+		return nil, api.RefuseField("body.bits_per_second", t.Rate, "belongs to then: limit")
 	case t.Then == state.ThenLimit && (t.Rate < fsm.MinRateBits || t.Rate > fsm.MaxRateBits):
-		return nil, httpapi.RefuseField("body.bits_per_second", t.Rate, "a limit needs a rate from %d to %d bit/s", fsm.MinRateBits,
+		return nil, api.RefuseField("body.bits_per_second", t.Rate, "a limit needs a rate from %d to %d bit/s", fsm.MinRateBits,
 			uint64(fsm.MaxRateBits))
 	}
 	return a.change(ctx, f, changeInput{in.WriteInput, in.ID}, true, func(q *state.Quota, now time.Time) error {
@@ -118,21 +118,21 @@ type additionRequest struct {
 }
 
 type addInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 	Body additionRequest
 }
 
-func (a *api) add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, error) {
+func (a *handlers) add(ctx context.Context, f api.Fleet, in *addInput) (*output, error) {
 	return a.change(ctx, f, changeInput{in.WriteInput, in.ID}, false, func(q *state.Quota, now time.Time) error {
 		same := slices.IndexFunc(q.Additions, func(a state.Addition) bool { return a.Reference != "" && a.Reference == in.Body.Reference })
 		switch {
 		case same >= 0 && q.Additions[same].Bytes == in.Body.Bytes:
 			return errSoAlready
 		case same >= 0:
-			return httpapi.Refuse(wire.CodeConflict, "%d bytes were added with this reference before", q.Additions[same].Bytes)
+			return api.Refuse(wire.CodeConflict, "%d bytes were added with this reference before", q.Additions[same].Bytes)
 		case len(q.Additions) >= state.MaxAdditions && q.PeriodAt(now).Has(q.Additions[0].At):
-			return httpapi.Refuse(wire.CodeConflict, "traffic was added %d times in this period; raise the quota instead", state.MaxAdditions)
+			return api.Refuse(wire.CodeConflict, "traffic was added %d times in this period; raise the quota instead", state.MaxAdditions)
 		}
 		q.Additions = append(q.Additions, state.Addition{At: now, Bytes: in.Body.Bytes, Owner: q.Owner, Reference: in.Body.Reference})
 		q.Additions = state.Last(q.Additions, state.MaxAdditions)
@@ -140,7 +140,7 @@ func (a *api) add(ctx context.Context, f httpapi.Fleet, in *addInput) (*output, 
 	})
 }
 
-func (a *api) reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*output, error) {
+func (a *handlers) reset(ctx context.Context, f api.Fleet, in *changeInput) (*output, error) {
 	return a.change(ctx, f, *in, false, func(q *state.Quota, now time.Time) error {
 		q.Reset(now)
 		return nil
@@ -148,12 +148,12 @@ func (a *api) reset(ctx context.Context, f httpapi.Fleet, in *changeInput) (*out
 }
 
 type removeInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	ID requestID `path:"id" maxLength:"300" doc:"vm: and the id or unique name of a VM, or account: and an account"`
 }
 
-func (a *api) remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*output, error) {
+func (a *handlers) remove(ctx context.Context, f api.Fleet, in *removeInput) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (a *api) remove(ctx context.Context, f httpapi.Fleet, in *removeInput) (*ou
 	}
 	revision, err := checkRevision(q, in.MatchInput)
 	if err == nil {
-		_, err = f.Propose(ctx, in.WriteInput, state.KindQuota.Delete(q.ID, revision), httpapi.Fields{})
+		_, err = f.Propose(ctx, in.WriteInput, state.KindQuota.Delete(q.ID, revision), api.Fields{})
 	}
 	if err != nil {
 		return nil, err

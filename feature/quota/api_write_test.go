@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -35,7 +36,7 @@ func (b *busyLeader) Propose(ctx context.Context, c fsm.Command) (fsm.Result, er
 func TestAWriteOfTheLeaderDoesNotRefuseAQuota(t *testing.T) {
 	fleet := &busyLeader{Fleet: apitest.New(t)}
 	fleet.RunVM("web", "web", "n1", "203.0.113.7")
-	api, err := httpapi.New(httpapi.Options{Backend: fleet, Routes: New().New(featuretest.Node(fleet.Fleet, feature.Node{})).Routes})
+	api, err := httpapi.New(api.Options{Backend: fleet, Routes: New().New(featuretest.Node(fleet.Fleet, feature.Node{})).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

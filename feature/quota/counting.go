@@ -6,7 +6,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 const countingPath = "/v1/traffic-counting"
@@ -17,25 +17,25 @@ type trafficCounting struct {
 	Now bool `json:"counting" doc:"They count it now, by this setting, or because there is or was a quota or a threshold for a day or month"`
 }
 
-func showCounting(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[trafficCounting], error) {
+func showCounting(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[trafficCounting], error) {
 	return &feature.Output[trafficCounting]{Body: trafficCounting{usage.CountingOf(f.View()), usage.Wanted(f.View())}}, nil
 }
 
 type countingInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body usage.Counting
 }
 
-func putCounting(ctx context.Context, f httpapi.Fleet, in *countingInput) (*feature.Output[trafficCounting], error) {
+func putCounting(ctx context.Context, f api.Fleet, in *countingInput) (*feature.Output[trafficCounting], error) {
 	op := in.Body.Put()
 	if refused := f.View().ReadableFormat(op, ledger.DurableFormat); refused != nil {
-		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+		return nil, api.Refusal(refused, api.Fields{})
 	}
-	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 		return nil, err
 	}
 	if stop, due := usage.StopCounting(f.View()); due && !in.Body.Always {
-		if _, err := f.Propose(ctx, httpapi.WriteInput{}, stop, httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, api.WriteInput{}, stop, api.Fields{}); err != nil {
 			return nil, err
 		}
 	}

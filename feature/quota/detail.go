@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // vmQuotas are the quotas that the traffic of a VM counts for.
@@ -18,7 +18,7 @@ type vmQuotas struct {
 }
 
 // detail returns nil if a VM has no quota.
-func (a *api) detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *vmQuotas {
+func (a *handlers) detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *vmQuotas {
 	var out vmQuotas
 	for _, q := range state.QuotasOf(f.View(), vm.ID, vm.Owner) {
 		out.Quotas = append(out.Quotas, a.present(ctx, f, q).Body)

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -45,7 +45,7 @@ type quotaDay struct {
 }
 
 // history asks the nodes that have counted for a quota, and returns the last periods, the present one first.
-func (a *api) history(ctx context.Context, f httpapi.Fleet, q *state.Quota, count int) []quotaPeriod {
+func (a *handlers) history(ctx context.Context, f api.Fleet, q *state.Quota, count int) []quotaPeriod {
 	now, limit := a.now(), statements.SlowTimeout
 	if count == 1 {
 		limit = 0 // the nodes have these pages in memory

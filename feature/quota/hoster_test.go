@@ -25,6 +25,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
@@ -162,7 +163,7 @@ func (h *hoster) elect(n *hosterNode) {
 	n.closer.Reset()
 	h.resign = h.background(n.recorder.Run, owners.New().New(n.judge.node).Leading[0].Run)
 	var err error
-	h.server, err = httpapi.New(httpapi.Options{Backend: h, Routes: n.parts().Routes})
+	h.server, err = httpapi.New(api.Options{Backend: h, Routes: n.parts().Routes})
 	h.must(err)
 	h.stopAPI = h.background(func(ctx context.Context) error { return h.server.Serve(ctx, nil, nil) })
 	h.idle()

@@ -16,29 +16,29 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
 const invoicePath = "/v1/traffic-invoice"
 
-func (a *api) invoiceRoutes() []httpapi.Route {
-	read := func(path, id, summary string) httpapi.Operation {
-		return httpapi.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true}
+func (a *handlers) invoiceRoutes() []api.Route {
+	read := func(path, id, summary string) api.Operation {
+		return api.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true}
 	}
-	return []httpapi.Route{
-		httpapi.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in their own period"), a.invoice),
-		httpapi.Stream(httpapi.Streaming{
+	return []api.Route{
+		api.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in their own period"), a.invoice),
+		api.Stream(api.Streaming{
 			Operation:    read(invoicePath+".csv", "traffic-invoice-csv", "Get all lines of the invoice as CSV"),
-			Response:     httpapi.Body{Description: "The lines", Types: map[string]any{"text/csv": nil}},
+			Response:     api.Body{Description: "The lines", Types: map[string]any{"text/csv": nil}},
 			WriteTimeout: time.Hour,
 		}, a.invoiceCSV),
-		httpapi.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), a.monthUsage),
-		httpapi.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), a.monthUsage),
+		api.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: countingPath, ID: "put-traffic-counting", Summary: "Count public traffic also without a quota",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putCounting),
 	}
 }
@@ -49,17 +49,17 @@ type invoiceCSVInput struct {
 }
 
 type invoiceInput struct {
-	httpapi.PageInput
+	api.PageInput
 	Month   string `query:"month" pattern:"^[0-9]{4}-(0[1-9]|1[0-2])$" example:"2026-11" doc:"The periods that begin in it; the present periods if empty"`
 	Account string `query:"account" maxLength:"255" doc:"Only the lines of this account"`
 }
 
 // askForLines returns the chosen lines, sorted. Closed ones have the figures of their statements, the others have no percentiles yet.
-func (a *api) askForLines(ctx context.Context, f httpapi.Fleet, chosen statements.Selection) []statements.InvoiceLine {
+func (a *handlers) askForLines(ctx context.Context, f api.Fleet, chosen statements.Selection) []statements.InvoiceLine {
 	return a.linesFrom(ctx, f.View(), chosen, stored.Ask(ctx, f, statements.SlowTimeout, statements.AskLines, chosen))
 }
 
-func (a *api) linesFrom(
+func (a *handlers) linesFrom(
 	ctx context.Context, view *fsm.View, chosen statements.Selection, answers *stored.Answers[statements.LinesAnswer],
 ) []statements.InvoiceLine {
 	lines := statements.NewLineIndex(view, a.tenancy, chosen).SumLines(answers)
@@ -71,7 +71,7 @@ func (a *api) linesFrom(
 
 // withPercentiles iterates over the lines, and gives them their percentiles on the way.
 func withPercentiles(
-	ctx context.Context, f httpapi.Fleet, chosen statements.Selection, lines []statements.InvoiceLine,
+	ctx context.Context, f api.Fleet, chosen statements.Selection, lines []statements.InvoiceLine,
 ) iter.Seq[statements.InvoiceLine] {
 	return func(yield func(statements.InvoiceLine) bool) {
 		for some := range slices.Chunk(lines, statements.RatedAtOnce) {
@@ -87,12 +87,12 @@ func withPercentiles(
 	}
 }
 
-func (a *api) invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*feature.Output[wire.Page[statements.InvoiceLine]], error) {
+func (a *handlers) invoice(ctx context.Context, f api.Fleet, in *invoiceInput) (*feature.Output[wire.Page[statements.InvoiceLine]], error) {
 	chosen := statements.Selection{Month: in.Month, Account: in.Account, Now: a.now()}
 	cursor := func(l statements.InvoiceLine) string {
 		return fmt.Sprintf("%s\x00%s\x00%015d", l.Account, l.VM, l.Start.UnixMilli())
 	}
-	page, err := httpapi.Paginate(in.PageInput, "invoice", func(after string) iter.Seq[statements.InvoiceLine] {
+	page, err := api.Paginate(in.PageInput, "invoice", func(after string) iter.Seq[statements.InvoiceLine] {
 		answers := stored.Ask(ctx, f, statements.SlowTimeout, statements.AskLines, chosen)
 		account, _, _ := strings.Cut(after, "\x00")
 		chosen.Page = statements.PageRange(answers, account, in.Limit)
@@ -106,7 +106,7 @@ func (a *api) invoice(ctx context.Context, f httpapi.Fleet, in *invoiceInput) (*
 	return &feature.Output[wire.Page[statements.InvoiceLine]]{Body: page}, nil
 }
 
-func (a *api) invoiceCSV(ctx context.Context, f httpapi.Fleet, in *invoiceCSVInput, w http.ResponseWriter, _ *http.Request) error {
+func (a *handlers) invoiceCSV(ctx context.Context, f api.Fleet, in *invoiceCSVInput, w http.ResponseWriter, _ *http.Request) error {
 	chosen := statements.Selection{Month: in.Month, Account: in.Account, Now: a.now()}
 	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	out := csv.NewWriter(w)

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 type monthInput struct {
@@ -43,7 +43,7 @@ type trafficOfVM struct {
 	Incomplete string `json:"incomplete,omitempty" doc:"Why some of its traffic is missing"`
 }
 
-func (a *api) monthUsage(ctx context.Context, f httpapi.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
+func (a *handlers) monthUsage(ctx context.Context, f api.Fleet, in *monthInput) (*feature.Output[trafficOfMonth], error) {
 	month := cmp.Or(in.Month, a.now().UTC().Format(statements.MonthLayout))
 	begin, _ := time.Parse(statements.MonthLayout, month) // the pattern has checked it
 	view := f.View()

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/metering"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/nodereport"
 )
@@ -32,7 +32,7 @@ type components struct {
 	judge    *judge
 	recorder *state.Recorder
 	closer   *statements.Closer
-	api      *api
+	api      *handlers
 }
 
 func newComponents(n feature.Node) *components {
@@ -40,7 +40,7 @@ func newComponents(n feature.Node) *components {
 	return &components{
 		meter: m, judge: &judge{node: n}, recorder: &state.Recorder{Node: n, Tenancy: &m.Reader.Past},
 		closer: &statements.Closer{Node: n, Archive: closed, Tenancy: &m.Reader.Past},
-		api:    &api{now: n.Now, archive: closed, tenancy: &m.Reader.Past},
+		api:    &handlers{now: n.Now, archive: closed, tenancy: &m.Reader.Past},
 	}
 }
 
@@ -60,6 +60,6 @@ func (c *components) parts() feature.Parts {
 		Answers:  answers,
 		Reported: nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: ledger.NewIndex(m.Reader).Keys},
 		Routes:   slices.Concat(c.api.routes(), c.api.invoiceRoutes(), c.api.statementRoutes(), c.api.sampleRoutes(), waiverRoutes()),
-		VMDetail: httpapi.Detail(c.api.detail),
+		VMDetail: api.Detail(c.api.detail),
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -55,7 +56,7 @@ func newReportingFleet(t *testing.T) *reportingFleet {
 		wait.Background(t, run)
 	}
 	var err error
-	if f.api, err = httpapi.New(httpapi.Options{Backend: f, Routes: New().New(featuretest.Node(f, feature.Node{})).Routes}); err != nil {
+	if f.api, err = httpapi.New(api.Options{Backend: f, Routes: New().New(featuretest.Node(f, feature.Node{})).Routes}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Minute)

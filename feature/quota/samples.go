@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -29,13 +29,13 @@ const (
 	accountLine = "-"
 )
 
-func (a *api) sampleRoutes() []httpapi.Route {
-	return []httpapi.Route{httpapi.Stream(httpapi.Streaming{
-		Operation: httpapi.Operation{
-			Method: http.MethodGet, Path: samplesPath + ".csv", ID: "traffic-samples-csv", Scope: httpapi.ScopeViewer, Billing: true,
+func (a *handlers) sampleRoutes() []api.Route {
+	return []api.Route{api.Stream(api.Streaming{
+		Operation: api.Operation{
+			Method: http.MethodGet, Path: samplesPath + ".csv", ID: "traffic-samples-csv", Scope: api.ScopeViewer, Billing: true,
 			Summary: "Get the five-minute samples behind a customer's invoice as CSV", Codes: []wire.Code{wire.CodeNotFound},
 		},
-		Response:     httpapi.Body{Description: "The samples", Types: map[string]any{"text/csv": nil}},
+		Response:     api.Body{Description: "The samples", Types: map[string]any{"text/csv": nil}},
 		WriteTimeout: time.Hour,
 	}, a.samplesCSV)}
 }
@@ -53,9 +53,9 @@ func (in *samplesInput) excludes(l statements.InvoiceLine) bool {
 	return in.VM != "" && in.VM != l.VM && in.VM != l.Name
 }
 
-func (a *api) samplesCSV(ctx context.Context, f httpapi.Fleet, in *samplesInput, w http.ResponseWriter, _ *http.Request) error {
+func (a *handlers) samplesCSV(ctx context.Context, f api.Fleet, in *samplesInput, w http.ResponseWriter, _ *http.Request) error {
 	if in.Account == "" && in.VM == "" {
-		return httpapi.RefuseField("query.account", "", "give an account, a vm or both")
+		return api.RefuseField("query.account", "", "give an account, a vm or both")
 	}
 	chosen := statements.Selection{Month: in.Month, Account: in.Account, Now: a.now()}
 	lines := slices.DeleteFunc(a.askForLines(ctx, f, chosen), in.excludes)
@@ -64,11 +64,11 @@ func (a *api) samplesCSV(ctx context.Context, f httpapi.Fleet, in *samplesInput,
 	}
 	switch {
 	case len(lines) == 0:
-		return httpapi.Refuse(wire.CodeNotFound, "the invoice has no such line; a VM without its own quota is in the line of its account")
+		return api.Refuse(wire.CodeNotFound, "the invoice has no such line; a VM without its own quota is in the line of its account")
 	case slices.ContainsFunc(lines, ofAnotherAccount): // the file is meant for one customer
-		return httpapi.RefuseField("query.account", "", "several accounts have such a line; give the account too")
+		return api.RefuseField("query.account", "", "several accounts have such a line; give the account too")
 	case len(lines) > maxSampledLines:
-		return httpapi.RefuseField("query.vm", in.VM, "%d lines match, and the limit is %d; give a vm", len(lines), maxSampledLines)
+		return api.RefuseField("query.vm", in.VM, "%d lines match, and the limit is %d; give a vm", len(lines), maxSampledLines)
 	}
 	nodes := f.Only(statements.NodesOf(lines))
 	answers := stored.Ask(ctx, nodes, statements.SlowTimeout, statements.AskRates, statements.RatesQuestionFor(chosen, lines))

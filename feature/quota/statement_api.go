@@ -16,25 +16,25 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 const statementsPath = "/v1/traffic-statements"
 
-func (a *api) statementRoutes() []httpapi.Route {
-	read := func(below, id, summary string, codes ...wire.Code) httpapi.Operation {
-		return httpapi.Operation{
-			Method: http.MethodGet, Path: statementsPath + below, ID: id, Summary: summary, Scope: httpapi.ScopeViewer, Billing: true,
+func (a *handlers) statementRoutes() []api.Route {
+	read := func(below, id, summary string, codes ...wire.Code) api.Operation {
+		return api.Operation{
+			Method: http.MethodGet, Path: statementsPath + below, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true,
 			Codes: append(codes, wire.CodeNotReady),
 		}
 	}
-	return []httpapi.Route{
-		httpapi.Handle(read("", "list-traffic-statements", "List the statements of ended periods and their corrections"), a.listStatements),
-		httpapi.Handle(read("/{number}", "get-traffic-statement", "Show a statement", wire.CodeNotFound), a.getStatement),
-		httpapi.Stream(httpapi.Streaming{
+	return []api.Route{
+		api.Handle(read("", "list-traffic-statements", "List the statements of ended periods and their corrections"), a.listStatements),
+		api.Handle(read("/{number}", "get-traffic-statement", "Show a statement", wire.CodeNotFound), a.getStatement),
+		api.Stream(api.Streaming{
 			Operation:    read(".csv", "traffic-statements-csv", "Get statements as CSV"),
-			Response:     httpapi.Body{Description: "The statements", Types: map[string]any{"text/csv": nil}},
+			Response:     api.Body{Description: "The statements", Types: map[string]any{"text/csv": nil}},
 			WriteTimeout: time.Hour,
 		}, a.statementsCSV),
 	}
@@ -47,14 +47,14 @@ type statementFilter struct {
 }
 
 type statementsInput struct {
-	httpapi.PageInput
+	api.PageInput
 	Month   string `query:"month" pattern:"^[0-9]{4}-(0[1-9]|1[0-2])$" example:"2026-11" doc:"Only for the periods that begin in it"`
 	Account string `query:"account" maxLength:"255" doc:"Only those of this account"`
 	After   uint64 `query:"after" doc:"Only those with a higher number"`
 }
 
 // statements iterates by number. It ends with an error at a batch that can't be read, so that a billing system never skips a statement.
-func (a *api) statements(ctx context.Context, view *fsm.View, filter statementFilter) iter.Seq2[*statements.TrafficStatement, error] {
+func (a *handlers) statements(ctx context.Context, view *fsm.View, filter statementFilter) iter.Seq2[*statements.TrafficStatement, error] {
 	return func(yield func(*statements.TrafficStatement, error) bool) {
 		reader, accounts := a.archive.Reader(), statements.AccountRange{First: filter.Account, Last: filter.Account}
 		for _, b := range archive.Batches(view, filter.Month) {
@@ -63,7 +63,7 @@ func (a *api) statements(ctx context.Context, view *fsm.View, filter statementFi
 			}
 			content, err := reader.Read(ctx, &b)
 			if err != nil {
-				yield(nil, httpapi.Refuse(wire.CodeNotReady, "%v; start the nodes that are down, or list those after %d", err, b.Last()))
+				yield(nil, api.Refuse(wire.CodeNotReady, "%v; start the nodes that are down, or list those after %d", err, b.Last()))
 				return
 			}
 			for i := range content.Statements {
@@ -77,7 +77,7 @@ func (a *api) statements(ctx context.Context, view *fsm.View, filter statementFi
 	}
 }
 
-func (a *api) listStatements(ctx context.Context, f httpapi.Fleet, in *statementsInput) (*statementsOutput, error) {
+func (a *handlers) listStatements(ctx context.Context, f api.Fleet, in *statementsInput) (*statementsOutput, error) {
 	var failed error
 	list := func(cursor string) iter.Seq[*statements.TrafficStatement] {
 		after, _ := strconv.ParseUint(cursor, 10, 64) // it is empty for the first page
@@ -91,7 +91,7 @@ func (a *api) listStatements(ctx context.Context, f httpapi.Fleet, in *statement
 		}
 	}
 	number := func(s *statements.TrafficStatement) string { return strconv.FormatUint(s.Number, 10) }
-	page, err := httpapi.Paginate(in.PageInput, "statements", list, number,
+	page, err := api.Paginate(in.PageInput, "statements", list, number,
 		func(s *statements.TrafficStatement) statements.TrafficStatement { return *s })
 	if failed != nil {
 		return nil, failed
@@ -105,7 +105,7 @@ type statementInput struct {
 	Number uint64 `path:"number" minimum:"1"`
 }
 
-func (a *api) getStatement(ctx context.Context, f httpapi.Fleet, in *statementInput) (*feature.Output[statements.TrafficStatement], error) {
+func (a *handlers) getStatement(ctx context.Context, f api.Fleet, in *statementInput) (*feature.Output[statements.TrafficStatement], error) {
 	for s, err := range a.statements(ctx, f.View(), statementFilter{After: in.Number - 1}) {
 		if err != nil {
 			return nil, err
@@ -117,11 +117,11 @@ func (a *api) getStatement(ctx context.Context, f httpapi.Fleet, in *statementIn
 			break
 		}
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "there is no statement %d", in.Number)
+	return nil, api.Refuse(wire.CodeNotFound, "there is no statement %d", in.Number)
 }
 
 // statementsCSV builds the whole answer first, because a file that ends early would look complete.
-func (a *api) statementsCSV(ctx context.Context, f httpapi.Fleet, in *statementFilter, w http.ResponseWriter, _ *http.Request) error {
+func (a *handlers) statementsCSV(ctx context.Context, f api.Fleet, in *statementFilter, w http.ResponseWriter, _ *http.Request) error {
 	var file strings.Builder
 	out := csv.NewWriter(&file)
 	_ = out.Write(strings.Fields("number corrects closed_at used_change excess_change " + lineColumns + " key")) // a Builder takes all
@@ -156,7 +156,7 @@ type quotaChanges struct {
 }
 
 // changes also answers for a deleted VM, by its id.
-func (a *api) changes(_ context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[quotaChanges], error) {
+func (a *handlers) changes(_ context.Context, f api.Fleet, in *idInput) (*feature.Output[quotaChanges], error) {
 	js, id := state.NewJournals(f.View(), a.tenancy, a.now()), string(in.ID)
 	if state.VMOf(id) == "" || js.Recorded(id).Stored == 0 {
 		q, err := in.ID.find(f, js.View)
@@ -167,7 +167,7 @@ func (a *api) changes(_ context.Context, f httpapi.Fleet, in *idInput) (*feature
 	}
 	entries := js.UpToDate(id).Entries
 	if len(entries) == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%s has never had a quota", httpapi.Echo(string(in.ID)))
+		return nil, api.Refuse(wire.CodeNotFound, "%s has never had a quota", api.Echo(string(in.ID)))
 	}
 	return &feature.Output[quotaChanges]{Body: quotaChanges{entries}}, nil
 }

@@ -6,42 +6,42 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 const waiverPath = "/v1/traffic-waiver"
 
-func waiverRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
+func waiverRoutes() []api.Route {
+	return []api.Route{
+		api.Handle(api.Operation{
 			Method: http.MethodGet, Path: waiverPath, ID: "traffic-waiver", Summary: "Show which traffic is waived",
-			Scope: httpapi.ScopeViewer, Billing: true,
+			Scope: api.ScopeViewer, Billing: true,
 		}, showWaiver),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: waiverPath, ID: "put-traffic-waiver", Summary: "Choose which traffic is waived from now on",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putWaiver),
 	}
 }
 
 type waiverOutput = feature.Output[state.TrafficWaiver]
 
-func showWaiver(_ context.Context, f httpapi.Fleet, _ *struct{}) (*waiverOutput, error) {
+func showWaiver(_ context.Context, f api.Fleet, _ *struct{}) (*waiverOutput, error) {
 	return &waiverOutput{Body: state.WaiverOf(f.View())}, nil
 }
 
 type waiverInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body state.TrafficWaiver
 }
 
-func putWaiver(ctx context.Context, f httpapi.Fleet, in *waiverInput) (*waiverOutput, error) {
+func putWaiver(ctx context.Context, f api.Fleet, in *waiverInput) (*waiverOutput, error) {
 	op := in.Body.Put()
 	if refused := f.View().ReadableFormat(op, state.WaiverFormat); refused != nil {
-		return nil, httpapi.Refusal(refused, httpapi.Fields{})
+		return nil, api.Refusal(refused, api.Fields{})
 	}
-	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 		return nil, err
 	}
 	return &waiverOutput{Body: in.Body}, nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -39,27 +39,27 @@ type Recipes struct {
 }
 
 type deleteInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255"`
 }
 
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "recipes", New: func(feature.Node) feature.Parts {
-		return feature.Parts{Routes: []httpapi.Route{
-			httpapi.Get(
-				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", httpapi.ScopeViewer, list,
+		return feature.Parts{Routes: []api.Route{
+			api.Get(
+				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", api.ScopeViewer, list,
 			),
-			httpapi.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", httpapi.ScopeOperator, kindRecipe.Name(), check),
-			httpapi.Handle(httpapi.Operation{
+			api.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", api.ScopeOperator, kindRecipe.Name(), check),
+			api.Handle(api.Operation{
 				Method: http.MethodDelete, Path: "/v1/recipes/{id}", ID: "delete-recipe", Summary: "Delete a recipe", Status: http.StatusNoContent,
-				Scope: httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeUpgrade},
+				Scope: api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeUpgrade},
 			}, remove),
 		}}
 	}}
 }
 
-func list(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Recipes], error) {
+func list(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Recipes], error) {
 	out := Recipes{Items: []ListedRecipe{}}
 	for o, r := range kindRecipe.All(f.View()) {
 		out.Items = append(out.Items, ListedRecipe{o.ID, r})
@@ -67,21 +67,21 @@ func list(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[Reci
 	return &feature.Output[Recipes]{Body: out}, nil
 }
 
-func check(f httpapi.Fleet, id string, r *Recipe) (string, error) {
+func check(f api.Fleet, id string, r *Recipe) (string, error) {
 	if strings.TrimSpace(r.Name) == "" {
-		return "", httpapi.RefuseField("body.name", r.Name, "is empty")
+		return "", api.RefuseField("body.name", r.Name, "is empty")
 	}
 	if r.Kind == string(fsm.Ports) && strings.TrimSpace(r.Ports) == "" {
-		return "", httpapi.RefuseField("body.ports", r.Ports, "names no port")
+		return "", api.RefuseField("body.ports", r.Ports, "names no port")
 	}
 	if refused := kindRecipe.CheckFormat(f.View(), r); refused != nil {
-		return "", httpapi.Refusal(refused, nil)
+		return "", api.Refusal(refused, nil)
 	}
 	return id, nil
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*struct{}, error) {
-	fields := httpapi.Fields{"id": {Location: "path.id", Value: in.ID}}
+func remove(ctx context.Context, f api.Fleet, in *deleteInput) (*struct{}, error) {
+	fields := api.Fields{"id": {Location: "path.id", Value: in.ID}}
 	_, err := f.Propose(ctx, in.WriteInput, kindRecipe.Delete(in.ID, 0), fields)
 	return nil, err
 }

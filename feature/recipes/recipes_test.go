@@ -9,13 +9,14 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 func TestRecipesAreKept(t *testing.T) {
 	f := apitest.New(t)
 	f.Form()
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: New().New(feature.Node{}).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: New().New(feature.Node{}).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

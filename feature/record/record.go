@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/dependency"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -26,8 +26,8 @@ func New() feature.Feature {
 		topic, answer := askState.By(r.Answer)
 		parts := feature.Parts{
 			Answers: map[string]fsm.Answerer{topic: answer},
-			Routes: []httpapi.Route{httpapi.Get("/v1/record", "record",
-				"Show whether nodes reach the database of the record, and what waits for it", httpapi.ScopeViewer, show, wire.CodeNotFound)},
+			Routes: []api.Route{api.Get("/v1/record", "record",
+				"Show whether nodes reach the database of the record, and what waits for it", api.ScopeViewer, show, wire.CodeNotFound)},
 		}
 		r.register(n.Metrics)
 		if cfg.Address == "" {

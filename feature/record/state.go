@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
@@ -162,7 +162,7 @@ type NodeRecord struct {
 // NodeState is another name of NodeRecord.
 type NodeState = NodeRecord
 
-func show(ctx context.Context, f httpapi.Fleet, in *input) (*feature.Output[Record], error) {
+func show(ctx context.Context, f api.Fleet, in *input) (*feature.Output[Record], error) {
 	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err

@@ -13,48 +13,48 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 const settingsPath = "/v1/report-settings"
 
-func (d *desk) routes() []httpapi.Route {
-	post := func(path, id, summary string) httpapi.Operation {
-		return httpapi.Operation{
-			Method: http.MethodPost, Path: path, ID: id, Summary: summary, Scope: httpapi.ScopeOperator,
+func (d *desk) routes() []api.Route {
+	post := func(path, id, summary string) api.Operation {
+		return api.Operation{
+			Method: http.MethodPost, Path: path, ID: id, Summary: summary, Scope: api.ScopeOperator,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 		}
 	}
-	return []httpapi.Route{
-		httpapi.Stream(httpapi.Streaming{
-			Operation: httpapi.Operation{
-				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Submit an abuse report", Scope: httpapi.ScopeReporter,
+	return []api.Route{
+		api.Stream(api.Streaming{
+			Operation: api.Operation{
+				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Submit an abuse report", Scope: api.ScopeReporter,
 				MaxBody: parse.MaxBytes, Codes: []wire.Code{wire.CodeTooManyReports, wire.CodeUpgrade},
 			},
-			Request: httpapi.Body{Description: "A mail, XARF, or lines of a log", Types: map[string]any{"application/octet-stream": nil}},
-			Response: httpapi.Body{
+			Request: api.Body{Description: "A mail, XARF, or lines of a log", Types: map[string]any{"application/octet-stream": nil}},
+			Response: api.Body{
 				Description: "The report is stored. The role reporter gets only its id", Types: map[string]any{"application/json": takenReport{}},
 			},
 			ReadTimeout: addTimeout, WriteTimeout: addTimeout, // both include the wait for other mails
 		}, d.add),
-		httpapi.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", httpapi.ScopeOperator, list),
-		httpapi.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", httpapi.ScopeOperator, show, wire.CodeNotFound),
+		api.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", api.ScopeOperator, list),
+		api.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", api.ScopeOperator, show, wire.CodeNotFound),
 		originalRoute(),
-		httpapi.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
-		httpapi.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
-		httpapi.Handle(post("/v1/incidents/{id}/confirm", "confirm-case", "Confirm a case that no measurement has confirmed: its policy follows"),
+		api.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
+		api.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
+		api.Handle(post("/v1/incidents/{id}/confirm", "confirm-case", "Confirm a case that no measurement has confirmed: its policy follows"),
 			confirmCase),
-		httpapi.Handle(post("/v1/incidents/{id}/close", "close-case", "Close a case; the blocks of its policy end by themselves"),
+		api.Handle(post("/v1/incidents/{id}/close", "close-case", "Close a case; the blocks of its policy end by themselves"),
 			d.closeCase),
-		httpapi.Get("/v1/incidents/{id}/urls", "get-case-urls", "List the URLs that the customer is shown once a case is confirmed",
-			httpapi.ScopeOperator, showURLs, wire.CodeNotFound),
-		httpapi.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
+		api.Get("/v1/incidents/{id}/urls", "get-case-urls", "List the URLs that the customer is shown once a case is confirmed",
+			api.ScopeOperator, showURLs, wire.CodeNotFound),
+		api.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
 				return &feature.Output[reportSettings]{Body: settingsOf(f.View())}, nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPatch, Path: settingsPath, ID: "patch-report-settings", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPatch, Path: settingsPath, ID: "patch-report-settings", Scope: api.ScopeAdmin,
 			Summary: "Set how long reports are kept, and when their cases are closed", Codes: []wire.Code{wire.CodeUpgrade},
 		}, putSettings),
 	}
@@ -67,19 +67,19 @@ type takenReport struct {
 }
 
 // leaderOf returns the leader, if the fleet can take reports now.
-func leaderOf(ctx context.Context, f httpapi.Fleet) (string, error) {
+func leaderOf(ctx context.Context, f api.Fleet) (string, error) {
 	view, err := f.ReadStrong(ctx) // an old state may not know that a VM was sold
 	if err != nil {
 		return "", err
 	}
 	// A leader of an earlier release would take a case for a measured incident, and a policy could block for a forged report.
 	if refused := view.Readable(fsm.CreateToken{Scope: fsm.ScopeReporter}); refused != nil {
-		return "", httpapi.Refusal(refused, nil)
+		return "", api.Refusal(refused, nil)
 	}
 	return f.Leader(), nil
 }
 
-func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) (err error) {
+func (d *desk) add(ctx context.Context, f api.Fleet, _ *struct{}, w http.ResponseWriter, r *http.Request) (err error) {
 	id, empty := unknownMail, false
 	defer func() {
 		if err == nil {
@@ -95,7 +95,7 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 		return ctx.Err()
 	}
 	data, err := readBody(w, r)
-	if problem := httpapi.BodyFault(err); problem != nil {
+	if problem := api.BodyFault(err); problem != nil {
 		return problem
 	} else if err != nil {
 		return err
@@ -106,7 +106,7 @@ func (d *desk) add(ctx context.Context, f httpapi.Fleet, _ *struct{}, w http.Res
 		return err
 	}
 	audit := sync.OnceValue(func() error { return f.Record(ctx, "") })
-	byStaff := f.Needs(ctx, httpapi.ScopeOperator, "") == nil
+	byStaff := f.Needs(ctx, api.ScopeOperator, "") == nil
 	report, err := d.take(ctx, data, submission{id: id, leader: leader, byStaff: byStaff, audit: audit})
 	if err != nil {
 		return err
@@ -136,20 +136,20 @@ type assignInput struct {
 	Body assignment
 }
 
-func assign(ctx context.Context, f httpapi.Fleet, in *assignInput) (*feature.Output[record.AbuseReport], error) {
+func assign(ctx context.Context, f api.Fleet, in *assignInput) (*feature.Output[record.AbuseReport], error) {
 	address, err := netip.ParseAddr(in.Body.Address)
 	if err != nil {
-		return nil, httpapi.RefuseField("body.address", in.Body.Address, "is not one IPv4 or IPv6 address")
+		return nil, api.RefuseField("body.address", in.Body.Address, "is not one IPv4 or IPv6 address")
 	}
 	return decide(ctx, f, decision{ID: in.ID, Address: address.Unmap(), At: in.Body.At, Kind: in.Body.Kind})
 }
 
-func dismiss(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[record.AbuseReport], error) {
+func dismiss(ctx context.Context, f api.Fleet, in *idInput) (*feature.Output[record.AbuseReport], error) {
 	return decide(ctx, f, decision{ID: in.ID})
 }
 
 // decide passes a decision to each node that has the report. A mail server may have handed it to two.
-func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Output[record.AbuseReport], err error) {
+func decide(ctx context.Context, f api.Fleet, q decision) (out *feature.Output[record.AbuseReport], err error) {
 	if q.Leader, err = leaderOf(ctx, f); err != nil {
 		return nil, err
 	}
@@ -163,10 +163,10 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 			return nil, err
 		}
 		q.Origin = r.origin
-		answer, err := httpapi.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.holder)
+		answer, err := api.AskOneFor(ctx, f, askTimeout+fileTimeout, askDecide, q, r.holder)
 		switch {
 		case err != nil || answer == nil || answer.Report == nil && answer.Problem == nil:
-			return nil, httpapi.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not answer; try again", r.holder)
+			return nil, api.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not answer; try again", r.holder)
 		case answer.Problem != nil:
 			return nil, answer.Problem
 		}
@@ -176,9 +176,9 @@ func decide(ctx context.Context, f httpapi.Fleet, q decision) (out *feature.Outp
 }
 
 // adminsOnly refuses a decision about child abuse by somebody who can't read the notice.
-func adminsOnly(ctx context.Context, f httpapi.Fleet, kind string) *wire.Problem {
+func adminsOnly(ctx context.Context, f api.Fleet, kind string) *wire.Problem {
 	if !isUrgentCase(kind) {
 		return nil
 	}
-	return f.Needs(ctx, httpapi.ScopeAdmin, "to decide about a notice of child abuse")
+	return f.Needs(ctx, api.ScopeAdmin, "to decide about a notice of child abuse")
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 type caseInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
 }
 
@@ -28,7 +28,7 @@ type caseCorrection struct {
 }
 
 type confirmInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"Id of the incident"`
 	Body *caseCorrection
 }
@@ -45,16 +45,16 @@ type caseURLs struct {
 	Chosen bool     `json:"chosen" doc:"Staff have chosen them, so later reports add none"`
 }
 
-func showURLs(_ context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[caseURLs], error) {
+func showURLs(_ context.Context, f api.Fleet, in *idInput) (*feature.Output[caseURLs], error) {
 	view := f.View()
 	if i, _ := shared.Incidents.Get(view, in.ID); i.Case == nil {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no case %s", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no case %s", api.Echo(in.ID))
 	}
 	pages, _ := customers.KindPages.Get(view, in.ID)
 	return &feature.Output[caseURLs]{Body: caseURLs{URLs: append([]string{}, pages.URLs...), Chosen: pages.Chosen}}, nil
 }
 
-func (d *desk) closeCase(ctx context.Context, f httpapi.Fleet, in *caseInput) (*feature.Output[changedCase], error) {
+func (d *desk) closeCase(ctx context.Context, f api.Fleet, in *caseInput) (*feature.Output[changedCase], error) {
 	return changeCase(ctx, f, in, func(_ *fsm.View, c *storedCase) (fsm.Op, error) {
 		c.Case.ClosedBy, c.Ended = f.Caller(ctx), new(d.node.Now().UTC())
 		return c.put(), nil
@@ -62,7 +62,7 @@ func (d *desk) closeCase(ctx context.Context, f httpapi.Fleet, in *caseInput) (*
 }
 
 // confirmCase writes the confirmation and its corrections in one step, so no policy or customer ever sees the uncorrected case.
-func confirmCase(ctx context.Context, f httpapi.Fleet, in *confirmInput) (*feature.Output[changedCase], error) {
+func confirmCase(ctx context.Context, f api.Fleet, in *confirmInput) (*feature.Output[changedCase], error) {
 	var correction caseCorrection
 	if in.Body != nil {
 		correction = *in.Body
@@ -85,13 +85,13 @@ func correctKind(view *fsm.View, c *storedCase, kind string) error {
 	case kind == "" || kindOfCase(kind) == c.Kind:
 		return nil
 	case isUrgentCase(c.Kind):
-		return httpapi.Refuse(wire.CodeConflict, "a case of child abuse keeps its kind, because its customer must not be notified")
+		return api.Refuse(wire.CodeConflict, "a case of child abuse keeps its kind, because its customer must not be notified")
 	case c.Founded():
-		return httpapi.Refuse(wire.CodeConflict, "the case is already confirmed; close it, and assign its report with the right kind")
+		return api.Refuse(wire.CodeConflict, "the case is already confirmed; close it, and assign its report with the right kind")
 	}
 	for o, other := range shared.Incidents.All(view) {
 		if other.VM == c.VM && other.Owner == c.Owner && other.Kind == kindOfCase(kind) && other.Ended == nil {
-			return httpapi.Refuse(wire.CodeConflict, "the VM already has the open case %s of this kind; confirm that one, and close this one", o.ID)
+			return api.Refuse(wire.CodeConflict, "the VM already has the open case %s of this kind; confirm that one, and close this one", o.ID)
 		}
 	}
 	why := "staff have corrected its kind, which was " + strings.TrimPrefix(c.Kind, incident.Reported)
@@ -104,16 +104,16 @@ func correctKind(view *fsm.View, c *storedCase, kind string) error {
 func chosenPages(view *fsm.View, c *storedCase, urls []string) (customers.Pages, error) {
 	pages := customers.Pages{Chosen: view.Format() >= customers.ChosenPagesFormat}
 	if isUrgentCase(c.Kind) && len(urls) > 0 {
-		return pages, httpapi.Refuse(wire.CodeConflict, "a case of child abuse has no URLs, because its customer is not notified")
+		return pages, api.Refuse(wire.CodeConflict, "a case of child abuse has no URLs, because its customer is not notified")
 	}
 	refang := strings.NewReplacer("hxxp://", "http://", "hxxps://", "https://", "hxxp[:]", "http:", "hxxps[:]", "https:", "[.]", ".")
 	for i, written := range urls {
 		page, field := refang.Replace(strings.TrimSpace(written)), fmt.Sprintf("body.urls[%d]", i)
 		switch u, err := url.Parse(page); {
 		case len(page) > maxPageBytes:
-			return pages, httpapi.RefuseField(field, written, "is longer than %d bytes", maxPageBytes)
+			return pages, api.RefuseField(field, written, "is longer than %d bytes", maxPageBytes)
 		case err != nil, u.Host == "", u.Scheme != "http" && u.Scheme != "https":
-			return pages, httpapi.RefuseField(field, written, "is not a valid URL, such as https://example.com/login")
+			return pages, api.RefuseField(field, written, "is not a valid URL, such as https://example.com/login")
 		case !slices.Contains(pages.URLs, page):
 			pages.URLs = append(pages.URLs, page)
 		}
@@ -125,38 +125,38 @@ func chosenPages(view *fsm.View, c *storedCase, urls []string) (customers.Pages,
 type caseChange func(*fsm.View, *storedCase) (fsm.Op, error)
 
 // changeCase carries out a person's change of an open case.
-func changeCase(ctx context.Context, f httpapi.Fleet, in *caseInput, change caseChange) (*feature.Output[changedCase], error) {
+func changeCase(ctx context.Context, f api.Fleet, in *caseInput, change caseChange) (*feature.Output[changedCase], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	o, known := shared.Incidents.Object(view, in.ID)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", httpapi.Echo(in.ID))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no incident %s", api.Echo(in.ID))
 	}
 	i, _ := shared.Incidents.Decode(o)
 	switch refused := adminsOnly(ctx, f, i.Kind); {
 	case refused != nil:
 		return nil, refused
 	case i.Case == nil:
-		return nil, httpapi.Refuse(wire.CodeConflict, "this incident was measured, not reported; it ends by itself")
+		return nil, api.Refuse(wire.CodeConflict, "this incident was measured, not reported; it ends by itself")
 	case f.Answered(ctx, in.Key):
 		return &feature.Output[changedCase]{Body: changedCase{in.ID, i}}, nil
 	case i.Ended != nil:
-		return nil, httpapi.Refuse(wire.CodeConflict, "the case is closed already")
+		return nil, api.Refuse(wire.CodeConflict, "the case is closed already")
 	}
 	c := storedCase{Incident: i, id: in.ID, stored: o}
 	op, err := change(view, &c)
 	if err != nil {
 		return nil, err
 	}
-	res, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, op, api.Fields{})
 	if err != nil {
 		return nil, err
 	}
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return nil, httpapi.Refusal(item.Err, httpapi.Fields{})
+			return nil, api.Refusal(item.Err, api.Fields{})
 		}
 	}
 	return &feature.Output[changedCase]{Body: changedCase{in.ID, c.Incident}}, nil

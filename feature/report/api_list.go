@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
 )
@@ -69,7 +69,7 @@ func (d *desk) List(dir *filestore.Dir, q listInput) *reportList {
 	return &reportList{Items: q.first(all), Total: len(all)}
 }
 
-func list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[reportList], error) {
+func list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[reportList], error) {
 	answers := stored.Ask(ctx, f, 0, askList, *in)
 	out, listed := reportList{Silent: answers.Missing()}, map[string]bool{}
 	for _, a := range answers.Of {
@@ -110,7 +110,7 @@ type located struct {
 }
 
 // find returns a report from each node that has taken it, or an error if none has.
-func find(ctx context.Context, f httpapi.Fleet, id string) (copies []located, err error) {
+func find(ctx context.Context, f api.Fleet, id string) (copies []located, err error) {
 	answers := stored.Ask(ctx, f, 0, askOne, id)
 	for _, origin := range slices.Sorted(maps.Keys(answers.Of)) {
 		for _, r := range *answers.Of[origin] {
@@ -121,13 +121,13 @@ func find(ctx context.Context, f httpapi.Fleet, id string) (copies []located, er
 	case len(copies) > 0:
 		return copies, nil
 	case len(silent) > 0:
-		return nil, httpapi.Refuse(wire.CodeNotReady, "no node that answers has this report; %s did not answer", silent[0].Node)
+		return nil, api.Refuse(wire.CodeNotReady, "no node that answers has this report; %s did not answer", silent[0].Node)
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "there is no report %s; reports are deleted after %d days", httpapi.Echo(id),
+	return nil, api.Refuse(wire.CodeNotFound, "there is no report %s; reports are deleted after %d days", api.Echo(id),
 		settingsOf(f.View()).KeepDays)
 }
 
-func show(ctx context.Context, f httpapi.Fleet, in *idInput) (*feature.Output[record.WholeReport], error) {
+func show(ctx context.Context, f api.Fleet, in *idInput) (*feature.Output[record.WholeReport], error) {
 	copies, err := find(ctx, f, in.ID)
 	if err != nil {
 		return nil, err

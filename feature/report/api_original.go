@@ -6,17 +6,17 @@ import (
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func originalRoute() httpapi.Route {
-	return httpapi.Stream(httpapi.Streaming{
-		Operation: httpapi.Operation{
-			Method: http.MethodGet, Path: "/v1/reports/{id}/original", ID: "get-report-original", Scope: httpapi.ScopeOperator,
+func originalRoute() api.Route {
+	return api.Stream(api.Streaming{
+		Operation: api.Operation{
+			Method: http.MethodGet, Path: "/v1/reports/{id}/original", ID: "get-report-original", Scope: api.ScopeOperator,
 			Summary: "Download an abuse report as it came, with its attachments", Codes: []wire.Code{wire.CodeNotFound},
 		},
-		Response: httpapi.Body{
+		Response: api.Body{
 			Description: "A stranger's file. Of a notice of child abuse, only its text, and only for admins",
 			Types:       map[string]any{"application/octet-stream": nil},
 		},
@@ -46,25 +46,25 @@ func (d *desk) Original(_ context.Context, q originalName) *original {
 	return content
 }
 
-func download(ctx context.Context, f httpapi.Fleet, in *idInput, w http.ResponseWriter, _ *http.Request) error {
+func download(ctx context.Context, f api.Fleet, in *idInput, w http.ResponseWriter, _ *http.Request) error {
 	copies, err := find(ctx, f, in.ID)
 	if err != nil {
 		return err
 	}
 	r := &copies[0]
 	if r.Original == "" {
-		return httpapi.Refuse(wire.CodeNotFound, "the original of this report was not kept")
+		return api.Refuse(wire.CodeNotFound, "the original of this report was not kept")
 	}
-	content, err := httpapi.AskOneFor(ctx, f, askTimeout, askOriginal, originalName{Origin: r.origin, ID: r.Original}, r.holder)
+	content, err := api.AskOneFor(ctx, f, askTimeout, askOriginal, originalName{Origin: r.origin, ID: r.Original}, r.holder)
 	switch {
 	case err != nil || content == nil:
-		return httpapi.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not send its original; try again", r.holder)
+		return api.Refuse(wire.CodeNotReady, "%s, which keeps the report, did not send its original; try again", r.holder)
 	case len(content.Data) == 0:
-		return httpapi.Refuse(wire.CodeNotFound, "%s no longer has the original; old ones make room for new ones (report.max_bytes)", r.holder)
+		return api.Refuse(wire.CodeNotFound, "%s no longer has the original; old ones make room for new ones (report.max_bytes)", r.holder)
 	}
 	suffix := ".eml"
 	if content.AdminsOnly || r.Kind == string(parse.ChildAbuse) {
-		if refused := f.Needs(ctx, httpapi.ScopeAdmin, "to read a notice of child abuse"); refused != nil {
+		if refused := f.Needs(ctx, api.ScopeAdmin, "to read a notice of child abuse"); refused != nil {
 			return refused
 		}
 		if err := f.Record(ctx, "restricted notice"); err != nil {

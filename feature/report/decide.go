@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -41,7 +41,7 @@ func (d *desk) Decide(ctx context.Context, q decision) *decided {
 	if problem, refused := errors.AsType[*wire.Problem](err); refused {
 		return &decided{Problem: problem}
 	} else if err != nil {
-		return &decided{Problem: httpapi.Refuse(wire.CodeInternal, "%s: %s", d.node.ID, err)}
+		return &decided{Problem: api.Refuse(wire.CodeInternal, "%s: %s", d.node.ID, err)}
 	}
 	return &decided{Report: r}
 }
@@ -122,7 +122,7 @@ func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) e
 			r.Urgent, r.DecidedBy = false, q.By
 			return nil
 		}
-		return httpapi.Refuse(wire.CodeConflict, `its case is confirmed, and its policy would go on; run "palisade report close %s" first`, r.Case)
+		return api.Refuse(wire.CodeConflict, `its case is confirmed, and its policy would go on; run "palisade report close %s" first`, r.Case)
 	}
 	r.DecidedBy = q.By
 	if !q.Address.IsValid() {
@@ -141,10 +141,10 @@ func (d *desk) decide(ctx context.Context, r *record.WholeReport, q *decision) e
 		return err
 	}
 	if r.Why == whyNoCase {
-		return httpapi.Refuse(wire.CodeConflict, `too many cases are open; close some with "palisade report close"`)
+		return api.Refuse(wire.CodeConflict, `too many cases are open; close some with "palisade report close"`)
 	}
 	if r.Result == record.Unclear {
-		return httpapi.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)
+		return api.Refuse(wire.CodeConflict, "%s. If you know whose it is, block the VM yourself, and dismiss the report", r.Why)
 	}
 	return nil
 }

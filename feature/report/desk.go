@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -68,7 +68,7 @@ func (d *desk) take(ctx context.Context, data []byte, s submission) (record.Abus
 	}
 	rateKey := fmt.Sprint(senderOf(read.Sender), read.Kind == parse.ChildAbuse, s.byStaff) // ordinary mail delays neither of these
 	if wait := d.senders.Try(map[string]login.Limit{rateKey: senderLimit()}); wait > 0 {
-		return record.AbuseReport{}, httpapi.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
+		return record.AbuseReport{}, api.Refuse(wire.CodeTooManyReports, "too many reports come from this sender; try again in %s",
 			wait.Round(time.Second)+time.Second)
 	}
 	holders, err := d.registry(ctx, s.leader, slices.Concat(read.Mentions, read.Sites))
@@ -79,7 +79,7 @@ func (d *desk) take(ctx context.Context, data []byte, s submission) (record.Abus
 	in.common, in.original = d.prepare(id, data, &read)
 	first, err := in.storeAll(ctx, holders.readingsOf(&read))
 	if errors.Is(err, errFull) { // the mail server keeps the mail, and tries again
-		return first, httpapi.Refuse(wire.CodeNotReady, "%s", err)
+		return first, api.Refuse(wire.CodeNotReady, "%s", err)
 	}
 	return first, err
 }
@@ -183,7 +183,7 @@ func (d *desk) registry(ctx context.Context, leader string, mentions []parse.Men
 		}
 		wait(ctx, time.Second) // not every log entry has such an event
 	}
-	return nil, httpapi.Refuse(wire.CodeNotReady, "the history of addresses is behind; try again")
+	return nil, api.Refuse(wire.CodeNotReady, "the history of addresses is behind; try again")
 }
 
 // expire deletes old reports until ctx ends. It also counts the undecided reports again, including those of failed nodes.

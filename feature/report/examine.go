@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -62,7 +62,7 @@ func (d *desk) examine(ctx context.Context, kind string, e examination) (record.
 	report, err := d.node.Ask(ctx, e.leader, askFile.Ask(checked))
 	answer := askFile.Answer(&report)
 	if err != nil || answer == nil || answer.Failed {
-		return f, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not add the report to a case; send it again")
+		return f, api.Refuse(wire.CodeNoQuorum, "the leader could not add the report to a case; send it again")
 	}
 	switch {
 	case answer.Sold:

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/linux/sandbox"
 	"github.com/palisade/palisade/internal/util/memory"
@@ -45,9 +45,9 @@ func (d *desk) parseReport(ctx context.Context, data []byte) (parse.Report, erro
 	read, err := d.read(ctx, data, d.node.Now())
 	switch {
 	case errors.Is(err, sandbox.ErrUnavailable):
-		return read, httpapi.Refuse(wire.CodeNotReady, "%s", err)
+		return read, api.Refuse(wire.CodeNotReady, "%s", err)
 	case err != nil:
-		return read, httpapi.Refuse(wire.CodeInvalid, "%s", err)
+		return read, api.Refuse(wire.CodeInvalid, "%s", err)
 	}
 	return read, nil
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -62,7 +62,7 @@ func (d *desk) awaitPlatform(ctx context.Context, leader string, mentions []pars
 	progress := shared.AskSourceProgress.Answer(&answer)
 	switch {
 	case err != nil || progress == nil:
-		return 0, unreadFrom, httpapi.Refuse(wire.CodeNoQuorum, "the leader could not say who has the address now; send the report again")
+		return 0, unreadFrom, api.Refuse(wire.CodeNoQuorum, "the leader could not say who has the address now; send the report again")
 	case !progress.ReadAt.After(needed):
 		unreadFrom = cmp.Or(progress.ReadAt, now.Add(-shortGap)) // a new leader records a gap for the time before
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -80,7 +81,7 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		topic, answer := usage.AskActivity.By(b.activity)
 		parts.Answers[topic] = answer
 		b.answers, b.problems = parts.Answers, parts.Problems
-		server, err := httpapi.New(httpapi.Options{Backend: b, Routes: parts.Routes})
+		server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -32,12 +32,12 @@ func (s reportSettings) quiet() time.Duration {
 }
 
 type settingsInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body reportSettings
 }
 
 // putSettings changes the settings that a request has, and keeps the others.
-func putSettings(ctx context.Context, f httpapi.Fleet, in *settingsInput) (*feature.Output[reportSettings], error) {
+func putSettings(ctx context.Context, f api.Fleet, in *settingsInput) (*feature.Output[reportSettings], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func putSettings(ctx context.Context, f httpapi.Fleet, in *settingsInput) (*feat
 	s := settingsOf(view)
 	s.KeepDays, s.Quiet = cmp.Or(in.Body.KeepDays, s.KeepDays), cmp.Or(when.Canonical(in.Body.Quiet), s.Quiet)
 	if d, err := wire.ParseDuration(s.Quiet); err != nil || d < countDelay || d > unfoundedFor {
-		return nil, httpapi.RefuseField("body.quiet", s.Quiet, "want a duration from 20s to 7d, for example 1h")
+		return nil, api.RefuseField("body.quiet", s.Quiet, "want a duration from 20s to 7d, for example 1h")
 	}
 	if _, err := f.Propose(ctx, in.WriteInput, kindSettings.Put(settingsID, s, nil), nil); err != nil {
 		return nil, err

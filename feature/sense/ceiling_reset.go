@@ -5,25 +5,25 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 type resetInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"As for setting thresholds"`
 	Kind string `path:"kind" maxLength:"64"`
 }
 
-func resetRoute() httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
+func resetRoute() api.Route {
+	return api.Handle(api.Operation{
 		Method: http.MethodDelete, Path: "/v1/ceilings/{id}/{kind}", ID: "delete-ceiling",
 		Summary: "Remove a threshold, so that a more general one or the default applies", Status: http.StatusNoContent,
-		Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
+		Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 	}, resetCeiling)
 }
 
-func resetCeiling(ctx context.Context, f httpapi.Fleet, in *resetInput) (*struct{}, error) {
+func resetCeiling(ctx context.Context, f api.Fleet, in *resetInput) (*struct{}, error) {
 	id, err := ceilingsObject(f, in.ID, &Ceilings{in.Kind: 0})
 	if err != nil {
 		return nil, err
@@ -34,13 +34,13 @@ func resetCeiling(ctx context.Context, f httpapi.Fleet, in *resetInput) (*struct
 		if f.Answered(ctx, in.Key) {
 			return nil, nil
 		}
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%v has no threshold %s of its own", httpapi.Echo(in.ID), in.Kind)
+		return nil, api.Refuse(wire.CodeNotFound, "%v has no threshold %s of its own", api.Echo(in.ID), in.Kind)
 	}
 	delete(set, in.Kind)
 	var op fsm.Op = kindCeilings.Replace(id, set, stored)
 	if len(set) == 0 {
 		op = kindCeilings.Delete(id, stored.Revision)
 	}
-	_, err = f.Propose(ctx, in.WriteInput, op, httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, op, api.Fields{})
 	return nil, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -23,7 +24,7 @@ func TestAnOpenIncidentIsShownAsItIs(t *testing.T) {
 	w.has(t, 30, count.Counts{In: count.Direction{Packets: 40_000, UDP: 40_000, Reflected: 40_000, Bytes: 40_000_000}})
 	topic, answer := askIncident.By(w.detector.Current)
 	fleet.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
-	s, err := httpapi.New(httpapi.Options{Backend: fleet, Routes: New().New(testNode()).Routes})
+	s, err := httpapi.New(api.Options{Backend: fleet, Routes: New().New(testNode()).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 )
@@ -47,7 +48,7 @@ func TestAnIncidentKeepsItsEvidenceWhenItsVMMoves(t *testing.T) {
 	stored := []byte("abc")
 	topic, answer := askPackets.By(func(context.Context, string) *[]byte { return &stored })
 	fleet.Peers["n2"].Answers = map[string]fsm.Answerer{topic: answer}
-	s, err := httpapi.New(httpapi.Options{Backend: fleet, Routes: New().New(testNode()).Routes})
+	s, err := httpapi.New(api.Options{Backend: fleet, Routes: New().New(testNode()).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

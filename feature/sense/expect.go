@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -42,25 +42,25 @@ type expectRequest struct {
 }
 
 type expectInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255"`
 	Body expectRequest
 }
 
-func expectRoute() httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
-		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: httpapi.ScopeOperator,
+func expectRoute() api.Route {
+	return api.Handle(api.Operation{
+		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: api.ScopeOperator,
 		Summary: "Mark an incident as expected: end it, lift its response's blocks, and exempt the VM from this kind up to a rate",
 		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, expect)
 }
 
 // expect writes the exemption, the mark and the lifts in one log entry. feature/answer then ends the steps that are not blocks.
-func expect(ctx context.Context, f httpapi.Fleet, in *expectInput) (*feature.Output[Detailed], error) {
+func expect(ctx context.Context, f api.Fleet, in *expectInput) (*feature.Output[Detailed], error) {
 	// The VM's node has a later peak than the state. It is asked first, so that the state is fresh for the compare-and-set.
 	var current *Record
 	if r, known := kindRecord.Get(f.View(), in.ID); known && r.Ended == nil && r.Node != "" {
-		current, _ = httpapi.AskOne(ctx, f, askIncident, in.ID, r.Node) // without it, the stored peak must do
+		current, _ = api.AskOne(ctx, f, askIncident, in.ID, r.Node) // without it, the stored peak must do
 	}
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
@@ -105,17 +105,17 @@ func expect(ctx context.Context, f httpapi.Fleet, in *expectInput) (*feature.Out
 
 func checkExpectable(view *fsm.View, i *incident.Incident) error {
 	if !slices.ContainsFunc(detect.Rules(), func(r detect.Rule) bool { return r.ID == i.Kind }) {
-		return httpapi.Refuse(wire.CodeConflict, "only an attack or abuse that was measured at one VM can be expected, not %s", i.Kind)
+		return api.Refuse(wire.CodeConflict, "only an attack or abuse that was measured at one VM can be expected, not %s", i.Kind)
 	}
 	vm, known := view.VM(i.VM)
 	if !known || i.Owner != "" && vm.Owner != i.Owner || i.Began.Before(vm.IDReusedAt) && vm.ConfirmedOwner() == "" {
-		return httpapi.Refuse(wire.CodeConflict, "the VM of this incident was deleted, or has another owner now")
+		return api.Refuse(wire.CodeConflict, "the VM of this incident was deleted, or has another owner now")
 	}
 	return nil
 }
 
 // grant checks the request, and fills in its defaults.
-func (r *expectRequest) grant(ctx context.Context, f httpapi.Fleet, of *Record) (op fsm.GrantExemption, err error) {
+func (r *expectRequest) grant(ctx context.Context, f api.Fleet, of *Record) (op fsm.GrantExemption, err error) {
 	op.Subject, op.Note = fsm.Target{VM: of.VM}, r.Note
 	op.From = fsm.Cause{Incident: of.Kind, Rate: cmp.Or(r.Rate, uint64(max(1, math.Ceil(headroom*of.highest()))))}
 	if r.Destination != "" {
@@ -125,13 +125,13 @@ func (r *expectRequest) grant(ctx context.Context, f httpapi.Fleet, of *Record) 
 	}
 	if r.Duration != "" {
 		if op.Duration, err = wire.ParseDuration(r.Duration); err != nil || op.Duration <= 0 {
-			return op, httpapi.RefuseField("body.duration", r.Duration, "want a duration, for example 3d")
+			return op, api.RefuseField("body.duration", r.Duration, "want a duration, for example 3d")
 		}
 	}
-	if f.Needs(ctx, httpapi.ScopeAdmin, "") != nil {
+	if f.Needs(ctx, api.ScopeAdmin, "") != nil {
 		limit := cmp.Or(f.View().Settings().OperatorGrace, fsm.DefaultOperatorGrace)
 		if op.Duration > limit {
-			return op, httpapi.Refuse(wire.CodeForbidden,
+			return op, api.Refuse(wire.CodeForbidden,
 				"you can expect traffic for at most %.4g days; give such a time, or ask an admin (setting operator_grace)", limit.Hours()/24)
 		}
 		op.Duration = cmp.Or(op.Duration, limit)
@@ -154,7 +154,7 @@ func (r *expectRequest) keepPromise(view *fsm.View, op *fsm.GrantExemption) erro
 			continue
 		}
 		if op.From.Rate > old.From.Rate {
-			return httpapi.Refuse(wire.CodeConflict,
+			return api.Refuse(wire.CodeConflict,
 				"exemption %s expects up to %d for longer than you can grant; ask an admin to raise it, or give a duration to replace it",
 				old.ID, old.From.Rate)
 		}
@@ -164,11 +164,11 @@ func (r *expectRequest) keepPromise(view *fsm.View, op *fsm.GrantExemption) erro
 }
 
 // proposeAll commits all ops, or none.
-func proposeAll(ctx context.Context, f httpapi.Fleet, in httpapi.WriteInput, ops []fsm.Op) error {
-	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+func proposeAll(ctx context.Context, f api.Fleet, in api.WriteInput, ops []fsm.Op) error {
+	res, err := f.Propose(ctx, in, fsm.Batch{Ops: ops, Atomic: true}, api.Fields{})
 	for _, item := range res.Items {
 		if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-			return httpapi.Refusal(item.Err, nil)
+			return api.Refusal(item.Err, nil)
 		}
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -44,22 +44,22 @@ func ignoredDestinations(view *fsm.View) map[string][]detect.Expected {
 	return byKind
 }
 
-func ignoredRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", httpapi.ScopeViewer,
+func ignoredRoutes() []api.Route {
+	return []api.Route{
+		api.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", api.ScopeViewer,
 			listIgnored),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: ignoredPath + "/{id}", ID: "put-ignored-destination", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: ignoredPath + "/{id}", ID: "put-ignored-destination", Scope: api.ScopeAdmin,
 			Summary: "Have detectors ignore traffic of all VMs to an address or prefix", Codes: []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
 		}, putIgnored),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: ignoredPath + "/{id}", ID: "delete-ignored-destination", Summary: "Stop ignoring a destination",
-			Status: http.StatusNoContent, Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
+			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
 		}, deleteIgnored),
 	}
 }
 
-func listIgnored(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[ignoredList], error) {
+func listIgnored(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[ignoredList], error) {
 	return &feature.Output[ignoredList]{Body: ignoredList{Items: allIgnored(f.View())}}, nil
 }
 
@@ -80,23 +80,23 @@ func allIgnored(view *fsm.View) []ignoredDestination {
 
 // parseDestination reads an address or prefix. It refuses one that is so wide that it would rather switch a detector off.
 func parseDestination(field, text string) (netip.Prefix, error) {
-	p, refused := httpapi.ParsePrefix(field, text)
+	p, refused := api.ParsePrefix(field, text)
 	if refused != nil {
-		return p, httpapi.RefuseField(field, text, "%s", refused.Detail)
+		return p, api.RefuseField(field, text, "%s", refused.Detail)
 	}
 	if p.Bits() < 16 || p.Addr().Is6() && p.Bits() < 32 {
-		return p, httpapi.RefuseField(field, text, "is too wide for a destination; the widest are /16 for IPv4 and /32 for IPv6")
+		return p, api.RefuseField(field, text, "is too wide for a destination; the widest are /16 for IPv4 and /32 for IPv6")
 	}
 	return p, nil
 }
 
 type ignoreInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"An address or prefix"`
 	Body ignoredDestination
 }
 
-func putIgnored(ctx context.Context, f httpapi.Fleet, in *ignoreInput) (*feature.Output[ignoredDestination], error) {
+func putIgnored(ctx context.Context, f api.Fleet, in *ignoreInput) (*feature.Output[ignoredDestination], error) {
 	p, err := parseDestination("path.id", in.ID)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func putIgnored(ctx context.Context, f httpapi.Fleet, in *ignoreInput) (*feature
 	if i := slices.IndexFunc(all, func(d ignoredDestination) bool { return d.Destination == body.Destination }); i >= 0 {
 		body.Note = cmp.Or(body.Note, all[i].Note) // each kind has its own exemption, so a new kind would have no note
 	} else if len(all) >= maxIgnored {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%d destinations are ignored already; remove some, or name a wider prefix", len(all))
+		return nil, api.Refuse(wire.CodeConflict, "%d destinations are ignored already; remove some, or name a wider prefix", len(all))
 	}
 	ops := stopIgnoring(f.View(), p, body.Kinds)
 	var abuses []string
@@ -118,7 +118,7 @@ func putIgnored(ctx context.Context, f httpapi.Fleet, in *ignoreInput) (*feature
 	}
 	for _, kind := range body.Kinds {
 		if !slices.Contains(abuses, kind) {
-			return nil, httpapi.RefuseField("body.kinds", kind, "is not a kind of abuse by a VM; the kinds are %s", strings.Join(abuses, ", "))
+			return nil, api.RefuseField("body.kinds", kind, "is not a kind of abuse by a VM; the kinds are %s", strings.Join(abuses, ", "))
 		}
 		// Without Remote, the exemption would also pause the blocks of a VM that has this address.
 		ops = append(ops, fsm.GrantExemption{Subject: fsm.Target{Prefix: p}, From: fsm.Cause{Incident: kind, Remote: p}, Note: body.Note})
@@ -137,11 +137,11 @@ func stopIgnoring(view *fsm.View, p netip.Prefix, keep []string) (ops []fsm.Op) 
 }
 
 type destinationInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"An address or prefix"`
 }
 
-func deleteIgnored(ctx context.Context, f httpapi.Fleet, in *destinationInput) (*struct{}, error) {
+func deleteIgnored(ctx context.Context, f api.Fleet, in *destinationInput) (*struct{}, error) {
 	p, err := parseDestination("path.id", in.ID)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func deleteIgnored(ctx context.Context, f httpapi.Fleet, in *destinationInput) (
 	if f.Answered(ctx, in.Key) {
 		return nil, nil
 	}
-	return nil, httpapi.Refuse(wire.CodeNotFound, "%s is not an ignored destination", p)
+	return nil, api.Refuse(wire.CodeNotFound, "%s is not an ignored destination", p)
 }
 
 type ignoreCmd struct {

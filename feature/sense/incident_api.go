@@ -12,7 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -30,7 +30,7 @@ type Incidents struct {
 	Total int      `json:"total"`
 }
 
-func incidents(ctx context.Context, f httpapi.Fleet, in *incidentsInput) (*feature.Output[Incidents], error) {
+func incidents(ctx context.Context, f api.Fleet, in *incidentsInput) (*feature.Output[Incidents], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
@@ -57,17 +57,17 @@ type Detailed struct {
 	Details
 }
 
-func getOne(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*feature.Output[Detailed], error) {
+func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Output[Detailed], error) {
 	found, err := find(f, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if found.Ended == nil && found.Node != "" { // its node has later values than the replicated state
-		if now, err := httpapi.AskOne(ctx, f, askIncident, in.ID, found.Node); err == nil && now != nil {
+		if now, err := api.AskOne(ctx, f, askIncident, in.ID, found.Node); err == nil && now != nil {
 			found = now
 		}
 	}
-	if f.Needs(ctx, httpapi.ScopeOperator, "the log") != nil {
+	if f.Needs(ctx, api.ScopeOperator, "the log") != nil {
 		found.Log, found.LogCut, found.LogProblem = nil, false, ""
 	}
 	out := Detailed{listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), found.Details}
@@ -75,10 +75,10 @@ func getOne(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*feature.O
 	return &feature.Output[Detailed]{Body: out}, nil
 }
 
-func find(f httpapi.Fleet, id string) (*Record, error) {
+func find(f api.Fleet, id string) (*Record, error) {
 	record, known := kindRecord.Get(f.View(), id)
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "there is no incident %s", strconv.QuoteToASCII(id))
+		return nil, api.Refuse(wire.CodeNotFound, "there is no incident %s", strconv.QuoteToASCII(id))
 	}
 	return &record, nil
 }
@@ -103,20 +103,20 @@ func (e *evidence) Packets(_ context.Context, id string) *[]byte {
 	return &data
 }
 
-func incidentPackets(ctx context.Context, f httpapi.Fleet, in *incidentInput) (*packetsOutput, error) {
+func incidentPackets(ctx context.Context, f api.Fleet, in *incidentInput) (*packetsOutput, error) {
 	found, err := find(f, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if found.Seen == nil || found.Seen.Bytes == 0 {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "no packets were kept of this incident")
+		return nil, api.Refuse(wire.CodeNotFound, "no packets were kept of this incident")
 	}
-	data, err := httpapi.AskOneFor(ctx, f, packetsWait, askPackets, in.ID, found.Seen.Node)
+	data, err := api.AskOneFor(ctx, f, packetsWait, askPackets, in.ID, found.Seen.Node)
 	switch {
 	case err != nil:
-		return nil, httpapi.Refuse(wire.CodeNotFound, "the packets can't be had now: %s %s", found.Seen.Node, err)
+		return nil, api.Refuse(wire.CodeNotFound, "the packets can't be had now: %s %s", found.Seen.Node, err)
 	case data == nil || len(*data) == 0:
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%s has deleted the packets to make room", found.Seen.Node)
+		return nil, api.Refuse(wire.CodeNotFound, "%s has deleted the packets to make room", found.Seen.Node)
 	}
 	return &packetsOutput{"application/vnd.tcpdump.pcap", *data}, nil
 }
@@ -128,7 +128,7 @@ type ceilingsInput struct {
 	Sudden  bool   `query:"sudden" doc:"Show instead the lower values from which a sudden change is an incident. A kind whose threshold was set has none"`
 }
 
-func ceilings(_ context.Context, f httpapi.Fleet, in *ceilingsInput) (*feature.Output[Ceilings], error) {
+func ceilings(_ context.Context, f api.Fleet, in *ceilingsInput) (*feature.Output[Ceilings], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
@@ -161,19 +161,19 @@ func parsePrefix(field, text string) (netip.Prefix, error) {
 	if p, err := netip.ParsePrefix(text); err == nil {
 		return p.Masked(), nil
 	}
-	p, refused := httpapi.ParsePrefix(field, text)
+	p, refused := api.ParsePrefix(field, text)
 	if refused != nil {
-		return p, httpapi.RefuseField(field, text, "%s", refused.Detail)
+		return p, api.RefuseField(field, text, "%s", refused.Detail)
 	}
 	return p, nil
 }
 
 // ceilingsObject checks the body of PUT /v1/ceilings/{id} and returns the id of the object to write. Kinds that are missing in the body
 // keep their ceilings.
-func ceilingsObject(f httpapi.Fleet, id string, body *Ceilings) (string, error) {
+func ceilingsObject(f api.Fleet, id string, body *Ceilings) (string, error) {
 	for _, kind := range slices.Sorted(maps.Keys(*body)) {
 		if err := (Ceilings{kind: (*body)[kind]}).Validate(); err != nil {
-			p := httpapi.Refuse(wire.CodeInvalid, "%s", err)
+			p := api.Refuse(wire.CodeInvalid, "%s", err)
 			p.Errors = []wire.FieldError{{Location: "body." + kind, Message: p.Detail}}
 			return "", p
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -28,11 +28,11 @@ type thresholdOverrides struct {
 	Items []thresholdOverride `json:"items" nullable:"false"`
 }
 
-func overridesRoute() httpapi.Route {
-	return httpapi.Get(overridesPath, "list-threshold-overrides", "List all thresholds that were set", httpapi.ScopeViewer, listOverrides)
+func overridesRoute() api.Route {
+	return api.Get(overridesPath, "list-threshold-overrides", "List all thresholds that were set", api.ScopeViewer, listOverrides)
 }
 
-func listOverrides(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[thresholdOverrides], error) {
+func listOverrides(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[thresholdOverrides], error) {
 	view, out := f.View(), thresholdOverrides{Items: []thresholdOverride{}}
 	for o, set := range kindCeilings.All(view) {
 		item := thresholdOverride{ID: objects.PrefixAfter(ofPrefix)(o.ID), Thresholds: set, Actor: o.Actor, ChangedAt: o.ChangedAt}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -36,10 +36,10 @@ type PastRates struct {
 }
 
 // pastTraffic asks the nodes on which the VM has run.
-func pastTraffic(ctx context.Context, f httpapi.Fleet, in *pastInput) (*feature.Output[PastTraffic], error) {
+func pastTraffic(ctx context.Context, f api.Fleet, in *pastInput) (*feature.Output[PastTraffic], error) {
 	span, err := wire.ParseDuration(in.Since)
 	if err != nil || span < time.Minute || span > coarseSpan {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "since: want a duration from 1m to 24h, for example 1h")
+		return nil, api.Refuse(wire.CodeInvalid, "since: want a duration from 1m to 24h, for example 1h")
 	}
 	vm, err := f.ResolveVM("id", in.ID)
 	if err != nil {

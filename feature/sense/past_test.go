@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -102,7 +103,7 @@ func TestThePastOfAGuestThatMigrated(t *testing.T) {
 		f.Peers[id].Answers = map[string]fsm.Answerer{topic: answer}
 	}
 	f.Apply(fsm.DeclareVM{ID: "vm-a", Name: "web"})
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: New().New(testNode()).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: New().New(testNode()).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -179,7 +180,7 @@ func TestTheQuotaIsACeiling(t *testing.T) {
 // TestTrafficSoFar checks the sums that the API returns for a VM and for an account.
 func TestTrafficSoFar(t *testing.T) {
 	l := newLedger(t)
-	s, err := httpapi.New(httpapi.Options{Backend: l, Version: "test", Routes: routes()})
+	s, err := httpapi.New(api.Options{Backend: l, Version: "test", Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

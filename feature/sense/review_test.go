@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -30,7 +31,7 @@ func newScene(t *testing.T) *scene {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	fleet.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "alice"})
-	server, err := httpapi.New(httpapi.Options{Backend: fleet, Version: "test", Routes: routes()})
+	server, err := httpapi.New(api.Options{Backend: fleet, Version: "test", Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -179,7 +180,7 @@ func TestTrafficOfTheFleet(t *testing.T) {
 	f.Peers["n3"].Fails = errors.New("no")
 	f.Apply(fsm.DeclareVM{ID: "vm-3", Name: "web", Owner: "alice"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-3"}})
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: New().New(testNode()).Routes})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: New().New(testNode()).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

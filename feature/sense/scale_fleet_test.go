@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -56,7 +57,7 @@ func newFleet(t *testing.T, size int) *fleet {
 	}
 	f.state.Screen = f.byID[leaderID].parts["notify"].Screen
 	last := f.nodes[size-1]
-	server, err := httpapi.New(httpapi.Options{Backend: last, Routes: last.routes(), Logger: log})
+	server, err := httpapi.New(api.Options{Backend: last, Routes: last.routes(), Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -115,7 +115,7 @@ func (l load) String() string {
 	return strings.Join(rates, ", ")
 }
 
-// The following methods, with those of the shared state, make a node an httpapi.Backend.
+// The following methods, with those of the shared state, make a node an api.Backend.
 
 func (n *node) Ask(ctx context.Context, to string, q fsm.Query) (report fsm.Report, err error) {
 	peer := n.fleet.byID[to]

@@ -37,7 +37,7 @@ import (
 	"github.com/palisade/palisade/feature/upstream"
 	"github.com/palisade/palisade/feature/watch"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/links"
@@ -166,7 +166,7 @@ func (n *node) publish(s *feature.Samples) {
 	}
 }
 
-func (n *node) routes() (all []httpapi.Route) {
+func (n *node) routes() (all []api.Route) {
 	for _, p := range n.parts {
 		all = append(all, p.Routes...)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -126,25 +126,25 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 	}}
 }
 
-func routes() []httpapi.Route {
+func routes() []api.Route {
 	return append(ignoredRoutes(), resetRoute(), overridesRoute(), expectRoute(),
-		httpapi.Get("/v1/traffic", "traffic", "List the VMs with the most traffic now", httpapi.ScopeViewer, traffic,
+		api.Get("/v1/traffic", "traffic", "List the VMs with the most traffic now", api.ScopeViewer, traffic,
 			wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Get("/v1/traffic/sums", "traffic-sums", "Say how much traffic a VM or an account has had today and this month",
-			httpapi.ScopeViewer, trafficSums, wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Get("/v1/vms/{id}/traffic", "vm-traffic", "Show the past traffic of a VM", httpapi.ScopeViewer, pastTraffic,
+		api.Get("/v1/traffic/sums", "traffic-sums", "Say how much traffic a VM or an account has had today and this month",
+			api.ScopeViewer, trafficSums, wire.CodeNotFound, wire.CodeAmbiguous),
+		api.Get("/v1/vms/{id}/traffic", "vm-traffic", "Show the past traffic of a VM", api.ScopeViewer, pastTraffic,
 			wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Get("/v1/incidents", "list-incidents", "List abuse by VMs and attacks on them, those that still last first", httpapi.ScopeViewer,
+		api.Get("/v1/incidents", "list-incidents", "List abuse by VMs and attacks on them, those that still last first", api.ScopeViewer,
 			incidents, wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Get("/v1/incidents/{id}", "get-incident", "Show an incident: its course, main addresses and ports, and blocks",
-			httpapi.ScopeViewer, getOne, wire.CodeNotFound),
-		httpapi.Get("/v1/incidents/{id}/packets", "incident-packets", "Get the packets of an incident from its node, as a pcap file",
-			httpapi.ScopeOperator, incidentPackets, wire.CodeNotFound),
-		httpapi.Get("/v1/ceilings", "get-ceilings", "Show the thresholds at which traffic becomes an incident", httpapi.ScopeViewer, ceilings,
+		api.Get("/v1/incidents/{id}", "get-incident", "Show an incident: its course, main addresses and ports, and blocks",
+			api.ScopeViewer, getOne, wire.CodeNotFound),
+		api.Get("/v1/incidents/{id}/packets", "incident-packets", "Get the packets of an incident from its node, as a pcap file",
+			api.ScopeOperator, incidentPackets, wire.CodeNotFound),
+		api.Get("/v1/ceilings", "get-ceilings", "Show the thresholds at which traffic becomes an incident", api.ScopeViewer, ceilings,
 			wire.CodeNotFound, wire.CodeAmbiguous),
-		httpapi.Put("/v1/ceilings/{id}", "put-ceilings",
+		api.Put("/v1/ceilings/{id}", "put-ceilings",
 			"Set thresholds for all VMs (fleet), for those of an account (account:NAME) or in a prefix (prefix:192.0.2.0/24), or for one VM (its id, or vm:NAME)",
-			httpapi.ScopeAdmin, kindCeilings.Name(), ceilingsObject,
+			api.ScopeAdmin, kindCeilings.Name(), ceilingsObject,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 	)
 }
@@ -196,7 +196,7 @@ type Uncounted struct {
 	Part bool   `json:"part" doc:"Only a part is missing: another interface of the VM is counted"`
 }
 
-func traffic(ctx context.Context, f httpapi.Fleet, in *trafficInput) (*feature.Output[Traffic], error) {
+func traffic(ctx context.Context, f api.Fleet, in *trafficInput) (*feature.Output[Traffic], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err

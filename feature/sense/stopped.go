@@ -9,13 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // setBlocked says what blocks do to the VM or account of an incident now. seen returns its packets, and is called only if they matter.
-func (l *Listed) setBlocked(ctx context.Context, f httpapi.Fleet, seen func() *incident.Summary) {
+func (l *Listed) setBlocked(ctx context.Context, f api.Fleet, seen func() *incident.Summary) {
 	target := fsm.Target{VM: l.VM}
 	if l.VM == "" {
 		target.Account = l.Owner

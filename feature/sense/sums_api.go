@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -26,9 +26,9 @@ type TrafficSums struct {
 	Silent []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes that did not answer: traffic that they have counted may be missing"`
 }
 
-func trafficSums(ctx context.Context, f httpapi.Fleet, in *sumsInput) (*feature.Output[TrafficSums], error) {
+func trafficSums(ctx context.Context, f api.Fleet, in *sumsInput) (*feature.Output[TrafficSums], error) {
 	if (in.VM == "") == (in.Account == "") {
-		return nil, httpapi.Refuse(wire.CodeInvalid, "give either vm or account")
+		return nil, api.Refuse(wire.CodeInvalid, "give either vm or account")
 	}
 	of, about := subject{owner: in.Account}, nodereport.Subject{Accounts: []string{in.Account}}
 	if in.VM != "" {

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
@@ -68,7 +69,7 @@ func TestCeilingsOfMany(t *testing.T) {
 		fleet.Apply(fsm.DeclareVM{ID: id, Owner: owner})
 	}
 	fleet.RunVM("vm-5", "fleet", "n1", "192.0.2.70")
-	s, err := httpapi.New(httpapi.Options{Backend: fleet, Version: "test", Routes: routes()})
+	s, err := httpapi.New(api.Options{Backend: fleet, Version: "test", Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}

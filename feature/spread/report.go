@@ -5,7 +5,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/linux/cores"
 	"github.com/palisade/palisade/internal/node/fanout"
@@ -77,7 +77,7 @@ type NodeCores struct {
 	Report
 }
 
-func ask(ctx context.Context, f httpapi.Fleet, in *input) (*feature.Output[Cores], error) {
+func ask(ctx context.Context, f api.Fleet, in *input) (*feature.Output[Cores], error) {
 	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
 )
@@ -66,8 +66,8 @@ func New() feature.Feature {
 				Advice: "If another program or an administrator has set the cores, either take the interface out of the section [spread] of the config, or write 0 to the file that docs/guides/nodes.md names. If the agent may not write that file, restart the agent.",
 				Look:   s.Problem,
 			}},
-			Routes: []httpapi.Route{
-				httpapi.Get("/v1/cores", "cores", "Show which cores process the packets of NICs", httpapi.ScopeViewer, ask, wire.CodeNotFound),
+			Routes: []api.Route{
+				api.Get("/v1/cores", "cores", "Show which cores process the packets of NICs", api.ScopeViewer, ask, wire.CodeNotFound),
 			},
 		}
 	}}

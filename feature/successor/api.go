@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -106,12 +106,12 @@ func (w *worker) show(view *fsm.View) *output {
 	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(w.belongings(view), w.node.Now())}}
 }
 
-func (w *worker) routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get("/v1/successors", "list-successors", "List VMs that have replaced others", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return w.show(f.View()), nil }),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+func (w *worker) routes() []api.Route {
+	return []api.Route{
+		api.Get("/v1/successors", "list-successors", "List VMs that have replaced others", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return w.show(f.View()), nil }),
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set when blocks, owner and settings of a VM are transferred to its successor without asking",
 		}, w.putFollow),
 		w.decision("accept", stateFollows, "Transfer the blocks, the owner and the settings of the old VM to the new one"),
@@ -120,33 +120,33 @@ func (w *worker) routes() []httpapi.Route {
 }
 
 type followInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body Follow
 }
 
-func (w *worker) putFollow(ctx context.Context, f httpapi.Fleet, in *followInput) (*output, error) {
+func (w *worker) putFollow(ctx context.Context, f api.Fleet, in *followInput) (*output, error) {
 	slices.Sort(in.Body.Follow)
 	in.Body.Follow = slices.Compact(in.Body.Follow)
-	if _, err := f.Propose(ctx, in.WriteInput, kindFollow.Put(ofFleet, in.Body, nil), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, kindFollow.Put(ofFleet, in.Body, nil), api.Fields{}); err != nil {
 		return nil, err
 	}
 	return w.show(f.View()), nil
 }
 
 type decisionInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"The new or the old VM: its id, or a name that only one VM has"`
 }
 
 // decision returns the route by which somebody accepts or declines that all of an old VM is transferred to a new one.
-func (w *worker) decision(verb, state, summary string) httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
-		Method: http.MethodPost, Path: "/v1/successors/{id}/" + verb, ID: verb + "-successor", Summary: summary, Scope: httpapi.ScopeOperator,
+func (w *worker) decision(verb, state, summary string) api.Route {
+	return api.Handle(api.Operation{
+		Method: http.MethodPost, Path: "/v1/successors/{id}/" + verb, ID: verb + "-successor", Summary: summary, Scope: api.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
-	}, func(ctx context.Context, f httpapi.Fleet, in *decisionInput) (*output, error) {
+	}, func(ctx context.Context, f api.Fleet, in *decisionInput) (*output, error) {
 		vm, refused := f.View().ResolveVM("id", in.ID)
 		if refused != nil {
-			return nil, httpapi.Refusal(refused, httpapi.Fields{"id": {Location: "path.id", Value: in.ID}})
+			return nil, api.Refusal(refused, api.Fields{"id": {Location: "path.id", Value: in.ID}})
 		}
 		var ops []fsm.Op
 		by, retried := f.Caller(ctx), f.Answered(ctx, in.Key) // retried: the caller has decided the same before, so it succeeds again
@@ -169,15 +169,15 @@ func (w *worker) decision(verb, state, summary string) httpapi.Route {
 		}
 		switch {
 		case len(ops) == 0 && !retried:
-			return nil, httpapi.Refuse(wire.CodeNotFound, "there is no open question about VM %s; see palisade successor ls", vm.ID)
+			return nil, api.Refuse(wire.CodeNotFound, "there is no open question about VM %s; see palisade successor ls", vm.ID)
 		case len(ops) > 0:
-			res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+			res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, api.Fields{})
 			if err != nil {
 				return nil, err
 			}
 			for _, item := range res.Items {
 				if item.Err != nil && item.Err.Code != fsm.CodeAborted {
-					return nil, httpapi.Refusal(item.Err, httpapi.Fields{})
+					return nil, api.Refusal(item.Err, api.Fields{})
 				}
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -98,7 +99,7 @@ func (b *bed) problem() string { text, _ := b.work.open.Load().(string); return 
 
 func (b *bed) call(method, path, body string, status int) (s Successors) {
 	b.t.Helper()
-	api, err := httpapi.New(httpapi.Options{Backend: b, Routes: b.work.routes()})
+	api, err := httpapi.New(api.Options{Backend: b, Routes: b.work.routes()})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // auditedExemption is an exemption as the audit has it.
@@ -65,7 +65,7 @@ func (w *walk) ofExemption(m *Moment, r head, line []byte) {
 	if old := c.Before; event == "changed" && old != nil && old.EndsAt.Equal(a.EndsAt) && old.Note == a.Note && old.From.Rate == a.From.Rate {
 		return
 	}
-	e := httpapi.ExemptionOf(w.view, a.exemption(r.Object))
+	e := api.ExemptionOf(w.view, a.exemption(r.Object))
 	e.VMName = "" // the moment has the name of that time
 	m.Type, m.Event, m.Exemption, m.VM, m.Target = "exemption", event, &e, a.Subject.VM, &e.Subject
 	m.Block, m.Reason, m.Note = a.Block, a.From.Reason, a.Note

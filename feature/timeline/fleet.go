@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -26,9 +26,9 @@ func (m *Moment) ofHost(id string, c *change) {
 	}
 	switch {
 	case before.State == "invited" && after.State == "ready":
-		m.Event = string(httpapi.ServiceBegan)
+		m.Event = string(api.ServiceBegan)
 	case before.State != "gone" && after.State == "gone":
-		m.Event = string(httpapi.ServiceEnded)
+		m.Event = string(api.ServiceEnded)
 	default:
 		m.Type = ""
 	}

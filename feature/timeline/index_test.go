@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/bans"
 )
 
@@ -44,7 +44,7 @@ func TestBansAreFilteredAndFoundByAddress(t *testing.T) {
 
 // floodedAudit has a block of vm-1 as its first record, and then bans without end.
 type floodedAudit struct {
-	httpapi.Audit
+	api.Audit
 	deleted uint64 // the records up to this number
 	read    int
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -130,7 +130,7 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	group, _, _ := strings.Cut(r.Action, ".")
 	kind, id, _ := strings.Cut(r.Object, "/")
 	ofObject := readerOf(kind)
-	if i := slices.IndexFunc(w.services, func(s *httpapi.Services) bool { return s.Kind == kind }); i >= 0 && group == "object" {
+	if i := slices.IndexFunc(w.services, func(s *api.Services) bool { return s.Kind == kind }); i >= 0 && group == "object" {
 		m = ofService(w.services[i], id, r, line)
 		return m, m.Type != ""
 	}
@@ -165,7 +165,7 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 		return m, false
 	}
 	if b, known := w.view.Block(m.Block); known && m.Type == "exception" {
-		effect, _ := httpapi.EffectOf(b)
+		effect, _ := api.EffectOf(b)
 		m.Effect = &effect
 	}
 	return m, true

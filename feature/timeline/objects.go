@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -111,7 +111,7 @@ func (m *Moment) ofMove(vm string, c *change) {
 }
 
 // ofService describes a change of an app or another service. The moment has no type if the change does not belong in the time line.
-func ofService(kind *httpapi.Services, name string, r head, line []byte) (m Moment) {
+func ofService(kind *api.Services, name string, r head, line []byte) (m Moment) {
 	var c change
 	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" {
 		return m

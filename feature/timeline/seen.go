@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -21,15 +21,15 @@ const (
 	maxSeen = 500
 )
 
-func seenRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get(seenPath, "list-seen", "List the acknowledged items of the overview", httpapi.ScopeViewer, listSeen),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: httpapi.ScopeOperator,
+func seenRoutes() []api.Route {
+	return []api.Route{
+		api.Get(seenPath, "list-seen", "List the acknowledged items of the overview", api.ScopeViewer, listSeen),
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: api.ScopeOperator,
 			Summary: "Mark a line as seen, for all staff, for a day or until it gets worse",
 		}, markSeen),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodDelete, Path: seenPath, ID: "unmark-seen", Scope: httpapi.ScopeOperator,
+		api.Handle(api.Operation{
+			Method: http.MethodDelete, Path: seenPath, ID: "unmark-seen", Scope: api.ScopeOperator,
 			Summary: "Remove the mark of a line", Codes: []wire.Code{wire.CodeNotFound},
 		}, unmarkSeen),
 	}
@@ -71,16 +71,16 @@ func storedMarks(view *fsm.View) []seenMark {
 
 func (m seenMark) lapsed() bool { return !time.Now().Before(m.Until) }
 
-func listSeen(_ context.Context, f httpapi.Fleet, _ *struct{}) (*feature.Output[seenList], error) {
+func listSeen(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[seenList], error) {
 	return &feature.Output[seenList]{Body: seenList{slices.DeleteFunc(storedMarks(f.View()), seenMark.lapsed)}}, nil
 }
 
 type markInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body seenRequest
 }
 
-func markSeen(ctx context.Context, f httpapi.Fleet, in *markInput) (*feature.Output[seenMark], error) {
+func markSeen(ctx context.Context, f api.Fleet, in *markInput) (*feature.Output[seenMark], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -101,24 +101,24 @@ func markSeen(ctx context.Context, f httpapi.Fleet, in *markInput) (*feature.Out
 		}
 	}
 	m := seenMark{Key: in.Body.Key, Level: in.Body.Level, By: f.Caller(ctx), At: now, Until: now.Add(seenFor)}
-	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Put(id, m, nil), httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Put(id, m, nil), api.Fields{})
 	return &feature.Output[seenMark]{Body: m}, err
 }
 
 type unmarkInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Line string `query:"key" required:"true" maxLength:"300"`
 }
 
-func unmarkSeen(ctx context.Context, f httpapi.Fleet, in *unmarkInput) (*feature.Output[seenMark], error) {
+func unmarkSeen(ctx context.Context, f api.Fleet, in *unmarkInput) (*feature.Output[seenMark], error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
 	}
 	m, known := kindSeen.Get(view, seenID(in.Line))
 	if !known {
-		return nil, httpapi.Refuse(wire.CodeNotFound, "%s is not marked as seen", httpapi.Echo(in.Line))
+		return nil, api.Refuse(wire.CodeNotFound, "%s is not marked as seen", api.Echo(in.Line))
 	}
-	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Delete(seenID(in.Line), 0), httpapi.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, kindSeen.Delete(seenID(in.Line), 0), api.Fields{})
 	return &feature.Output[seenMark]{Body: m}, err
 }

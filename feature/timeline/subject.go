@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -27,7 +27,7 @@ type subject struct {
 	has     map[string]bool // VMs that the account or address has now
 }
 
-func subjectOf(f httpapi.Fleet, in *listInput) (s subject, err error) {
+func subjectOf(f api.Fleet, in *listInput) (s subject, err error) {
 	s = subject{vms: map[string]bool{}, accounts: map[string]bool{}, has: map[string]bool{}, actor: in.Actor}
 	v := f.View()
 	if in.Search != "" {
@@ -49,9 +49,9 @@ func subjectOf(f httpapi.Fleet, in *listInput) (s subject, err error) {
 		s.addAccount(v, in.Account)
 	}
 	if in.Address != "" {
-		p, refused := httpapi.ParsePrefix("address", in.Address)
+		p, refused := api.ParsePrefix("address", in.Address)
 		if refused != nil {
-			return s, httpapi.RefuseField("query.address", in.Address, "%s", refused.Detail)
+			return s, api.RefuseField("query.address", in.Address, "%s", refused.Detail)
 		}
 		s.addPrefix(v, p)
 	}
@@ -59,10 +59,10 @@ func subjectOf(f httpapi.Fleet, in *listInput) (s subject, err error) {
 }
 
 // search adds the address, VMs or account that the text names. Any other text counts as the name of a person or program.
-func (s *subject) search(f httpapi.Fleet, text string) {
+func (s *subject) search(f api.Fleet, text string) {
 	v := f.View()
 	text = strings.TrimSpace(text)
-	if p, refused := httpapi.ParsePrefix("search", text); refused == nil {
+	if p, refused := api.ParsePrefix("search", text); refused == nil {
 		s.addPrefix(v, p)
 		return
 	}
@@ -140,7 +140,7 @@ func (s *subject) includesVM(m *Moment) bool {
 		return true
 	}
 	return s.address.IsValid() && slices.ContainsFunc(m.had.Addresses, func(text string) bool {
-		p, refused := httpapi.ParsePrefix("address", text)
+		p, refused := api.ParsePrefix("address", text)
 		return refused == nil && p.Overlaps(s.address)
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/bans"
@@ -22,9 +22,9 @@ func New() feature.Feature {
 		m := &marker{node: n}
 		topic, answer := askRun.By(m.answer)
 		return feature.Parts{
-			Routes: append(seenRoutes(), httpapi.Get(
+			Routes: append(seenRoutes(), api.Get(
 				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
-				httpapi.ScopeViewer, new(index).list, wire.CodeAmbiguous,
+				api.ScopeViewer, new(index).list, wire.CodeAmbiguous,
 			)),
 			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
 			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
@@ -60,7 +60,7 @@ type Timeline struct {
 	Incomplete bool `json:"incomplete,omitempty" doc:"This node's audit log lacks records of the time that this page covers"`
 }
 
-func (x *index) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feature.Output[Timeline], error) {
+func (x *index) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[Timeline], error) {
 	now := time.Now().UTC()
 	since, err := readTime("since", in.Since, now)
 	if err != nil {
@@ -71,20 +71,20 @@ func (x *index) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feat
 		return nil, err
 	}
 	if !since.Before(until) {
-		return nil, httpapi.RefuseField("query.since", in.Since, "must be before until")
+		return nil, api.RefuseField("query.since", in.Since, "must be before until")
 	}
 	about, err := subjectOf(f, in)
 	if err != nil {
 		return nil, err
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
-	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, httpapi.ScopeAuditor, "logins") == nil
+	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, api.ScopeAuditor, "logins") == nil
 	w.index, w.bans = x, in.Ban
 	end := w.view.AuditHead().Seq
 	switch {
 	case in.Cursor != "":
 		if end, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
-			return nil, httpapi.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
+			return nil, api.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
 		}
 		end = min(end, w.view.AuditHead().Seq)
 	case in.Until != "":
@@ -104,7 +104,7 @@ func (x *index) list(ctx context.Context, f httpapi.Fleet, in *listInput) (*feat
 }
 
 func unread(err error) error {
-	return httpapi.Refuse(wire.CodeInternal, "the audit log of this node can't be read: %s; another node may have it", err)
+	return api.Refuse(wire.CodeInternal, "the audit log of this node can't be read: %s; another node may have it", err)
 }
 
 // readTime reads a time, or how long ago it was. An empty text is now.
@@ -114,7 +114,7 @@ func readTime(field, text string, now time.Time) (time.Time, error) {
 	}
 	at, err := when.Parse(text, now.UTC(), when.Past)
 	if err != nil {
-		return time.Time{}, httpapi.RefuseField("query."+field, text, "%s", err)
+		return time.Time{}, api.RefuseField("query."+field, text, "%s", err)
 	}
 	return at.Time.UTC(), nil
 }

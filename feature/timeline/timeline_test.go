@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -24,10 +25,10 @@ import (
 // bed is a fleet in which things happen.
 type bed struct {
 	*apitest.Fleet
-	httpapi.Past // has only Then
-	t            *testing.T
-	api          http.Handler
-	had          []wire.Tenancy
+	api.Past // has only Then
+	t        *testing.T
+	api      http.Handler
+	had      []wire.Tenancy
 }
 
 func (b *bed) Then(_ *fsm.View, vm string, at time.Time) (t wire.Tenancy, known bool) {
@@ -43,7 +44,7 @@ func (b *bed) Then(_ *fsm.View, vm string, at time.Time) (t wire.Tenancy, known 
 func newBed(t *testing.T) *bed {
 	t.Helper()
 	b := &bed{Fleet: apitest.New(t, "n2"), t: t}
-	s, err := httpapi.New(httpapi.Options{Backend: b, Routes: New().New(feature.Node{}).Routes, Past: b})
+	s, err := httpapi.New(api.Options{Backend: b, Routes: New().New(feature.Node{}).Routes, Past: b})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +224,7 @@ func (l lines) Read(_ context.Context, after uint64, yield func([]byte) bool) er
 	return nil
 }
 
-func (lines) Verify(context.Context) (httpapi.AuditCheck, error) { return httpapi.AuditCheck{}, nil }
+func (lines) Verify(context.Context) (api.AuditCheck, error) { return api.AuditCheck{}, nil }
 
 // TestShortenedRecordsDoNotEndTheTimeline: the audit replaces old records of nodes by one line. The timeline still shows what people did
 // before that.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/bans"
 )
 
@@ -26,11 +26,11 @@ const readSpan = 512
 
 // walk reads the audit backwards.
 type walk struct {
-	audit        httpapi.Audit
+	audit        api.Audit
 	index        *index
 	view         *fsm.View
-	past         httpapi.Past
-	services     []*httpapi.Services
+	past         api.Past
+	services     []*api.Services
 	about        subject
 	bans         bans.Filter
 	logins       bool // the caller may see them

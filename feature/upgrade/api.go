@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/when"
@@ -16,39 +16,39 @@ import (
 type output = feature.Output[wire.Upgrade]
 
 func show(v *fsm.View) *output {
-	u := httpapi.UpgradeOf(v)
+	u := api.UpgradeOf(v)
 	if u.State != wire.UpgradeFinal {
 		u.Lost = lost(v)
 	}
 	return &output{Body: u}
 }
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) {
+func routes() []api.Route {
+	return []api.Route{
+		api.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return show(f.View()), nil
 			}),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPost, Path: "/v1/upgrade/finish", ID: "finish-upgrade", Scope: httpapi.ScopeAdmin,
+		api.Handle(api.Operation{
+			Method: http.MethodPost, Path: "/v1/upgrade/finish", ID: "finish-upgrade", Scope: api.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeUpgrade},
 			Summary: "Make an upgrade final: no node can go back to an earlier version",
 		}, finish),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: "/v1/upgrade", ID: "put-upgrade", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: "/v1/upgrade", ID: "put-upgrade", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set when upgrades become final automatically",
 		}, putTimer),
 	}
 }
 
-func finish(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteInput) (*output, error) {
+func finish(ctx context.Context, f api.Fleet, in *api.WriteInput) (*output, error) {
 	if u := f.View().Upgrade(); u.To > u.From {
 		if first := kinds.BeforeFinish(f.View()); first != nil && len(u.Behind) == 0 {
-			if _, err := f.Propose(ctx, httpapi.WriteInput{}, first, httpapi.Fields{}); err != nil {
+			if _, err := f.Propose(ctx, api.WriteInput{}, first, api.Fields{}); err != nil {
 				return nil, err
 			}
 		}
-		if _, err := f.Propose(ctx, *in, fsm.FinishUpgrade{Format: u.To}, httpapi.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, *in, fsm.FinishUpgrade{Format: u.To}, api.Fields{}); err != nil {
 			return nil, err
 		}
 	}
@@ -56,19 +56,19 @@ func finish(ctx context.Context, f httpapi.Fleet, in *httpapi.WriteInput) (*outp
 }
 
 type timerInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body wire.UpgradeTimer
 }
 
-func putTimer(ctx context.Context, f httpapi.Fleet, in *timerInput) (*output, error) {
+func putTimer(ctx context.Context, f api.Fleet, in *timerInput) (*output, error) {
 	if in.Body.FinishAfter != wire.FinishNever {
 		if _, err := wire.ParseDuration(in.Body.FinishAfter); err != nil {
-			return nil, httpapi.RefuseField("body.finish_after", in.Body.FinishAfter, `%s, or "never"`, err.Error())
+			return nil, api.RefuseField("body.finish_after", in.Body.FinishAfter, `%s, or "never"`, err.Error())
 		}
 	}
 	in.Body.FinishAfter = when.Canonical(in.Body.FinishAfter)
-	op := shared.Upgrades.Put(httpapi.UpgradeTimer, shared.Upgrade{FinishAfter: in.Body.FinishAfter}, nil)
-	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+	op := shared.Upgrades.Put(api.UpgradeTimer, shared.Upgrade{FinishAfter: in.Body.FinishAfter}, nil)
+	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 		return nil, err
 	}
 	return show(f.View()), nil

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -52,13 +52,13 @@ func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
 	return reconcile.Loop{
 		Node: &f.node, Delay: startDelay, Reconcile: f.round,
-		Kinds: []string{httpapi.ObjectUpgrade}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
+		Kinds: []string{api.ObjectUpgrade}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
 	}.Run(ctx)
 }
 
 func (f *finisher) round(ctx context.Context) (time.Duration, error) {
 	view := f.node.View()
-	u := httpapi.UpgradeOf(view)
+	u := api.UpgradeOf(view)
 	f.unfinished.Store(problem(u))
 	if op := next(view, u, f.node.Now()); op != nil {
 		return reconcile.Idle, f.write(ctx, view, op) // the write triggers the next round
@@ -83,14 +83,14 @@ func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {
 // next returns what the leader has to write so that the upgrade becomes final in time, nil if there is nothing to do. The time is counted
 // from when all nodes had the new version. If a node goes back to the earlier version, counting starts anew.
 func next(view *fsm.View, u wire.Upgrade, now time.Time) fsm.Op {
-	ready, known := shared.Upgrades.Get(view, httpapi.UpgradeReady)
+	ready, known := shared.Upgrades.Get(view, api.UpgradeReady)
 	switch {
 	case u.State != wire.UpgradeWaiting && known:
-		return shared.Upgrades.Delete(httpapi.UpgradeReady, 0)
+		return shared.Upgrades.Delete(api.UpgradeReady, 0)
 	case u.State != wire.UpgradeWaiting:
 		return nil
 	case ready.Format != u.Next:
-		op := shared.Upgrades.Put(httpapi.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
+		op := shared.Upgrades.Put(api.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
 		if view.Readable(op) != nil {
 			return nil
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -21,7 +22,7 @@ import (
 // TestFinish: an upgrade can't be finished while a node has an older version. To finish it a second time changes nothing.
 func TestFinish(t *testing.T) {
 	f := apitest.NewUpgraded(t, 1)
-	s, err := httpapi.New(httpapi.Options{Backend: f, Routes: routes()})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := apitest.NewUpgraded(t, c.from)
 			if c.timer != "" {
-				f.Apply(feature.PutObject(httpapi.ObjectUpgrade, httpapi.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
+				f.Apply(feature.PutObject(api.ObjectUpgrade, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
 			n := featuretest.Node(f, feature.Node{})
 			work := &finisher{node: n}
@@ -101,7 +102,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 			want := func(final bool, state string, hasTime bool) {
 				t.Helper()
 				synctest.Wait()
-				u := httpapi.UpgradeOf(f.View())
+				u := api.UpgradeOf(f.View())
 				if (f.View().Format() == fsm.Format) != final || u.State != state || u.FinalAt.IsZero() == hasTime {
 					t.Errorf("%+v: after %s, the upgrade is %+v", c, time.Since(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)), u)
 				}
@@ -122,7 +123,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			if c.after != 0 {
 				want(true, wire.UpgradeFinal, false)
-				if _, known := f.View().Object(httpapi.ObjectUpgrade, httpapi.UpgradeReady); known {
+				if _, known := f.View().Object(api.ObjectUpgrade, api.UpgradeReady); known {
 					t.Error("the time when the upgrade began to wait is still kept")
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -32,15 +32,15 @@ type NodeRouter struct {
 
 type output = feature.Output[Upstream]
 
-func routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", httpapi.ScopeViewer,
-			func(ctx context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return show(ctx, f) }),
-		httpapi.Handle(httpapi.Operation{
-			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+func routes() []api.Route {
+	return []api.Route{
+		api.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", api.ScopeViewer,
+			func(ctx context.Context, f api.Fleet, _ *struct{}) (*output, error) { return show(ctx, f) }),
+		api.Handle(api.Operation{
+			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many routes are announced at most",
-		}, func(ctx context.Context, f httpapi.Fleet, in *limitInput) (*output, error) {
-			if _, err := f.Propose(ctx, in.WriteInput, kindLimit.Put(ofFleet, in.Body, nil), httpapi.Fields{}); err != nil {
+		}, func(ctx context.Context, f api.Fleet, in *limitInput) (*output, error) {
+			if _, err := f.Propose(ctx, in.WriteInput, kindLimit.Put(ofFleet, in.Body, nil), api.Fields{}); err != nil {
 				return nil, err
 			}
 			return show(ctx, f)
@@ -49,17 +49,17 @@ func routes() []httpapi.Route {
 }
 
 type limitInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body UpstreamLimit
 }
 
-func show(ctx context.Context, f httpapi.Fleet) (*output, error) {
+func show(ctx context.Context, f api.Fleet) (*output, error) {
 	nodes, silent := ask(ctx, f)
 	return &output{Body: Upstream{UpstreamLimit: UpstreamLimit{maxRoutes(f.View())}, Nodes: nodes, Silent: silent}}, nil
 }
 
 // ask returns the states of all nodes that have a router, and the nodes that did not answer.
-func ask(ctx context.Context, f httpapi.Fleet) (nodes []NodeRouter, silent []wire.SilentNode) {
+func ask(ctx context.Context, f api.Fleet) (nodes []NodeRouter, silent []wire.SilentNode) {
 	answers, silent := fanout.Ask(ctx, f, askState, struct{}{})
 	nodes = []NodeRouter{}
 	for _, a := range answers {
@@ -70,13 +70,13 @@ func ask(ctx context.Context, f httpapi.Fleet) (nodes []NodeRouter, silent []wir
 	return nodes, silent
 }
 
-// api implements httpapi.Upstream.
-type api struct{}
+// routers implements api.Upstream.
+type routers struct{}
 
-// Check implements httpapi.Upstream.
-func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
+// Check implements api.Upstream.
+func (routers) Check(ctx context.Context, f api.Fleet, op fsm.AddBlock) error {
 	const field = "body.upstream"
-	if p := f.Needs(ctx, httpapi.ScopeOperator, "upstream"); p != nil {
+	if p := f.Needs(ctx, api.ScopeOperator, "upstream"); p != nil {
 		return p
 	}
 	view := f.View()
@@ -89,27 +89,27 @@ func (api) Check(ctx context.Context, f httpapi.Fleet, op fsm.AddBlock) error {
 	}
 	switch {
 	case op.Kind != "" && op.Kind != fsm.Drop && op.Kind != fsm.Ports:
-		return httpapi.RefuseField(field, true, "goes with the kinds drop and ports: a router can't %s", op.Kind)
+		return api.RefuseField(field, true, "goes with the kinds drop and ports: a router can't %s", op.Kind)
 	case op.Direction == fsm.Out:
-		return httpapi.RefuseField(field, true, "stops what comes to the target; the direction is out")
+		return api.RefuseField(field, true, "stops what comes to the target; the direction is out")
 	case op.Target.VM == "" && !op.Target.Prefix.IsSingleIP():
-		return httpapi.RefuseField(field, true, "needs a single address or a VM as the target")
+		return api.RefuseField(field, true, "needs a single address or a VM as the target")
 	case op.Target.VM == "" && !isOurs(view, op.Target.Prefix):
-		return httpapi.RefuseField(field, true,
+		return api.RefuseField(field, true,
 			"no VM has the address %s, and routers must not discard what goes to others; if it is yours, declare it with palisade vm set", op.Target)
 	}
 	more := routesOf(view, op.Target, op.Ports)
 	if len(more) == 0 {
-		return httpapi.RefuseField(field, true, "the target has no single address that may be blocked; block an assigned address by itself")
+		return api.RefuseField(field, true, "the target has no single address that may be blocked; block an assigned address by itself")
 	}
 	announced, _ := wanted(view)
 	more = slices.DeleteFunc(more, func(r speaker.Route) bool { return announced[r] != nil })
 	if limit := maxRoutes(view); len(announced)+len(more) > limit {
-		return httpapi.Refuse(wire.CodeTooMany, "there are %d routes, %d more are needed, and the limit is %d; see palisade upstream",
+		return api.Refuse(wire.CodeTooMany, "there are %d routes, %d more are needed, and the limit is %d; see palisade upstream",
 			len(announced), len(more), limit)
 	}
 	if nodes, _ := ask(ctx, f); len(nodes) == 0 {
-		return httpapi.RefuseField(field, true, "%s", errNoSpeaker)
+		return api.RefuseField(field, true, "%s", errNoSpeaker)
 	}
 	return nil
 }
@@ -128,8 +128,8 @@ func isOurs(view *fsm.View, address netip.Prefix) bool {
 	return false
 }
 
-// Announce implements httpapi.Upstream. It marks the block, and the nodes that have a router announce routes for marked blocks.
-func (api) Announce(ctx context.Context, f httpapi.Fleet, b *fsm.Block) error {
+// Announce implements api.Upstream. It marks the block, and the nodes that have a router announce routes for marked blocks.
+func (routers) Announce(ctx context.Context, f api.Fleet, b *fsm.Block) error {
 	if _, marked := kindMark.Object(f.View(), b.ID); marked || b.State.Over() {
 		return nil
 	}
@@ -143,8 +143,8 @@ func (api) Announce(ctx context.Context, f httpapi.Fleet, b *fsm.Block) error {
 // pollPause is the time between two questions to the nodes while not all routers have the routes yet.
 const pollPause = 10 * time.Millisecond
 
-// Routes implements httpapi.Upstream.
-func (api) Routes(ctx context.Context, f httpapi.Fleet, b *fsm.Block, wait time.Duration) (out []wire.UpstreamRoute) {
+// Routes implements api.Upstream.
+func (routers) Routes(ctx context.Context, f api.Fleet, b *fsm.Block, wait time.Duration) (out []wire.UpstreamRoute) {
 	if _, marked := kindMark.Object(f.View(), b.ID); !marked || b.State == fsm.BlockPending {
 		return nil
 	}
@@ -185,7 +185,7 @@ type VMRoutes struct {
 	Routes []wire.UpstreamRoute `json:"routes" nullable:"false" doc:"What routers outside of the fleet are asked to discard of the packets to this VM"`
 }
 
-func detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMRoutes {
+func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMRoutes {
 	own := addressesOf(f.View(), fsm.Target{VM: vm.ID})
 	var by []string
 	for _, c := range claims(f.View()) {

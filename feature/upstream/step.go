@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -99,7 +99,7 @@ func parsePorts(text string) ([]fsm.PortRange, error) {
 		}
 		request.Ports = append(request.Ports, port)
 	}
-	op, refused := httpapi.BlockOp(&request)
+	op, refused := api.BlockOp(&request)
 	if refused != nil {
 		return nil, refused
 	}

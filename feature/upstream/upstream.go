@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/dependency"
 )
 
@@ -29,9 +29,9 @@ func New() feature.Feature {
 				Look:   k.problem,
 			}},
 			Routes:   routes(),
-			Upstream: api{},
+			Upstream: routers{},
 			Steps:    []feature.Step{k.step()},
-			VMDetail: httpapi.Detail(detail),
+			VMDetail: api.Detail(detail),
 		}
 	}}
 }

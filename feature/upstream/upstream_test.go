@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -51,9 +52,9 @@ func newFleet(t *testing.T, cfg *Config) *fleet {
 	}
 	parts := upstream.New(f.node)
 	f.Set(func() { f.Peers["n1"].Answers = parts.Answers })
-	s, err := httpapi.New(httpapi.Options{
+	s, err := httpapi.New(api.Options{
 		Backend: f.Fleet, Version: "test", Routes: parts.Routes, Upstream: parts.Upstream,
-		VMDetails: map[string]*httpapi.VMDetail{"upstream": parts.VMDetail},
+		VMDetails: map[string]*api.VMDetail{"upstream": parts.VMDetail},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 const path = "/v1/watch-only"
@@ -16,11 +16,11 @@ const path = "/v1/watch-only"
 // New returns the feature.
 func New() feature.Feature {
 	return feature.Feature{Name: "watch", Commands: &commands{}, New: func(feature.Node) feature.Parts {
-		return feature.Parts{Routes: []httpapi.Route{
-			httpapi.Get(path, "get-watch-only", "Show whether the fleet only watches, and which nodes enforce", httpapi.ScopeViewer,
-				func(_ context.Context, f httpapi.Fleet, _ *struct{}) (*output, error) { return show(f.View()), nil }),
-			httpapi.Handle(httpapi.Operation{
-				Method: http.MethodPut, Path: path, ID: "put-watch-only", Scope: httpapi.ScopeAdmin,
+		return feature.Parts{Routes: []api.Route{
+			api.Get(path, "get-watch-only", "Show whether the fleet only watches, and which nodes enforce", api.ScopeViewer,
+				func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return show(f.View()), nil }),
+			api.Handle(api.Operation{
+				Method: http.MethodPut, Path: path, ID: "put-watch-only", Scope: api.ScopeAdmin,
 				Summary: "Make all nodes only watch, or enforce again; they follow within a second",
 			}, set),
 		}}
@@ -40,7 +40,7 @@ type watchOnlyRequest struct {
 }
 
 type input struct {
-	httpapi.WriteInput
+	api.WriteInput
 	Body watchOnlyRequest
 }
 
@@ -61,7 +61,7 @@ func show(view *fsm.View) *output {
 	return &output{out}
 }
 
-func set(ctx context.Context, f httpapi.Fleet, in *input) (*output, error) {
+func set(ctx context.Context, f api.Fleet, in *input) (*output, error) {
 	view, err := f.ReadStrong(ctx)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func set(ctx context.Context, f httpapi.Fleet, in *input) (*output, error) {
 	if in.Body.On {
 		op = fsm.PutObject{Kind: fsm.ObjectPassive, ID: fsm.PassiveFleet, Data: `{"watch_only":true}`}
 	}
-	if _, err := f.Propose(ctx, in.WriteInput, op, httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 		return nil, err
 	}
 	return show(f.View()), nil

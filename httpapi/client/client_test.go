@@ -19,6 +19,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -29,7 +30,7 @@ const token = "admin-secret-0123456789" // of apitest
 
 func newAPI(t *testing.T, f *apitest.Fleet) *httpapi.Server {
 	t.Helper()
-	s, err := httpapi.New(httpapi.Options{Backend: f, Version: "test", Heartbeat: 50 * time.Millisecond,
+	s, err := httpapi.New(api.Options{Backend: f, Version: "test", Heartbeat: 50 * time.Millisecond,
 		ShutdownTimeout: 100 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)

@@ -7,12 +7,12 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
 func TestAnUploadFromMemoryGoesToTheNextNode(t *testing.T) {
-	cutOff := httptest.NewServer(httpapi.NotReady("no quorum"))
+	cutOff := httptest.NewServer(api.NotReady("no quorum"))
 	defer cutOff.Close()
 	healthy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

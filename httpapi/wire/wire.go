@@ -1,6 +1,6 @@
 // Package wire holds the JSON documents of the /v1 API, shared by the server and its clients. It depends on no other module. The struct
 // tags doc, maxLength, enum and nullable feed the OpenAPI document; they have no effect on encoding. The tag hide says who may not read a
-// field, see httpapi/internal/api/hidden.go.
+// field, see httpapi/api/hidden.go.
 package wire
 
 import (

@@ -53,6 +53,7 @@ var refused = map[string][]struct{ from, to string }{
 		{"agent/internal/passive", "agent/internal/supervisor"},
 		{"agent/schedule", "agent/watchdog"},
 	},
+	"Only the agent imports the server": {{"feature/gate", "httpapi"}, {"agent/kit/feature", "httpapi"}},
 	"No resource of the API": {
 		{"httpapi/internal/vms", "httpapi/internal/blocks"},
 		{"httpapi/internal/config", "httpapi/internal/invented"},

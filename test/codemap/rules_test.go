@@ -63,11 +63,16 @@ var rules = []rule{
 		except: []exception{{"agent/enforcing", "agent/drops"}, {"agent/enforcing", "agent/watchdog"}},
 	},
 	{
+		text:    "Only the agent imports the server, package `httpapi`",
+		reason:  "it links all resources. Features declare their routes with `httpapi/api`, so a change to a route does not recompile them",
+		forbids: func(from, to pkg) bool { return to.path == "httpapi" && !from.isOf(tests) && from.path != "agent" },
+	},
+	{
 		text:   "No resource of the API imports another",
 		reason: "each can then be changed alone. They share `api`, `lookup` and `receipts`",
 		forbids: func(from, to pkg) bool {
 			const parent = "httpapi/internal"
-			shared := slices.Contains([]string{"api", "lookup", "receipts"}, to.partOf(parent))
+			shared := slices.Contains([]string{"lookup", "receipts"}, to.partOf(parent))
 			return !shared && differ(from.partOf(parent), to.partOf(parent))
 		},
 		except: []exception{{"httpapi/internal/blocks", "httpapi/internal/services"}}, // its logic for billing systems

@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/logs"
 	"github.com/palisade/palisade/test/rig"
@@ -80,16 +80,16 @@ func healthyParts(n feature.Node) feature.Parts {
 			return reconcile.Idle, nil
 		},
 	}
-	o := httpapi.Operation{Method: http.MethodGet, Path: "/v1/trigger/{callback}", ID: "trigger", Scope: httpapi.ScopeViewer, Customers: true}
-	route := httpapi.Handle(o, func(ctx context.Context, f httpapi.Fleet, in *triggerInput) (*feature.Output[uint64], error) {
+	o := api.Operation{Method: http.MethodGet, Path: "/v1/trigger/{callback}", ID: "trigger", Scope: api.ScopeViewer, Customers: true}
+	route := api.Handle(o, func(ctx context.Context, f api.Fleet, in *triggerInput) (*feature.Output[uint64], error) {
 		triggerInAgent(ctx, &n, f, in.Callback)
 		return &feature.Output[uint64]{Body: seen.Load()}, nil
 	})
-	return feature.Parts{Leading: []feature.Loop{{Name: "blocks", Run: loop.Run}}, Routes: []httpapi.Route{route}}
+	return feature.Parts{Leading: []feature.Loop{{Name: "blocks", Run: loop.Run}}, Routes: []api.Route{route}}
 }
 
 // triggerInAgent ignores errors, which the faults cause.
-func triggerInAgent(ctx context.Context, n *feature.Node, f httpapi.Fleet, callback string) {
+func triggerInAgent(ctx context.Context, n *feature.Node, f api.Fleet, callback string) {
 	switch name := featureOf(callback); fieldOf(callback) {
 	case "Loops", "Leading", "Restrictions", "Reconcilers", "Screen":
 		_, _ = n.Commit(ctx, "node:"+n.ID, pokes.Put("last", time.Now(), nil))
@@ -131,7 +131,7 @@ func visitAsCustomer(ctx context.Context, callback string) {
 		url += "/v1/trigger/nothing"
 	}
 	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
-	token, _ := httpapi.NewToken()
+	token, _ := api.NewToken()
 	req.Header.Set("Authorization", "Bearer "+token)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
 	if res, err := transport.RoundTrip(req); err == nil {

@@ -22,7 +22,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/restrict"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -37,7 +37,7 @@ func callbacksIn(path string, t reflect.Type) (paths []string) {
 		t = reflect.TypeFor[filestore.Spec]()
 	case reflect.TypeFor[net.Listener](): // the agent sets it
 		return nil
-	case reflect.TypeFor[httpapi.Route](), reflect.TypeFor[httpapi.VMDetail]():
+	case reflect.TypeFor[api.Route](), reflect.TypeFor[api.VMDetail]():
 		return []string{path}
 	}
 	switch t.Kind() {

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -117,29 +117,29 @@ func (f *faulty) allParts() feature.Parts {
 			Keys:     func() []nodereport.Key { return after(f, "Reported.Keys", []nodereport.Key{}) },
 		},
 		Problems: []feature.Problem{{Code: f.name, Severity: fsm.Warning, Look: func(time.Time) string { return after(f, "Problems.Look", "") }}},
-		Routes:   f.routes("Routes", httpapi.ScopeViewer),
-		VMDetail: httpapi.Detail(func(context.Context, httpapi.Fleet, *fsm.VM) *wire.Target {
+		Routes:   f.routes("Routes", api.ScopeViewer),
+		VMDetail: api.Detail(func(context.Context, api.Fleet, *fsm.VM) *wire.Target {
 			return after(f, "VMDetail", &wire.Target{})
 		}),
 		Past: f, Upstream: f,
-		Services: &httpapi.Services{
+		Services: &api.Services{
 			Kind:    f.name,
 			Of:      func(string) []wire.AccountService { return after(f, "Services.Of", []wire.AccountService{}) },
 			Running: func(context.Context, string) []string { return after(f, "Services.Running", []string{}) },
-			Change:  func(_, _ string) (httpapi.ServiceEvent, string) { return "", after(f, "Services.Change", "") },
+			Change:  func(_, _ string) (api.ServiceEvent, string) { return "", after(f, "Services.Change", "") },
 		},
 		Steps: []feature.Step{{
 			Kind:  f.name,
 			Check: func(string) error { return f.noError("Steps.Check") },
 			Take:  func(context.Context, string, string, string) error { return f.noError("Steps.Take") },
 		}},
-		Callers: &httpapi.Callers{
+		Callers: &api.Callers{
 			Kind: f.name, Routes: f.routes("Callers.Routes", ""),
 			Find: func(*fsm.View, [sha256.Size]byte) string { return after(f, "Callers.Find", "anyone") },
 		},
-		Customers: &httpapi.Customers{
+		Customers: &api.Customers{
 			Address: customersAddress,
-			Page:    func(httpapi.Fleet, http.ResponseWriter, *http.Request) { f.hit("Customers.Page") },
+			Page:    func(api.Fleet, http.ResponseWriter, *http.Request) { f.hit("Customers.Page") },
 			Find:    func(*fsm.View, [sha256.Size]byte) string { return after(f, "Customers.Find", "anyone") },
 		},
 		NeededBy:  func(*fsm.View) map[string][]string { return after(f, "NeededBy", map[string][]string{}) },
@@ -198,9 +198,9 @@ func (f *faulty) restriction() restrict.Any {
 	})
 }
 
-func (f *faulty) routes(callback string, scope httpapi.Scope) []httpapi.Route {
-	return []httpapi.Route{httpapi.Get("/v1/"+f.name, f.name, "Run a faulty handler", scope,
-		func(context.Context, httpapi.Fleet, *struct{}) (*struct{}, error) {
+func (f *faulty) routes(callback string, scope api.Scope) []api.Route {
+	return []api.Route{api.Get("/v1/"+f.name, f.name, "Run a faulty handler", scope,
+		func(context.Context, api.Fleet, *struct{}) (*struct{}, error) {
 			return &struct{}{}, f.noError(callback)
 		})}
 }
@@ -221,14 +221,14 @@ func (f *faulty) Then(*fsm.View, string, time.Time) (wire.Tenancy, bool) {
 	return wire.Tenancy{}, after(f, "Past.Then", false)
 }
 
-func (f *faulty) Check(context.Context, httpapi.Fleet, fsm.AddBlock) error {
+func (f *faulty) Check(context.Context, api.Fleet, fsm.AddBlock) error {
 	return f.noError("Upstream.Check")
 }
 
-func (f *faulty) Announce(context.Context, httpapi.Fleet, *fsm.Block) error {
+func (f *faulty) Announce(context.Context, api.Fleet, *fsm.Block) error {
 	return f.noError("Upstream.Announce")
 }
 
-func (f *faulty) Routes(context.Context, httpapi.Fleet, *fsm.Block, time.Duration) []wire.UpstreamRoute {
+func (f *faulty) Routes(context.Context, api.Fleet, *fsm.Block, time.Duration) []wire.UpstreamRoute {
 	return after(f, "Upstream.Routes", []wire.UpstreamRoute{})
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
@@ -18,15 +18,15 @@ func New() feature.Feature {
 		loop := reconcile.Loop{Node: &n, Kinds: []string{reminders.Name()}, Reconcile: worker{&n}.remind}
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "remind", Run: loop.Run}},
-			Routes: []httpapi.Route{
-				httpapi.Put("/v1/reminders/{id}", "put-reminder", "Set a VM's reminder", httpapi.ScopeOperator, reminders.Name(), objectID),
+			Routes: []api.Route{
+				api.Put("/v1/reminders/{id}", "put-reminder", "Set a VM's reminder", api.ScopeOperator, reminders.Name(), objectID),
 			},
 		}
 	}}
 }
 
 // objectID checks a request, and returns the id under which its body is stored.
-func objectID(f httpapi.Fleet, vm string, _ *reminder) (string, error) {
+func objectID(f api.Fleet, vm string, _ *reminder) (string, error) {
 	id, err := feature.VMID(f, "id", vm)
 	return objects.OfVM + id, err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -88,7 +89,7 @@ func newHoster(t *testing.T, seed uint64) *hoster {
 		resign: func() {},
 	}
 	node := featuretest.Node(h, feature.Node{})
-	api, err := httpapi.New(httpapi.Options{
+	api, err := httpapi.New(api.Options{
 		Backend: h.Fleet, Version: "test", Routes: append(answer.New().New(node).Routes, allvms.New().New(node).Routes...),
 	})
 	if err != nil {
@@ -122,7 +123,7 @@ func (h *hoster) call(token, route, body string, args ...any) {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	if b, edited := h.View().Block(strings.TrimPrefix(path, "/v1/blocks/")); edited {
-		r.Header.Set("If-Match", httpapi.ETag(b.Revision))
+		r.Header.Set("If-Match", api.ETag(b.Revision))
 	}
 	if h.api.ServeHTTP(w, r); w.Code >= http.StatusBadRequest {
 		h.t.Fatalf("%s: %s", route, w.Body)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
 
@@ -23,17 +23,17 @@ type keyHash = [sha256.Size]byte
 
 // addHTTP adds the feature's own routes and callers.
 func (f *Feature) addHTTP(p *feature.Parts) {
-	p.Routes = f.routes(func(p *feature.Parts) []httpapi.Route { return p.Routes })
+	p.Routes = f.routes(func(p *feature.Parts) []api.Route { return p.Routes })
 	if c := f.shape.Callers; c != nil {
-		p.Callers = &httpapi.Callers{
-			Kind: c.Kind, Routes: f.routes(func(p *feature.Parts) []httpapi.Route { return p.Callers.Routes }),
+		p.Callers = &api.Callers{
+			Kind: c.Kind, Routes: f.routes(func(p *feature.Parts) []api.Route { return p.Callers.Routes }),
 			TryFind: func(v *fsm.View, hash keyHash) (string, error) {
 				return try(f, callback{name: request + "Callers.Find"}, func(p *feature.Parts) string { return p.Callers.Find(v, hash) })
 			},
 		}
 	}
 	if c := f.shape.Customers; c != nil {
-		p.Customers = &httpapi.Customers{
+		p.Customers = &api.Customers{
 			Address: c.Address, TLSCert: c.TLSCert, TLSKey: c.TLSKey, Page: f.customerPage,
 			TryFind: func(v *fsm.View, hash keyHash) (string, error) {
 				return try(f, callback{name: request + "Customers.Find"}, func(p *feature.Parts) string { return p.Customers.Find(v, hash) })
@@ -42,9 +42,9 @@ func (f *Feature) addHTTP(p *feature.Parts) {
 	}
 }
 
-func (f *Feature) routes(of func(*feature.Parts) []httpapi.Route) (all []httpapi.Route) {
+func (f *Feature) routes(of func(*feature.Parts) []api.Route) (all []api.Route) {
 	for n, route := range of(&f.shape) {
-		all = append(all, route.Intercepted(func(ctx context.Context, o httpapi.Operation, serve func(context.Context, httpapi.Route)) error {
+		all = append(all, route.Intercepted(func(ctx context.Context, o api.Operation, serve func(context.Context, api.Route)) error {
 			// An admin must be able to delete the object that makes the feature fail.
 			c := callback{name: request + o.ID, standby: o.Method == http.MethodDelete && !f.opts.Disabled}
 			return f.serve(ctx, c, func(ctx context.Context, p *feature.Parts) { serve(ctx, of(p)[n]) })
@@ -53,7 +53,7 @@ func (f *Feature) routes(of func(*feature.Parts) []httpapi.Route) (all []httpapi
 	return all
 }
 
-func (f *Feature) customerPage(fleet httpapi.Fleet, w http.ResponseWriter, r *http.Request) {
+func (f *Feature) customerPage(fleet api.Fleet, w http.ResponseWriter, r *http.Request) {
 	err := f.serve(r.Context(), callback{name: request + "the customer page"}, func(ctx context.Context, p *feature.Parts) {
 		p.Customers.Page(fleet, w, r.WithContext(ctx))
 	})

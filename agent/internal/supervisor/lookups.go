@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
@@ -42,7 +42,7 @@ func lookUp[T any](f *Feature, name string, do func(*feature.Parts) T) T {
 	return orZero(try(f, callback{name: name, standby: true}, do))
 }
 
-func (f *Feature) describeVM(ctx context.Context, describe func(context.Context, *httpapi.VMDetail)) bool {
+func (f *Feature) describeVM(ctx context.Context, describe func(context.Context, *api.VMDetail)) bool {
 	err := f.perform(ctx, callback{name: request + "VMDetail", takes: askTime}, func(ctx context.Context, p *feature.Parts) error {
 		describe(ctx, p.VMDetail)
 		return nil
@@ -50,12 +50,12 @@ func (f *Feature) describeVM(ctx context.Context, describe func(context.Context,
 	return err == nil
 }
 
-func (f *Feature) services() *httpapi.Services {
+func (f *Feature) services() *api.Services {
 	type change struct {
-		event   httpapi.ServiceEvent
+		event   api.ServiceEvent
 		account string
 	}
-	return &httpapi.Services{
+	return &api.Services{
 		Kind: f.shape.Services.Kind,
 		Of: func(account string) []wire.AccountService {
 			return lookUp(f, "Services.Of", func(p *feature.Parts) []wire.AccountService { return p.Services.Of(account) })
@@ -66,7 +66,7 @@ func (f *Feature) services() *httpapi.Services {
 					return p.Services.Running(ctx, account), nil
 				}))
 		},
-		Change: func(before, after string) (httpapi.ServiceEvent, string) {
+		Change: func(before, after string) (api.ServiceEvent, string) {
 			c := lookUp(f, "Services.Change", func(p *feature.Parts) (c change) {
 				c.event, c.account = p.Services.Change(before, after)
 				return c
@@ -76,7 +76,7 @@ func (f *Feature) services() *httpapi.Services {
 	}
 }
 
-// past implements httpapi.Past.
+// past implements api.Past.
 type past struct{ f *Feature }
 
 func (x past) Had(v *fsm.View, prefix netip.Prefix) []wire.Tenancy {
@@ -103,26 +103,26 @@ func (x past) Then(v *fsm.View, vm string, at time.Time) (wire.Tenancy, bool) {
 	return r.tenancy, r.known
 }
 
-// upstream implements httpapi.Upstream.
+// upstream implements api.Upstream.
 type upstream struct{ f *Feature }
 
-func (u upstream) Check(ctx context.Context, fleet httpapi.Fleet, op fsm.AddBlock) error {
+func (u upstream) Check(ctx context.Context, fleet api.Fleet, op fsm.AddBlock) error {
 	refusal, err := call(ctx, u.f, callback{name: "Upstream.Check", takes: askTime},
 		func(ctx context.Context, p *feature.Parts) (refusal, _ error) {
 			return p.Upstream.Check(ctx, fleet, op), nil
 		})
 	if err != nil {
-		return httpapi.RefuseField("body.upstream", true, "is not possible now: %s", err)
+		return api.RefuseField("body.upstream", true, "is not possible now: %s", err)
 	}
 	return refusal
 }
 
-func (u upstream) Announce(ctx context.Context, fleet httpapi.Fleet, b *fsm.Block) error {
+func (u upstream) Announce(ctx context.Context, fleet api.Fleet, b *fsm.Block) error {
 	return u.f.perform(ctx, callback{name: "Upstream.Announce", takes: supervise.UntilCanceled},
 		func(ctx context.Context, p *feature.Parts) error { return p.Upstream.Announce(ctx, fleet, b) })
 }
 
-func (u upstream) Routes(ctx context.Context, fleet httpapi.Fleet, b *fsm.Block, wait time.Duration) []wire.UpstreamRoute {
+func (u upstream) Routes(ctx context.Context, fleet api.Fleet, b *fsm.Block, wait time.Duration) []wire.UpstreamRoute {
 	return orZero(call(ctx, u.f, callback{name: "Upstream.Routes", takes: wait + askTime, standby: true},
 		func(ctx context.Context, p *feature.Parts) ([]wire.UpstreamRoute, error) {
 			return p.Upstream.Routes(ctx, fleet, b, wait), nil

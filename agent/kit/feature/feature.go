@@ -17,7 +17,7 @@ import (
 
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/node/nodereport"
@@ -93,7 +93,7 @@ func Show[T any](ctx context.Context, t Terminal, path string, query map[string]
 type Output[T any] struct{ Body T }
 
 // VMID returns the id of the VM that a request names in a field, or "" if the field is empty.
-func VMID(f httpapi.Fleet, field, name string) (string, error) {
+func VMID(f api.Fleet, field, name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
@@ -166,10 +166,10 @@ type Node struct {
 	// Voters returns the ids of the nodes that vote, sorted.
 	Voters func() []string
 	// Backups makes backups of the fleet. It returns errors on a node that does not vote.
-	Backups httpapi.Backups
+	Backups api.Backups
 	// Steps returns the kinds of steps that the features of this build add to policies. It must not be called before the agent has started.
 	Steps func() []Step
-	// SettingKinds returns the kinds of objects that the features of this build store by routes of httpapi.Put. Such an object is a setting of
+	// SettingKinds returns the kinds of objects that the features of this build store by routes of api.Put. Such an object is a setting of
 	// a VM if its id is OfVM and the VM's id, or if its field "vm" has that id. It then follows the VM through a reinstallation. SettingKinds
 	// must not be called before the agent has started.
 	SettingKinds func() []string
@@ -219,19 +219,19 @@ type Parts struct {
 	Answers      map[string]fsm.Answerer
 	Reported     nodereport.Contribution // which of the Answers each node sends to the leader by itself
 	Problems     []Problem
-	Routes       []httpapi.Route
-	VMDetail     *httpapi.VMDetail // what the API's answers about a single VM have under the feature's name
-	Past         httpapi.Past      // who had VMs and addresses before; only one feature sets it
-	Upstream     httpapi.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
-	Services     *httpapi.Services // things that accounts have besides VMs
-	Steps        []Step            // kinds of steps that policies can have
+	Routes       []api.Route
+	VMDetail     *api.VMDetail // what the API's answers about a single VM have under the feature's name
+	Past         api.Past      // who had VMs and addresses before; only one feature sets it
+	Upstream     api.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
+	Services     *api.Services // things that accounts have besides VMs
+	Steps        []Step        // kinds of steps that policies can have
 	// Callers are machines or people who have keys of the feature's own. They may use the routes that it gives them, and nothing else of
 	// the API.
-	Callers *httpapi.Callers
+	Callers *api.Callers
 	// Listen is the address of a listener that serves only the routes of Callers, with a certificate of the fleet's authority. It comes from
 	// the key listen of the feature's section in the config file. "": only the API's own listeners serve them.
 	Listen    string
-	Customers *httpapi.Customers // the listener for the hoster's customers; only one feature sets it
+	Customers *api.Customers // the listener for the hoster's customers; only one feature sets it
 	// NeededBy returns, for each node, the VMs on other nodes whose packets pass through it. Admins see them before they stop the node.
 	NeededBy func(v *fsm.View) map[string][]string
 	// Discarded returns what the feature has discarded of a VM's packets on this node.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -19,7 +19,7 @@ func Effect(t Texts, b *fsm.Block) string {
 	case fsm.Limit:
 		text = t.Text("effect_limit_"+direction, "rate", rateText(t, b.Rate))
 	case fsm.Ports:
-		e, _ := httpapi.EffectOf(b)
+		e, _ := api.EffectOf(b)
 		key, list := portsText(t, "effect", direction, e.Ports)
 		text = t.Text(key, "ports", list)
 	default:

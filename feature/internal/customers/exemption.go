@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/causes"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -42,7 +42,7 @@ func (a Account) Exemption(e *fsm.Exemption, waivers []causes.Waiver) (shown *wi
 	if len(waivers) == 0 && (ofReports || ofNetwork) {
 		return nil, nil
 	}
-	full := httpapi.ExemptionOf(a.View, e)
+	full := api.ExemptionOf(a.View, e)
 	out := &wire.Exemption{ID: e.ID, Source: full.Source, Subject: full.Subject, EndsAt: e.EndsAt, WhileBlocked: e.WhileBlocked}
 	switch c := full.From; {
 	case ofReports, ofNetwork, c.Block != "", c.Author != "", e.From.On.List != "":

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/nodereport"
 )
@@ -18,13 +18,13 @@ func CopyKey(origin string) nodereport.Key { return nodereport.KeyOf("copy", ori
 func OrphanKey(origin string) nodereport.Key { return nodereport.KeyOf("orphan", origin) }
 
 // locate returns nil if the leader does not answer.
-func locate(ctx context.Context, f httpapi.Fleet, keys []nodereport.Key) *nodereport.Located {
-	found, _ := httpapi.AskOne(ctx, f, nodereport.Locate, keys, f.Leader())
+func locate(ctx context.Context, f api.Fleet, keys []nodereport.Key) *nodereport.Located {
+	found, _ := api.AskOne(ctx, f, nodereport.Locate, keys, f.Leader())
 	return found
 }
 
 // Knowing narrows a fleet to the nodes that may have data about a subject.
-func Knowing(ctx context.Context, f httpapi.Fleet, about nodereport.Subject) httpapi.Fleet {
+func Knowing(ctx context.Context, f api.Fleet, about nodereport.Subject) api.Fleet {
 	found := locate(ctx, f, about.Keys())
 	if found == nil {
 		return f
@@ -40,7 +40,7 @@ type Scope struct {
 
 // AskAbout is Ask for a question about the ledgers of traffic that concerns only some VMs or accounts. It asks only the nodes that know
 // them. Holder also has the retired origins whose copies were not needed.
-func AskAbout[Q, A any](ctx context.Context, f httpapi.Fleet, scope Scope, question fsm.Question[Q, A], q Q) *Answers[A] {
+func AskAbout[Q, A any](ctx context.Context, f api.Fleet, scope Scope, question fsm.Question[Q, A], q Q) *Answers[A] {
 	view := f.View()
 	var retired []string
 	for n := range view.Nodes() {
@@ -82,7 +82,7 @@ func holderKeys(origins []string) (keys []nodereport.Key) {
 }
 
 // holdersOf narrows a fleet to the nodes that have copies of some origins' ledgers. It keeps all nodes if no copy of one is known.
-func holdersOf(ctx context.Context, f httpapi.Fleet, origins []string) httpapi.Fleet {
+func holdersOf(ctx context.Context, f api.Fleet, origins []string) api.Fleet {
 	keys := holderKeys(origins)
 	found := locate(ctx, f, keys)
 	noCopy := func(origin string) bool {

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/manual"
@@ -59,7 +59,7 @@ func (s *Resource) login(ctx context.Context, in *loginInput) (*loginOutput, err
 	}
 	var trusted []http.Cookie
 	if !knownDevice {
-		text, hash := newSecret()
+		text, hash := api.NewSecret()
 		op.Device, trusted = hash, []http.Cookie{cookie(DeviceCookie, text, deviceAge)}
 	}
 	who, session, err := s.startSession(ctx, op)
@@ -74,7 +74,7 @@ func (s *Resource) login(ctx context.Context, in *loginInput) (*loginOutput, err
 func (s *Resource) startSession(ctx context.Context, op fsm.CreateSession) (wire.Whoami, http.Cookie, error) {
 	c := api.CallerOf(ctx)
 	c.Actor = api.ActorOf(op.User)
-	text, hash := newSecret()
+	text, hash := api.NewSecret()
 	op.ID, op.Hash = "s"+strings.ToLower(rand.Text()[:15]), hash
 	settings := s.Opts.Backend.View().Settings()
 	idle, lifetime := settings.SessionTimes()

@@ -2,15 +2,12 @@ package access
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -22,14 +19,6 @@ const (
 	DeviceCookie = "__Host-palisade-device"
 	deviceAge    = 365 * 24 * time.Hour
 )
-
-// newSecret returns the text of a cookie, and its hash for the state.
-func newSecret() (text string, hash [sha256.Size]byte) {
-	b := make([]byte, 32)
-	_, _ = rand.Read(b) // never fails
-	text = base64.RawURLEncoding.EncodeToString(b)
-	return text, sha256.Sum256([]byte(text))
-}
 
 func cookie(name, value string, age time.Duration) http.Cookie {
 	c := http.Cookie{

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -26,7 +26,7 @@ func (s *Resource) rotateToken(ctx context.Context, in *rotateTokenInput) (*api.
 	if hasExpiry && in.Body.NeverExpires {
 		return nil, api.RefuseField("body.never_expires", true, "give either expires_at or never_expires")
 	}
-	text, hash := NewToken()
+	text, hash := api.NewToken()
 	op := fsm.RotateToken{Name: in.Name, Hash: hash, SetExpiry: hasExpiry || in.Body.NeverExpires, ExpiresAt: in.Body.ExpiresAt}
 	if overlap := cmp.Or(in.Body.Overlap, defaultOverlap); overlap != "0" && overlap != "0s" {
 		var err error

@@ -2,24 +2,12 @@ package access
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// tokenPrefix marks a token of Palisade, for people and for programs that search for leaked secrets.
-const tokenPrefix = "plt_"
-
-// NewToken returns the text of a new token, and its hash for the fleet (fsm.CreateToken). The text has 256 random bits, so SHA-256 is
-// enough against guessing.
-func NewToken() (text string, hash [sha256.Size]byte) {
-	secret, _ := newSecret()
-	text = tokenPrefix + secret
-	return text, sha256.Sum256([]byte(text))
-}
 
 func (s *Resource) listTokens(ctx context.Context, in *api.ListInput) (*api.StateOutput[wire.Page[wire.Token]], error) {
 	v, h, err := s.View(ctx, in.ReadInput)
@@ -48,7 +36,7 @@ func (s *Resource) createToken(ctx context.Context, in *createTokenInput) (*api.
 	if p := api.CheckTime("body.expires_at", in.Body.ExpiresAt); p != nil {
 		return nil, p
 	}
-	text, hash := NewToken()
+	text, hash := api.NewToken()
 	op := fsm.CreateToken{Name: in.Body.Name, Scope: api.Scope(in.Body.Scope), Hash: hash, ExpiresAt: in.Body.ExpiresAt}
 	for i, from := range in.Body.From {
 		place := fmt.Sprintf("body.from[%d]", i)

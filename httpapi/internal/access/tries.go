@@ -4,35 +4,19 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 )
 
-// AskTries asks the leader to count login tries for the whole fleet, so that nobody gets more tries by using several nodes.
-const AskTries fsm.Question[Tries, TriesLeft] = "login tries"
-
-// Tries has the limits that a login try counts against. Their keys are hashed, because they contain the user names that people typed, and
-// somebody may have typed a password there.
-type Tries struct {
-	Limits map[string]login.Limit `json:"limits"`
-	Return bool                   `json:"return,omitempty"` // take back tries that were counted, because the login succeeded
-}
-
-// TriesLeft is the answer to Tries.
-type TriesLeft struct {
-	Wait time.Duration `json:"wait"` // until the next try is allowed; 0 if this one was
-}
-
-// CountTries answers AskTries.
-func (s *Resource) CountTries(_ context.Context, t Tries) *TriesLeft {
+// CountTries answers login.AskTries.
+func (s *Resource) CountTries(_ context.Context, t login.Tries) *login.TriesLeft {
 	if t.Return {
 		s.Limiter.Return(t.Limits)
-		return &TriesLeft{}
+		return &login.TriesLeft{}
 	}
-	return &TriesLeft{Wait: s.Limiter.Try(t.Limits)}
+	return &login.TriesLeft{Wait: s.Limiter.Try(t.Limits)}
 }
 
 // try counts a login try against all limits. If one of them is used up, it records that and returns the problem. user is nil if no user
@@ -42,7 +26,7 @@ func (s *Resource) try(ctx context.Context, limits map[string]login.Limit, user 
 	hashed := hashKeys(limits)
 	wait := s.Limiter.Try(hashed)
 	if wait <= 0 {
-		if left := s.askLeader(ctx, Tries{Limits: hashed}); left != nil && left.Wait > 0 {
+		if left := s.askLeader(ctx, login.Tries{Limits: hashed}); left != nil && left.Wait > 0 {
 			s.Limiter.Return(hashed)
 			wait = left.Wait
 		}
@@ -62,16 +46,16 @@ func (s *Resource) untry(ctx context.Context, limits map[string]login.Limit) {
 	}
 	hashed := hashKeys(limits)
 	s.Limiter.Return(hashed)
-	s.askLeader(ctx, Tries{Limits: hashed, Return: true})
+	s.askLeader(ctx, login.Tries{Limits: hashed, Return: true})
 }
 
 // askLeader returns nil if this node leads, or if the leader has no answer.
-func (s *Resource) askLeader(ctx context.Context, t Tries) *TriesLeft {
+func (s *Resource) askLeader(ctx context.Context, t login.Tries) *login.TriesLeft {
 	st := s.Opts.Backend.Status()
 	if st.Leader == "" || st.Leader == st.Node {
 		return nil
 	}
-	left, err := api.AskOne(ctx, s.Fleet(), AskTries, t, st.Leader)
+	left, err := api.AskOne(ctx, s.Fleet(), login.AskTries, t, st.Leader)
 	if err != nil {
 		s.Log.Debug("the leader did not count a login", "error", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/audit"
@@ -254,7 +254,7 @@ type exportAuditInput struct {
 }
 
 func (s *Resource) exportRoute() api.Route {
-	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
 		Summary: "Export the audit log as JSON lines",
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
 			"`palisade audit verify FILE` checks it."},
@@ -302,7 +302,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 }
 
 func (s *Resource) verifyRoute() api.Route {
-	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
 		Summary: "Check this node's copy of the audit log"},
 		s.verify, api.LongAnswer, api.Answers(api.Body{Description: "The result, also if the chain is broken",
 			Types: map[string]any{"application/json": wire.AuditCheck{}}}))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // sparseAudit has the records 1 and 2, one line for a million records of nodes, and the last record.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/bans"
 )
@@ -22,12 +22,12 @@ const (
 // Propose, so Permit can refuse every op of that scope, and no preview shows it the blocks of others.
 func (s *Resource) banRoutes() []api.Route {
 	return []api.Route{
-		api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/bans/{prefix}", ID: "put-ban", Scope: fsm.ScopeBlocker,
+		api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/bans/{prefix}", ID: "put-ban", Scope: fsm.ScopeBlocker,
 			NoSideEffects: true,
 			Summary:       "Block an address outside the fleet, or set a new end for the caller's ban of it",
 			Codes:         []wire.Code{wire.CodeGuardConflict, wire.CodeTooWide, wire.CodeTooMany, wire.CodeConflict, wire.CodeDoNotBlock}},
 			s.putBan),
-		api.Handle(api.Operation{Method: http.MethodDelete, Path: "/v1/bans/{prefix}", ID: "delete-ban", Scope: fsm.ScopeBlocker,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/bans/{prefix}", ID: "delete-ban", Scope: fsm.ScopeBlocker,
 			NoSideEffects: true,
 			Summary:       "Lift the caller's ban of an address, if there is one; other blocks on the address stay"},
 			s.deleteBan),
@@ -96,7 +96,7 @@ func (s *Resource) readBan(ctx context.Context, in *BanInput) (*banRequest, erro
 }
 
 func (s *Resource) putBan(ctx context.Context, in *putBanInput) (*banOutput, error) {
-	length, p := duration("body.duration", in.Body.Duration)
+	length, p := api.ParseDuration("body.duration", in.Body.Duration)
 	if p != nil {
 		return nil, p
 	}

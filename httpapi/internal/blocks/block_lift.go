@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -52,7 +52,7 @@ func (s *Resource) liftReason(ctx context.Context, in *liftReasonInput) (*liftRe
 	if err != nil {
 		return nil, err
 	}
-	t, p := targetOf("query", in.target())
+	t, p := api.ParseTarget("query", in.target())
 	if p != nil {
 		return nil, p
 	}
@@ -61,7 +61,7 @@ func (s *Resource) liftReason(ctx context.Context, in *liftReasonInput) (*liftRe
 	if l.vms && t.Account == "" {
 		return nil, api.ProblemAt(wire.CodeInvalid, api.At("query.vms", in.VMs), "query.vms: goes with account alone")
 	}
-	fields := targetFields("query", in.target())
+	fields := api.TargetFields("query", in.target())
 	fields["reason"] = api.At("query.reason", in.Reason)
 	fields["actor"] = api.At("query.actor", in.Actor)
 	fields["note"] = api.At("query.note", nil)

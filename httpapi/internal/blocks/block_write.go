@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -29,7 +29,7 @@ func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutpu
 	if err != nil {
 		return nil, err
 	}
-	op, p := AddOp(api.CallerOf(ctx), &in.Body)
+	op, p := api.AddOp(api.CallerOf(ctx), &in.Body)
 	if p != nil {
 		return nil, p
 	}
@@ -38,7 +38,7 @@ func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutpu
 			return nil, err
 		}
 	}
-	res, err := s.ProposeWithLazyFields(ctx, in.WriteInput, op, func() api.Fields { return AddFields(&in.Body) })
+	res, err := s.ProposeWithLazyFields(ctx, in.WriteInput, op, func() api.Fields { return api.AddFields(&in.Body) })
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -128,14 +128,14 @@ func (in *ListBlocksInput) blockTarget(v *fsm.View) (fsm.Target, error) {
 	if sentTarget == (wire.Target{}) {
 		return fsm.Target{}, nil
 	}
-	target, p := targetOf("query", sentTarget)
+	target, p := api.ParseTarget("query", sentTarget)
 	if p != nil {
 		return fsm.Target{}, p
 	}
 	if in.VM != "" {
 		vm, ferr := v.ResolveVM("target.vm", in.VM)
 		if ferr != nil {
-			return fsm.Target{}, api.Refusal(ferr, targetFields("query", sentTarget))
+			return fsm.Target{}, api.Refusal(ferr, api.TargetFields("query", sentTarget))
 		}
 		target.VM = vm.ID
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -210,8 +210,8 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 	if in.Upstream {
 		return element{problem: api.RefuseField("body.upstream", true, "is only possible for one block at a time, by POST /v1/blocks")}
 	}
-	op, p := AddOp(c, &in)
-	return element{op: op, problem: p, fields: func() api.Fields { return AddFields(&in) }}
+	op, p := api.AddOp(c, &in)
+	return element{op: op, problem: p, fields: func() api.Fields { return api.AddFields(&in) }}
 }
 
 func liftElement(in *wire.BulkLift) element {
@@ -230,12 +230,12 @@ func liftElement(in *wire.BulkLift) element {
 	case in.Revision != 0:
 		return element{problem: api.RefuseField("body.revision", in.Revision, "belongs to an id, not to a target")}
 	}
-	t, p := targetOf("body.target", *in.Target)
+	t, p := api.ParseTarget("body.target", *in.Target)
 	if p != nil {
 		return element{problem: p}
 	}
 	return element{op: fsm.LiftReason{Target: t, Reason: in.Reason}, actor: in.Actor, note: in.Note, fields: func() api.Fields {
-		f := targetFields("body.target", *in.Target)
+		f := api.TargetFields("body.target", *in.Target)
 		f["reason"], f["actor"] = api.At("body.reason", in.Reason), api.At("body.actor", in.Actor)
 		f["note"] = api.At("body.note", nil)
 		return f

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -89,7 +89,7 @@ func (in *listExemptionsInput) related(v *fsm.View) (func(subject fsm.Target) bo
 	if asked == (wire.Target{}) {
 		return func(subject fsm.Target) bool { return !v.IsArchived(subject.VM) }, nil
 	}
-	t, p := targetOf("query", asked)
+	t, p := api.ParseTarget("query", asked)
 	if p != nil {
 		return nil, p
 	}
@@ -98,7 +98,7 @@ func (in *listExemptionsInput) related(v *fsm.View) (func(subject fsm.Target) bo
 	case t.VM != "":
 		vm, refused := v.ResolveVM("target.vm", t.VM)
 		if refused != nil {
-			return nil, api.Refusal(refused, targetFields("query", asked))
+			return nil, api.Refusal(refused, api.TargetFields("query", asked))
 		}
 		vms = append(vms, vm)
 	case t.Account != "":
@@ -147,7 +147,7 @@ func configuredExemptions(v *fsm.View) (rows []exemptionRow) {
 
 // describeExemption converts an exemption, and says which open blocks it affects.
 func describeExemption(v *fsm.View, e *fsm.Exemption) wire.Exemption {
-	out, unlimited := api.WireExemption(v, e), *e
+	out, unlimited := api.ExemptionOf(v, e), *e
 	unlimited.Excluded, unlimited.NewBlocksOnly = nil, false
 	for _, b := range v.BlocksReaching(e.Subject) {
 		if !unlimited.AppliesTo(b) || e.NewBlocksOnly && b.State != fsm.BlockActive {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -22,7 +22,7 @@ func grantOp(c *api.Caller, v *fsm.View, r *wire.ExemptionRequest) (op fsm.Grant
 	if r.Subject.List != "" || r.Subject.AllVMs || r.Subject == (wire.Target{}) {
 		return op, api.RefuseField("body.subject", r.Subject, "want exactly one of vm, account and prefix")
 	}
-	if op.Subject, p = targetOf("body.subject", r.Subject); p != nil {
+	if op.Subject, p = api.ParseTarget("body.subject", r.Subject); p != nil {
 		return op, p
 	}
 	prefix := op.Subject.Prefix
@@ -39,7 +39,7 @@ func grantOp(c *api.Caller, v *fsm.View, r *wire.ExemptionRequest) (op fsm.Grant
 }
 
 func exemptionLength(c *wire.ExemptionChange) (time.Duration, *wire.Problem) {
-	length, p := duration("body.duration", c.Duration)
+	length, p := api.ParseDuration("body.duration", c.Duration)
 	return length, cmp.Or(p, api.CheckTime("body.until", c.Until))
 }
 
@@ -78,7 +78,7 @@ func checkIncident(r *wire.ExemptionRequest) *wire.Problem {
 func openPorts(r *wire.ExemptionRequest) (fsm.Cause, *wire.Problem) {
 	c := fsm.Cause{On: fsm.Target{AllVMs: true}, Direction: cmp.Or(fsm.Direction(r.Direction), fsm.Out)}
 	for i, port := range r.Ports {
-		open, err := portRange(port)
+		open, err := api.ParsePort(port)
 		if err != nil {
 			return c, api.RefuseField("body.ports["+strconv.Itoa(i)+"]", port.String(), "%s", err)
 		}

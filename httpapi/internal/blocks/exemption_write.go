@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -17,18 +17,18 @@ func (s *Resource) exemptionRoutes() []api.Route {
 	const path = "/v1/exemptions"
 	codes := []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeTooMany}
 	return []api.Route{
-		api.Handle(api.Operation{Method: http.MethodGet, Path: path, ID: "list-exemptions", Scope: api.ScopeViewer,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: path, ID: "list-exemptions", Scope: api.ScopeViewer,
 			Summary: "List who is exempt from what: grace periods, exceptions, allowed addresses and protected VMs; billing sees its own",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous}},
 			s.listExemptions, api.BillingInPart),
-		api.Handle(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: api.ScopeOperator,
 			Summary: "Exempt a VM, an account or an address from present and future blocks for one cause",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooWide}},
 			s.addExemption),
-		api.Handle(api.Operation{Method: http.MethodPatch, Path: path + "/{id}", ID: "patch-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodPatch, Path: path + "/{id}", ID: "patch-exemption", Scope: api.ScopeOperator,
 			Summary: "Change the end or the note of an exemption", Codes: codes},
 			s.patchExemption),
-		api.Handle(api.Operation{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exemption", Scope: api.ScopeOperator,
 			Summary: "End an exemption; the blocks that it has paused return now", Codes: codes},
 			s.deleteExemption),
 	}
@@ -202,7 +202,7 @@ func (s *Resource) exemptionResult(ctx context.Context, before *fsm.View, res fs
 
 // exemptionOutcome describes an exemption and its subject in the state after a write.
 func (s *Resource) exemptionOutcome(ctx context.Context, after *fsm.View, e *fsm.Exemption) wire.ExemptionResult {
-	out := wire.ExemptionResult{Exemption: api.WireExemption(after, e)}
+	out := wire.ExemptionResult{Exemption: api.ExemptionOf(after, e)}
 	if _, exists := after.Exemption(e.ID); exists {
 		out.Exemption = describeExemption(after, e)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -60,7 +60,7 @@ func (s *Resource) syncRoute() api.Route {
 	body := func(huma.Registry) *huma.RequestBody { // the list may be empty
 		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
-	return api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: api.ScopeOperator,
+	return api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: api.ScopeOperator,
 		NoSideEffects: true,
 		Summary:       "Block exactly what a list names, for one reason",
 		Codes:         []wire.Code{wire.CodeTooMany},
@@ -116,7 +116,7 @@ func (in *syncInput) check(c *api.Caller) *wire.Problem {
 
 // block returns the op for the new blocks of the request, without a target.
 func (in *syncInput) block(c *api.Caller) (fsm.AddBlock, *wire.Problem) {
-	op, p := AddOp(c, &wire.BlockRequest{
+	op, p := api.AddOp(c, &wire.BlockRequest{
 		Target: wire.Target{Account: "any"}, Kind: in.Kind, Reason: in.Reason, Note: in.Note, EndsAt: in.EndsAt, Duration: in.Duration,
 	})
 	if p == nil && in.Duration != "" && !in.EndsAt.IsZero() {

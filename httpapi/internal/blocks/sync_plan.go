@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -130,7 +130,7 @@ func (p *syncPlan) want(t fsm.Target, l syncLine, replaces string) {
 		return
 	}
 	fields := func() api.Fields {
-		return targetFields("body", wire.Target{VM: t.VM, Account: t.Account, Prefix: l.text})
+		return api.TargetFields("body", wire.Target{VM: t.VM, Account: t.Account, Prefix: l.text})
 	}
 	p.elements = append(p.elements, element{line: l.number, size: len(op.Note), op: op, fields: fields})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -19,11 +19,11 @@ func (s *Resource) unblockRoutes() []api.Route {
 		}
 	}
 	return []api.Route{
-		api.Handle(operation("unblock", "Unblock now, at a time or for a while: the whole target, or only one VM or address",
+		api.NewRoute(operation("unblock", "Unblock now, at a time or for a while: the whole target, or only one VM or address",
 			wire.CodeVMNotFound, wire.CodeAmbiguous), s.unblock, api.BillingInPart),
-		api.Handle(operation("undo", "Take back your unblock within 15 minutes; the block keeps its id and its author",
+		api.NewRoute(operation("undo", "Take back your unblock within 15 minutes; the block keeps its id and its author",
 			wire.CodeGuardConflict, wire.CodeTooMany), s.undo, api.BillingInPart),
-		api.Handle(operation("resume", "End a grace period or an exception early",
+		api.NewRoute(operation("resume", "End a grace period or an exception early",
 			wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeTooMany), s.resume),
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/causes"
 )
@@ -22,7 +22,7 @@ type unblock struct {
 }
 
 func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wire.Problem) {
-	length, p := duration("body.duration", r.Duration)
+	length, p := api.ParseDuration("body.duration", r.Duration)
 	u := unblock{Unblock: fsm.Unblock{ID: b.ID, At: r.At, Until: r.Until, Duration: length}, subject: b.Target}
 	u.oldLog = v.Readable(u.Unblock) != nil
 	u.Note = r.Note
@@ -32,7 +32,7 @@ func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wi
 	if (r.Only.VM == "") == (r.Only.Prefix == "") {
 		return u, api.RefuseField("body.only", r.Only, "want either vm or prefix")
 	}
-	if u.subject, p = targetOf("body.only", *r.Only); p != nil {
+	if u.subject, p = api.ParseTarget("body.only", *r.Only); p != nil {
 		return u, p
 	}
 	if b.Target.Account != "" && u.subject.Prefix.IsSingleIP() { // an address stands for the account's VM that has it
@@ -48,7 +48,7 @@ func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wi
 	}
 	vm, refused := v.ResolveVM("target.vm", u.subject.VM)
 	if refused != nil {
-		return u, api.Refusal(refused, targetFields("body.only", *r.Only))
+		return u, api.Refusal(refused, api.TargetFields("body.only", *r.Only))
 	}
 	u.subject.VM, u.Only[0].VM = vm.ID, vm.ID
 	if addresses := addressesIn(v, vm, b.Target); len(addresses) > 0 {

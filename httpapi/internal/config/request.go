@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
 )
@@ -43,11 +43,11 @@ func (r *Resource) Routes() []api.Route {
 		}
 	}
 	return []api.Route{
-		api.Handle(api.Operation{
+		api.NewRoute(api.Operation{
 			Method: http.MethodGet, Path: "/v1/config", ID: "export-config", Summary: "Export the fleet's configuration", Scope: api.ScopeAdmin,
 		}, r.export),
-		api.Handle(post("diff", "Say what applying a configuration would change"), r.diff),
-		api.Handle(post("apply", "Apply a configuration, completely or not at all"), r.apply),
+		api.NewRoute(post("diff", "Say what applying a configuration would change"), r.diff),
+		api.NewRoute(post("apply", "Apply a configuration, completely or not at all"), r.apply),
 	}
 }
 

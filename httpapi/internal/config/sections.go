@@ -2,7 +2,7 @@ package config
 
 import (
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/when"

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/bans"
 )
@@ -50,7 +50,7 @@ func (s *Resource) eventsRoute() api.Route {
 			Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{schema, standing}}}},
 		}
 	}
-	return api.Handle(api.Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: api.ScopeViewer,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: api.ScopeViewer,
 		Summary: "Follow all changes (server-sent events)",
 		Codes:   []wire.Code{wire.CodeTooManyStreams},
 		Description: "The id of an event is its log index; of several events with one index only the last has an id, so that " +
@@ -222,7 +222,7 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Ev
 	case e.Object != nil:
 		out.Object = &wire.Object{Kind: e.Object.Kind, ID: e.Object.ID, Revision: e.Object.Revision}
 	case e.Exemption != nil:
-		out.Exemption = new(api.WireExemption(v, e.Exemption))
+		out.Exemption = new(api.ExemptionOf(v, e.Exemption))
 	case e.Account != nil:
 		out.Account = new(api.WireAccount(v, e.Account, scope))
 	case e.Settings != nil:

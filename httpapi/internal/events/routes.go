@@ -1,7 +1,7 @@
 // Package events is the resource of the HTTP API for the stream of events.
 package events
 
-import "github.com/palisade/palisade/httpapi/internal/api"
+import "github.com/palisade/palisade/httpapi/api"
 
 // Resource answers the routes of the stream of events. It is safe for concurrent use.
 type Resource struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // BlockSearch is a text for searching blocks. It matches texts of the block itself, an address that the block's prefix or list contains,

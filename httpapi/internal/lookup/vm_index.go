@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // Index finds VMs by any part of their texts. All texts are in one buffer with a record for each VM, which is searched as a whole. The

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Backend is what a Tracker needs from its node. httpapi.Backend describes the methods.
+// Backend is what a Tracker needs from its node. api.Backend describes the methods.
 type Backend interface {
 	View() *fsm.View
 	Members() []fsm.Member

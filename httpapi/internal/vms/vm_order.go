@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // vmPlace is the position of a VM in an order. Ids make it unique.

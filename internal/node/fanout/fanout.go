@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Group is a set of nodes that can be asked: httpapi.Fleet in a route of the API, and Nodes elsewhere.
+// Group is a set of nodes that can be asked: api.Fleet in a route of the API, and Nodes elsewhere.
 type Group interface {
 	// Reports sends a query to the nodes in parallel. It waits for limit or the group's own timeout, whichever is longer.
 	Reports(ctx context.Context, q fsm.Query, limit time.Duration) (byNode map[string]*fsm.Report, silent []wire.SilentNode)

@@ -13,7 +13,7 @@ import (
 // Call sends a query to one node, as feature.Node.Ask does. It must return when ctx ends.
 type Call func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
 
-// Nodes is a Group that waits for each of its nodes. (httpapi.Fleet does not wait for dead ones.)
+// Nodes is a Group that waits for each of its nodes. (api.Fleet does not wait for dead ones.)
 type Nodes struct {
 	IDs     []string
 	Call    Call

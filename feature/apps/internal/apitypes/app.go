@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -116,5 +116,5 @@ type ExecRequest struct {
 
 // ErrNoApp is also the answer about the app of another account.
 func ErrNoApp(name string) error {
-	return httpapi.Refuse(wire.CodeNotFound, "there is no app %s", httpapi.Echo(name))
+	return api.Refuse(wire.CodeNotFound, "there is no app %s", api.Echo(name))
 }

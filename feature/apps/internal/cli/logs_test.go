@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/cli"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -41,7 +42,7 @@ func (t apiTerminal) Get(_ context.Context, path string, query url.Values, out a
 func TestFollowingPrintsEachLineOnce(t *testing.T) {
 	fleet, dir := apitest.New(t), t.TempDir()
 	parts := apps.New().New(featuretest.Node(fleet, feature.Node{DataDir: dir}))
-	server, err := httpapi.New(httpapi.Options{Backend: fleet, Version: "test", Routes: parts.Routes})
+	server, err := httpapi.New(api.Options{Backend: fleet, Version: "test", Routes: parts.Routes})
 	if err != nil {
 		t.Fatal(err)
 	}

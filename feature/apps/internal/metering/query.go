@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // Query selects the usage of a month. Each other field that is set narrows it.
@@ -65,7 +65,7 @@ func (c *Counter) AnswerMonth(ctx context.Context, month string) *[]apitypes.Use
 }
 
 // Read returns the selected usage, including what the leader has not committed yet.
-func Read(ctx context.Context, f httpapi.Fleet, q Query) []apitypes.UsedThere {
+func Read(ctx context.Context, f api.Fleet, q Query) []apitypes.UsedThere {
 	type key struct{ host, app, account string }
 	all, positions := []apitypes.UsedThere{}, map[key]int{}
 	for _, u := range append(committed(f.View(), q), uncommitted(ctx, f, q)...) {
@@ -98,14 +98,14 @@ func committed(v *fsm.View, q Query) (all []apitypes.UsedThere) {
 }
 
 // uncommitted returns nothing if the leader does not answer, because the committed usage is useful even without the last hour.
-func uncommitted(ctx context.Context, f httpapi.Fleet, q Query) []apitypes.UsedThere {
+func uncommitted(ctx context.Context, f api.Fleet, q Query) []apitypes.UsedThere {
 	leader := f.Leader()
 	if leader == "" {
 		return nil
 	}
-	pending, err := httpapi.AskOne(ctx, f, AskPending, q, leader)
+	pending, err := api.AskOne(ctx, f, AskPending, q, leader)
 	if err == nil && pending == nil {
-		pending, err = httpapi.AskOne(ctx, f, AskMonth(), q.Month, leader)
+		pending, err = api.AskOne(ctx, f, AskMonth(), q.Month, leader)
 	}
 	if err != nil || pending == nil {
 		return nil

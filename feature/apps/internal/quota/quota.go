@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -82,7 +82,7 @@ func Check(c *state.Catalog, limit state.AppQuota, a *state.App) error {
 	default:
 		return nil
 	}
-	return httpapi.Refuse(wire.CodeConflict, "the account would have %s", what)
+	return api.Refuse(wire.CodeConflict, "the account would have %s", what)
 }
 
 // CheckEndingCopies refuses an app with a long stop timeout while its account's ending copies alone exceed the quota. Otherwise, a customer
@@ -103,7 +103,7 @@ func CheckEndingCopies(c *state.Catalog, limit state.AppQuota, a *state.App) err
 		}
 	}
 	if sum.CPU > limit.CPU+rounding || sum.Memory > limit.Memory {
-		return httpapi.Refuse(wire.CodeConflict, "the account's replicas that are still ending exceed its quota; wait, or use --stop-timeout 30s")
+		return api.Refuse(wire.CodeConflict, "the account's replicas that are still ending exceed its quota; wait, or use --stop-timeout 30s")
 	}
 	return nil
 }

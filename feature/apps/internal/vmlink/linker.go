@@ -21,7 +21,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmport"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -194,8 +194,8 @@ func (k *Linker) connect(ctx context.Context, c *state.Catalog, id string, spec 
 }
 
 // Fault returns why a link does not work on the node of its VM, or "".
-func Fault(ctx context.Context, f httpapi.Fleet, node, id string) string {
-	faults, err := httpapi.AskOne(ctx, f, AskLinks, struct{}{}, node)
+func Fault(ctx context.Context, f api.Fleet, node, id string) string {
+	faults, err := api.AskOne(ctx, f, AskLinks, struct{}{}, node)
 	if err != nil || faults == nil {
 		return "the VM's node does not answer"
 	}

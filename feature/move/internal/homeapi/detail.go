@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -61,7 +61,7 @@ type VMLink struct {
 }
 
 // Detail returns the document about a VM; nil if the VM runs in its own segments, can leave them, and was never moved on request.
-func Detail(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
+func Detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMLinks {
 	view, out := f.View(), cmp.Or(segments(ctx, f, vm), &VMLinks{Links: []VMLink{}})
 	if move, moved := migrate.Moves.Get(view, vm.ID); moved {
 		out.Moved = &move
@@ -96,7 +96,7 @@ func macTexts(macs []fsm.MAC) []string {
 }
 
 // segments returns the part of the document that is about the VM's home segments. It is nil if the VM runs there and can leave them.
-func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
+func segments(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMLinks {
 	links := state.FilterLinks(state.ActiveLinks(f.View()), func(l *state.StoredLink) bool { return l.VM == vm.ID })
 	if len(links) == 0 {
 		if why := stuck(ctx, f, vm); why != "" {
@@ -104,7 +104,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 		}
 		return nil
 	}
-	known, err := httpapi.AskOne(ctx, f, protocol.AskLinks, vm.ID, vm.Node)
+	known, err := api.AskOne(ctx, f, protocol.AskLinks, vm.ID, vm.Node)
 	if err == nil && known == nil {
 		err = errors.New("makes no tunnels: its version is older, or they are switched off there")
 	}
@@ -133,7 +133,7 @@ func segments(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) *VMLinks {
 }
 
 // stuck returns why there can be no link to the present segments of a running VM; "" if there can be one, or if its node does not answer.
-func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
+func stuck(ctx context.Context, f api.Fleet, vm *fsm.VM) string {
 	if vm.State != fsm.VMRunning {
 		return ""
 	}
@@ -155,7 +155,7 @@ func stuck(ctx context.Context, f httpapi.Fleet, vm *fsm.VM) string {
 	if len(q.NICs)+len(q.Routed) == 0 {
 		return ""
 	}
-	home, err := httpapi.AskOne(ctx, f, protocol.AskHome, q, vm.Node)
+	home, err := api.AskOne(ctx, f, protocol.AskHome, q, vm.Node)
 	if err != nil || home == nil || home.Off {
 		return ""
 	}

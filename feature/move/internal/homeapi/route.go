@@ -14,14 +14,14 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/wan"
 )
 
 type homeInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"The VM: its id, or a name that only one has"`
 	Body homeRequest
 }
@@ -35,12 +35,12 @@ type homeRequest struct {
 }
 
 // Route returns the route that sets a VM's home.
-func Route(n feature.Node) httpapi.Route {
-	return httpapi.Handle(httpapi.Operation{
+func Route(n feature.Node) api.Route {
+	return api.Handle(api.Operation{
 		Method: http.MethodPut, Path: "/v1/vms/{id}/home", ID: "set-vm-home",
 		Summary: "Connect a VM with the segment of another node by a tunnel, or end its tunnel",
-		Scope:   httpapi.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
-	}, func(ctx context.Context, f httpapi.Fleet, in *homeInput) (*feature.Output[VMLinks], error) {
+		Scope:   api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
+	}, func(ctx context.Context, f api.Fleet, in *homeInput) (*feature.Output[VMLinks], error) {
 		vm, err := f.ResolveVM("id", in.ID)
 		if err != nil {
 			return nil, err
@@ -53,15 +53,15 @@ func Route(n feature.Node) httpapi.Route {
 }
 
 // putHome changes the home of a VM's cards. For a running VM it returns when the cards are connected as asked.
-func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, now time.Time) error {
+func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now time.Time) error {
 	view, body := f.View(), &in.Body
 	switch {
 	case body.Here == (body.Node != ""):
-		return httpapi.Refuse(wire.CodeInvalid, "give either node, to make a tunnel to its segment, or here, to end the VM's tunnels")
+		return api.Refuse(wire.CodeInvalid, "give either node, to make a tunnel to its segment, or here, to end the VM's tunnels")
 	case vm.State == fsm.VMMigrating:
-		return httpapi.Refuse(wire.CodeConflict, "VM %s is migrating; try again afterwards", vm.ID)
+		return api.Refuse(wire.CodeConflict, "VM %s is migrating; try again afterwards", vm.ID)
 	case body.Node == vm.Node && vm.Node != "":
-		return httpapi.Refuse(wire.CodeConflict, "VM %s is on %s; to end its tunnels, say here instead of the node", vm.ID, vm.Node)
+		return api.Refuse(wire.CodeConflict, "VM %s is on %s; to end its tunnels, say here instead of the node", vm.ID, vm.Node)
 	}
 	cards, err := chosenCards(view, vm, body)
 	if err != nil {
@@ -84,12 +84,12 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 		return err
 	}
 	ops = append(ops, state.NoteKind.Put(vm.ID, note, old))
-	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, httpapi.Fields{})
+	res, err := f.Propose(ctx, in.WriteInput, fsm.Batch{Ops: ops, Atomic: true}, api.Fields{})
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(res.Items, func(r fsm.Result) bool { return r.Err != nil }) {
-		return httpapi.Refuse(wire.CodeRevision, "the home of VM %s has just been changed; try again", vm.ID)
+		return api.Refuse(wire.CodeRevision, "the home of VM %s has just been changed; try again", vm.ID)
 	}
 	if vm.State != fsm.VMRunning {
 		return nil
@@ -99,22 +99,22 @@ func putHome(ctx context.Context, f httpapi.Fleet, in *homeInput, vm *fsm.VM, no
 	case why == "":
 		return nil
 	case body.Here:
-		return httpapi.Refuse(wire.CodeConflict, "the tunnel of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
+		return api.Refuse(wire.CodeConflict, "the tunnel of VM %s has ended, but the VM is not in a bridge of %s yet: %s", vm.ID, vm.Node, why)
 	}
 	if err := undoHome(context.WithoutCancel(ctx), f, vm.ID, &before, state.Links(view)); err != nil {
-		return httpapi.Refuse(wire.CodeConflict, "%s; %s keeps trying", why, vm.Node)
+		return api.Refuse(wire.CodeConflict, "%s; %s keeps trying", why, vm.Node)
 	}
-	return httpapi.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
+	return api.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
 }
 
-// askNode is httpapi.AskOne, with a problem for the caller if there is no answer.
-func askNode[Q, A any](ctx context.Context, f httpapi.Fleet, question fsm.Question[Q, A], q Q, node string) (*A, error) {
-	answer, err := httpapi.AskOne(ctx, f, question, q, node)
+// askNode is api.AskOne, with a problem for the caller if there is no answer.
+func askNode[Q, A any](ctx context.Context, f api.Fleet, question fsm.Question[Q, A], q Q, node string) (*A, error) {
+	answer, err := api.AskOne(ctx, f, question, q, node)
 	if err == nil && answer == nil {
 		err = protocol.ErrUnknownQuestion
 	}
 	if err != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s %s", node, err)
+		return nil, api.Refuse(wire.CodeConflict, "%s %s", node, err)
 	}
 	return answer, nil
 }
@@ -125,7 +125,7 @@ func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, erro
 	if body.MAC != "" {
 		mac, err := net.ParseMAC(body.MAC)
 		if err != nil || len(mac) != len(fsm.MAC{}) || !slices.Contains(cards, fsm.MAC(mac)) {
-			return nil, httpapi.Refuse(wire.CodeInvalid, "mac: VM %s has no interface %s; it has %s", vm.ID, httpapi.Echo(body.MAC), listMACs(cards))
+			return nil, api.Refuse(wire.CodeInvalid, "mac: VM %s has no interface %s; it has %s", vm.ID, api.Echo(body.MAC), listMACs(cards))
 		}
 		return []fsm.MAC{fsm.MAC(mac)}, nil
 	}
@@ -143,11 +143,11 @@ func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, erro
 	if len(concerned) == 0 && !body.Here {
 		concerned = cards
 		if len(cards) != 1 {
-			return nil, httpapi.Refuse(wire.CodeAmbiguous, "VM %s has %s; name one interface by its MAC address", vm.ID, listMACs(cards))
+			return nil, api.Refuse(wire.CodeAmbiguous, "VM %s has %s; name one interface by its MAC address", vm.ID, listMACs(cards))
 		}
 	}
 	if len(concerned) > 1 && body.Bridge != "" {
-		return nil, httpapi.Refuse(wire.CodeAmbiguous, "a bridge is for one interface; name one of %s", listMACs(concerned))
+		return nil, api.Refuse(wire.CodeAmbiguous, "a bridge is for one interface; name one of %s", listMACs(concerned))
 	}
 	return concerned, nil
 }
@@ -157,7 +157,7 @@ func listMACs(macs []fsm.MAC) string {
 }
 
 // endHomes records in note that the homes of cards end. It returns an error if a card in a link's bridge has no place on the VM's node.
-func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, place string) error {
+func endHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, place string) error {
 	all := state.Links(f.View())
 	for _, mac := range cards {
 		note.End(vm, all, mac, place)
@@ -169,7 +169,7 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Home
 				continue
 			}
 			if l.Gateway != nil {
-				return httpapi.Refuse(wire.CodeConflict, "%s routes VM %s; stop the VM first, so that %s routes it after its next start",
+				return api.Refuse(wire.CodeConflict, "%s routes VM %s; stop the VM first, so that %s routes it after its next start",
 					l.Home.Node, vm.ID, vm.Node)
 			}
 			s, err := askNode(ctx, f, protocol.AskSurvey, protocol.SurveyQuestion{Place: e.Place}, vm.Node)
@@ -177,7 +177,7 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Home
 				return err
 			}
 			if !s.Exists {
-				return httpapi.Refuse(wire.CodeConflict, "%s has no bridge %s; name one, as in br0 or vmbr0/100", vm.Node, httpapi.Echo(e.Place))
+				return api.Refuse(wire.CodeConflict, "%s has no bridge %s; name one, as in br0 or vmbr0/100", vm.Node, api.Echo(e.Place))
 			}
 		}
 	}
@@ -185,11 +185,11 @@ func endHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Home
 }
 
 // wantHomes adds the homes that a request asks for to a note.
-func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, body *homeRequest,
+func wantHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, body *homeRequest,
 	now time.Time) error {
 	view := f.View()
 	if _, known := view.Node(body.Node); !known || state.Leaves(view, body.Node) {
-		return httpapi.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", httpapi.Echo(body.Node))
+		return api.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", api.Echo(body.Node))
 	}
 	q := protocol.HomeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
 	for _, mac := range cards {
@@ -209,9 +209,9 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 	case err != nil:
 		return err
 	case answer.Off:
-		return httpapi.Refuse(wire.CodeConflict, `%s has mode = "off" in [move]`, body.Node)
+		return api.Refuse(wire.CodeConflict, `%s has mode = "off" in [move]`, body.Node)
 	case answer.Why != "" || len(answer.Segments) == 0:
-		return httpapi.Refuse(wire.CodeConflict, "%s; name a bridge of %s, as in br0 or vmbr0/100",
+		return api.Refuse(wire.CodeConflict, "%s; name a bridge of %s, as in br0 or vmbr0/100",
 			cmp.Or(answer.Why, "there is no segment"), body.Node)
 	}
 	for i := range answer.Segments {
@@ -220,7 +220,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 			s.Why = fmt.Sprintf("the version of %s can only make a tunnel to %s", body.Node, s.Bridge)
 		}
 		if s.Why != "" {
-			return httpapi.Refuse(wire.CodeConflict, "%s", s.Why)
+			return api.Refuse(wire.CodeConflict, "%s", s.Why)
 		}
 		l := answer.LinkTo(view, vm.ID, body.Node, s)
 		l.Wanted, l.Since = true, now
@@ -235,7 +235,7 @@ func wantHomes(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, note *state.Hom
 }
 
 // undoHome puts back the note about a VM, and removes the VM's links that are not among the earlier ones.
-func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.HomeNote, earlier []state.StoredLink) error {
+func undoHome(ctx context.Context, f api.Fleet, vm string, before *state.HomeNote, earlier []state.StoredLink) error {
 	ops := []fsm.Op{state.NoteKind.Put(vm, *before, nil)}
 	for _, l := range state.Links(f.View()) {
 		if l.VM == vm && !slices.ContainsFunc(earlier, func(o state.StoredLink) bool { return o.Number == l.Number }) {
@@ -248,12 +248,12 @@ func undoHome(ctx context.Context, f httpapi.Fleet, vm string, before *state.Hom
 
 // awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
 // "" if it has.
-func awaitCards(ctx context.Context, f httpapi.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
+func awaitCards(ctx context.Context, f api.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
 	ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime+wan.ArrivalTimeout+3*time.Second)
 	defer cancel()
 	for loop.Sleep(ctx, protocol.HearTime) {
 		view := f.View()
-		states, err := httpapi.AskOne(ctx, f, protocol.AskPorts, vm.ID, vm.Node)
+		states, err := api.AskOne(ctx, f, protocol.AskPorts, vm.ID, vm.Node)
 		if err != nil || states == nil || view.Index() < index {
 			continue
 		}

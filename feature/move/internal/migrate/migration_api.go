@@ -11,13 +11,13 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
 type moveInput struct {
-	httpapi.WriteInput
+	api.WriteInput
 	ID   string `path:"id" maxLength:"255" doc:"The VM: its id, or a name that only one has"`
 	Body MoveRequest
 }
@@ -30,18 +30,18 @@ type MoveRequest struct {
 type moveOutput = feature.Output[Move]
 
 // Routes returns the routes that ask for a move and show it.
-func Routes(n feature.Node) []httpapi.Route {
+func Routes(n feature.Node) []api.Route {
 	codes := []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade}
-	return []httpapi.Route{
-		httpapi.Handle(httpapi.Operation{
+	return []api.Route{
+		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/vms/{id}/move", ID: "move-vm",
 			Summary: "Ask a VM's hypervisor to migrate it to another node",
-			Status:  http.StatusAccepted, Scope: httpapi.ScopeOperator, Codes: codes,
-		}, func(ctx context.Context, f httpapi.Fleet, in *moveInput) (*moveOutput, error) {
+			Status:  http.StatusAccepted, Scope: api.ScopeOperator, Codes: codes,
+		}, func(ctx context.Context, f api.Fleet, in *moveInput) (*moveOutput, error) {
 			return postMove(ctx, f, in, n.Now().UTC())
 		}),
-		httpapi.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", httpapi.ScopeViewer,
-			func(_ context.Context, f httpapi.Fleet, in *struct {
+		api.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", api.ScopeViewer,
+			func(_ context.Context, f api.Fleet, in *struct {
 				ID string `path:"id" maxLength:"255"`
 			}) (*moveOutput, error) {
 				vm, err := f.ResolveVM("id", in.ID)
@@ -50,31 +50,31 @@ func Routes(n feature.Node) []httpapi.Route {
 				}
 				move, known := Moves.Get(f.View(), vm.ID)
 				if !known {
-					return nil, httpapi.Refuse(wire.CodeNotFound, "nobody has asked Palisade to move VM %s in the last 30 days", vm.ID)
+					return nil, api.Refuse(wire.CodeNotFound, "nobody has asked Palisade to move VM %s in the last 30 days", vm.ID)
 				}
 				return &moveOutput{Body: move}, nil
 			}, wire.CodeNotFound, wire.CodeAmbiguous),
 	}
 }
 
-func postMove(ctx context.Context, f httpapi.Fleet, in *moveInput, now time.Time) (*moveOutput, error) {
+func postMove(ctx context.Context, f api.Fleet, in *moveInput, now time.Time) (*moveOutput, error) {
 	vm, err := f.ResolveVM("id", in.ID)
 	if err != nil {
 		return nil, err
 	}
 	move, old, why := Plan(f.View(), vm, in.Body.To, now)
 	if why != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
+		return nil, api.Refuse(wire.CodeConflict, "%s", why)
 	}
-	answer, err := httpapi.AskOne(ctx, f, AskMigrate, vm.ID, vm.Node)
+	answer, err := api.AskOne(ctx, f, AskMigrate, vm.ID, vm.Node)
 	if err != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s, where the VM runs, %s", vm.Node, err)
+		return nil, api.Refuse(wire.CodeConflict, "%s, where the VM runs, %s", vm.Node, err)
 	}
 	if why := answer.Refusal(vm.Node); why != nil {
-		return nil, httpapi.Refuse(wire.CodeConflict, "%s", why)
+		return nil, api.Refuse(wire.CodeConflict, "%s", why)
 	}
 	move.By = f.Caller(ctx)
-	if _, err := f.Propose(ctx, in.WriteInput, Moves.Replace(vm.ID, move, old), httpapi.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, Moves.Replace(vm.ID, move, old), api.Fields{}); err != nil {
 		return nil, err
 	}
 	return &moveOutput{Body: move}, nil

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/migrate"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -69,7 +70,7 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 		g := migrate.New(n, func() bool { return allowed })
 		topic, can := migrate.AskMigrate.By(g.Can)
 		f.Peers["n1"].Answers = map[string]fsm.Answerer{topic: can}
-		s, err := httpapi.New(httpapi.Options{Backend: f, Version: "test", Routes: migrate.Routes(n)})
+		s, err := httpapi.New(api.Options{Backend: f, Version: "test", Routes: migrate.Routes(n)})
 		if err != nil {
 			t.Fatal(err)
 		}

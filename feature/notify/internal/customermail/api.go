@@ -9,7 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
@@ -21,20 +21,20 @@ const settingsPath = "/v1/customer-mail"
 type Channels func(*fsm.View) []string
 
 // Routes returns the routes below /v1/customer-mail.
-func Routes(channels Channels) []httpapi.Route {
-	const operator = httpapi.ScopeOperator
-	return []httpapi.Route{
-		httpapi.Get(settingsPath, "customer-mail", "Show the settings of mails to customers; from is empty if they are off", operator, get),
-		httpapi.Handle(httpapi.Operation{
+func Routes(channels Channels) []api.Route {
+	const operator = api.ScopeOperator
+	return []api.Route{
+		api.Get(settingsPath, "customer-mail", "Show the settings of mails to customers; from is empty if they are off", operator, get),
+		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: settingsPath, ID: "put-customer-mail", Summary: "Turn mails to customers on, or change their settings",
-			Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
+			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
 		}, channels.put),
-		httpapi.Handle(httpapi.Operation{
+		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: settingsPath, ID: "delete-customer-mail", Summary: "Turn mails to customers off",
-			Status: http.StatusNoContent, Scope: httpapi.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
+			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, remove),
-		httpapi.Get(settingsPath+"/preview", "preview-customer-mail", "Show a sample of each mail to customers", operator, preview),
-		httpapi.Get(settingsPath+"/audience", "customer-mail-audience", "Show who would be mailed about a block", operator, audience),
+		api.Get(settingsPath+"/preview", "preview-customer-mail", "Show a sample of each mail to customers", operator, preview),
+		api.Get(settingsPath+"/audience", "customer-mail-audience", "Show who would be mailed about a block", operator, audience),
 	}
 }
 
@@ -43,31 +43,31 @@ type getOutput struct {
 	Body shared.CustomerMail
 }
 
-func get(ctx context.Context, f httpapi.Fleet, in *httpapi.ReadInput) (*getOutput, error) {
+func get(ctx context.Context, f api.Fleet, in *api.ReadInput) (*getOutput, error) {
 	view, _, err := f.Read(ctx, *in)
 	if err != nil {
 		return nil, err
 	}
 	out := &getOutput{}
 	if o, on := shared.CustomerMails.Object(view, settingsID); on {
-		out.ETag = httpapi.ETag(o.Revision)
+		out.ETag = api.ETag(o.Revision)
 		out.Body, _ = Settings(view)
 	}
 	return out, nil
 }
 
 type putInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 	Body shared.CustomerMail
 }
 
 type putOutput struct {
-	httpapi.WriteHeaders
+	api.WriteHeaders
 	Body shared.CustomerMail
 }
 
-func (c Channels) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*putOutput, error) {
+func (c Channels) put(ctx context.Context, f api.Fleet, in *putInput) (*putOutput, error) {
 	if err := c.check(f.View(), &in.Body); err != nil {
 		return nil, err
 	}
@@ -82,9 +82,9 @@ func (c Channels) put(ctx context.Context, f httpapi.Fleet, in *putInput) (*putO
 		return nil, err
 	}
 	if res.Object == nil {
-		return nil, httpapi.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
+		return nil, api.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
 	}
-	return &putOutput{WriteHeaders: httpapi.Wrote(res, res.Object.Revision), Body: in.Body}, nil
+	return &putOutput{WriteHeaders: api.Wrote(res, res.Object.Revision), Body: in.Body}, nil
 }
 
 func isAddress(s string) bool {
@@ -94,31 +94,31 @@ func isAddress(s string) bool {
 
 func (c Channels) check(view *fsm.View, s *shared.CustomerMail) error {
 	if refused := shared.CustomerMails.CheckFormat(view, s); refused != nil {
-		return httpapi.Refusal(refused, nil)
+		return api.Refusal(refused, nil)
 	}
 	s.Name, s.Signature = strings.TrimSpace(s.Name), strings.TrimSpace(strings.ReplaceAll(s.Signature, "\r\n", "\n"))
 	site, _ := customers.KindSite.Get(view, customers.Fleet)
 	switch channels := c(view); {
 	case !isAddress(s.From):
-		return httpapi.RefuseField("body.from", s.From, "want an e-mail address without a name, such as support@example.net")
+		return api.RefuseField("body.from", s.From, "want an e-mail address without a name, such as support@example.net")
 	case s.ReplyTo != "" && !isAddress(s.ReplyTo):
-		return httpapi.RefuseField("body.reply_to", s.ReplyTo, "want an e-mail address without a name, such as abuse@example.net")
+		return api.RefuseField("body.reply_to", s.ReplyTo, "want an e-mail address without a name, such as abuse@example.net")
 	case s.Name+site.Name == "", s.Name != text.OneLine(s.Name, ' '):
-		return httpapi.RefuseField("body.name", s.Name, "want your company's name as customers know it, on one line")
+		return api.RefuseField("body.name", s.Name, "want your company's name as customers know it, on one line")
 	case len(channels) == 0:
-		return httpapi.RefuseField("body.channel", s.Channel, "no channel sends e-mail yet: add one for your mail server first")
+		return api.RefuseField("body.channel", s.Channel, "no channel sends e-mail yet: add one for your mail server first")
 	case s.Channel != "" && !slices.Contains(channels, s.Channel):
-		return httpapi.RefuseField("body.channel", s.Channel, "want a channel that sends e-mail: %s", strings.Join(channels, ", "))
+		return api.RefuseField("body.channel", s.Channel, "want a channel that sends e-mail: %s", strings.Join(channels, ", "))
 	}
 	return nil
 }
 
 type deleteInput struct {
-	httpapi.WriteInput
-	httpapi.MatchInput
+	api.WriteInput
+	api.MatchInput
 }
 
-func remove(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*struct{}, error) {
+func remove(ctx context.Context, f api.Fleet, in *deleteInput) (*struct{}, error) {
 	revision, err := in.Revision()
 	if err != nil {
 		return nil, err
@@ -127,6 +127,6 @@ func remove(ctx context.Context, f httpapi.Fleet, in *deleteInput) (*struct{}, e
 	return nil, err
 }
 
-func revisionField(in httpapi.MatchInput) httpapi.Fields {
-	return httpapi.Fields{"if_revision": {Location: "header.If-Match", Value: in.IfMatch}}
+func revisionField(in api.MatchInput) api.Fields {
+	return api.Fields{"if_revision": {Location: "header.If-Match", Value: in.IfMatch}}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -27,7 +27,7 @@ type MailAudience struct {
 	Skipped   []string `json:"skipped" nullable:"false" doc:"The affected accounts that have no address, or that must not be warned"`
 }
 
-func audience(_ context.Context, f httpapi.Fleet, in *audienceInput) (*feature.Output[MailAudience], error) {
+func audience(_ context.Context, f api.Fleet, in *audienceInput) (*feature.Output[MailAudience], error) {
 	view, accounts := f.View(), map[string]bool{}
 	for _, account := range in.Accounts {
 		accounts[account] = true
@@ -38,9 +38,9 @@ func audience(_ context.Context, f httpapi.Fleet, in *audienceInput) (*feature.O
 		}
 	}
 	for _, text := range in.Prefixes {
-		prefix, refused := httpapi.ParsePrefix("prefix", text)
+		prefix, refused := api.ParsePrefix("prefix", text)
 		if refused != nil {
-			return nil, httpapi.RefuseField("query.prefix", text, "%s", refused.Detail)
+			return nil, api.RefuseField("query.prefix", text, "%s", refused.Detail)
 		}
 		for vm := range view.VMsWithin(prefix) {
 			if vm.State != fsm.VMGone {

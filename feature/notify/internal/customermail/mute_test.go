@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -70,7 +71,7 @@ func TestTheAudienceOfABlock(t *testing.T) {
 		b.Apply(shared.Profiles.Put(shared.ProfileID(account), shared.Profile{Account: account, Email: account + "@example.com"}, nil))
 	}
 	b.report("c1", childAbuse, "")
-	server, err := httpapi.New(httpapi.Options{Backend: b, Version: "test", Routes: Routes(nil)})
+	server, err := httpapi.New(api.Options{Backend: b, Version: "test", Routes: Routes(nil)})
 	if err != nil {
 		t.Fatal(err)
 	}

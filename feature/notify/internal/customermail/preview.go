@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
 )
@@ -23,7 +23,7 @@ type MailPreview struct {
 	Items    []ComposedMail `json:"items" nullable:"false"`
 }
 
-func preview(_ context.Context, f httpapi.Fleet, in *previewInput) (*feature.Output[MailPreview], error) {
+func preview(_ context.Context, f api.Fleet, in *previewInput) (*feature.Output[MailPreview], error) {
 	c := newComposer(f.View(), "ACCOUNT", "")
 	if in.Language != "" {
 		c.Texts = language.For(f.View(), in.Language)

@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -46,7 +46,7 @@ func decide(s *restrict.State) (measures []measure) {
 		}
 		for _, b := range s.BlocksOf(vm) {
 			if b.PublicOnly {
-				_, what := httpapi.EffectOf(b)
+				_, what := api.EffectOf(b)
 				measures = append(measures, restrict.OfBlock(b, vm.ID, what, ruleTerms{b.Direction, b.Rate, b.Ports, networks}))
 			}
 		}

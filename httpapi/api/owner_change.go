@@ -65,7 +65,7 @@ func (c *ownerChange) compareExemptions() {
 	kept := all(c.after, c.vm)
 	for _, e := range all(c.before, c.old) {
 		if !slices.ContainsFunc(kept, func(k *fsm.Exemption) bool { return k.ID == e.ID }) {
-			c.add("exemption", e.ID, fmt.Sprintf("it loses the exemption %s from %s", e.ID, WireExemption(c.before, e).What))
+			c.add("exemption", e.ID, fmt.Sprintf("it loses the exemption %s from %s", e.ID, ExemptionOf(c.before, e).What))
 		}
 	}
 }

@@ -248,10 +248,10 @@ func AnswerWith(write http.HandlerFunc) *Raw {
 func (s *Shared) ownRoutes() []Route {
 	scrape := promhttp.HandlerFor(s.Opts.Registry, promhttp.HandlerOpts{})
 	return []Route{
-		Handle(Operation{Method: http.MethodGet, Path: "/openapi.json", ID: "openapi", Scope: ScopeOpen,
+		NewRoute(Operation{Method: http.MethodGet, Path: "/openapi.json", ID: "openapi", Scope: ScopeOpen,
 			Summary: "This document"},
 			s.serveDocument, Answers(Body{Description: "OpenAPI 3.1", Types: map[string]any{"application/openapi+json": nil}})),
-		Handle(Operation{Method: http.MethodGet, Path: "/metrics", ID: "metrics", Scope: ScopeMetrics,
+		NewRoute(Operation{Method: http.MethodGet, Path: "/metrics", ID: "metrics", Scope: ScopeMetrics,
 			Summary: "Prometheus metrics"},
 			func(context.Context, *struct{}) (*Raw, error) { return AnswerWith(scrape.ServeHTTP), nil },
 			Answers(Body{Description: "Prometheus text format", Types: map[string]any{"text/plain": nil}})),

@@ -65,7 +65,7 @@ type Route struct {
 	interceptor routeInterceptor // may be nil
 }
 
-// SettingKind returns the kind of the objects that the route stores. httpapi.Put sets it; other routes set it in Operation.Setting.
+// SettingKind returns the kind of the objects that the route stores. Put sets it; other routes set it in Operation.Setting.
 func (rt Route) SettingKind() string { return rt.o.Setting }
 
 // WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
@@ -77,8 +77,8 @@ func (rt Route) WithSecrets() Route {
 // OperationOf returns the description of a route, and whether it has the option LongAnswer.
 func OperationOf(rt Route) (o Operation, long bool) { return rt.o, rt.stream }
 
-// Handle returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
-func Handle[In, Out any](o Operation, answer func(context.Context, *In) (*Out, error), options ...RouteOption) Route {
+// NewRoute returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
+func NewRoute[In, Out any](o Operation, answer func(context.Context, *In) (*Out, error), options ...RouteOption) Route {
 	rt := Route{o: o, handler: answer, add: func(api huma.API, op huma.Operation) { huma.Register(api, op, callHandler[In, Out]) }}
 	for _, set := range options {
 		set(&rt)

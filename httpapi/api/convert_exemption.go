@@ -8,8 +8,8 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// WireExemption converts an exemption for the API, without the lists of its blocks.
-func WireExemption(v *fsm.View, e *fsm.Exemption) wire.Exemption {
+// ExemptionOf converts an exemption for the API, without the lists of its blocks.
+func ExemptionOf(v *fsm.View, e *fsm.Exemption) wire.Exemption {
 	c := &e.From
 	out := wire.Exemption{
 		ID: e.ID, Source: "grant", Subject: WireTarget(e.Subject), EndsAt: e.EndsAt, WhileBlocked: e.WhileBlocked,

@@ -1,4 +1,4 @@
-package httpapi
+package api
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/internal/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -36,8 +35,8 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 	codes ...wire.Code) Route {
 	o := Operation{Method: http.MethodPut, Path: path, ID: id, Summary: summary, Scope: scope,
 		Codes: append([]wire.Code{wire.CodeRevision, wire.CodeUpgrade}, codes...)}
-	return api.Handle(o, func(ctx context.Context, in *objectInput[B]) (*api.ObjectOutput[B], error) {
-		f := api.FleetOf(ctx)
+	return NewRoute(o, func(ctx context.Context, in *objectInput[B]) (*ObjectOutput[B], error) {
+		f := FleetOf(ctx)
 		object, err := of(f, in.ID, &in.Body)
 		if err != nil {
 			return nil, err
@@ -55,20 +54,20 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 			return nil, err
 		}
 		res, err := f.Propose(ctx, in.WriteInput, fsm.PutObject{Kind: kind, ID: object, Data: string(data), IfRevision: rev},
-			Fields{"id": api.At("path.id", in.ID), "data": api.At("body", nil), "if_revision": api.At("header.If-Match", in.IfMatch)})
+			Fields{"id": At("path.id", in.ID), "data": At("body", nil), "if_revision": At("header.If-Match", in.IfMatch)})
 		if err != nil {
 			return nil, err
 		}
 		if res.Object == nil {
-			return nil, api.Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
+			return nil, Refuse(wire.CodeInternal, "the write was committed at index %d, but its result has no object", res.Index)
 		}
-		out := &api.ObjectOutput[B]{WriteHeaders: api.Wrote(res, res.Object.Revision)}
+		out := &ObjectOutput[B]{WriteHeaders: Wrote(res, res.Object.Revision)}
 		err = json.Unmarshal([]byte(res.Object.Data), &out.Body)
 		if body, can := any(&out.Body).(interface{ Warn(*fsm.View) }); can {
 			body.Warn(f.View())
 		}
 		return out, err
-	}, api.StoresSetting(kind))
+	}, StoresSetting(kind))
 }
 
 // Streaming describes a route that reads or writes a large body piece by piece.
@@ -81,14 +80,14 @@ type Streaming struct {
 
 // Handle returns a route that decodes the request into In and encodes Out. Their fields have huma's tags; a field Body is the body.
 func Handle[In, Out any](o Operation, answer func(ctx context.Context, f Fleet, in *In) (*Out, error)) Route {
-	return api.Handle(o, func(ctx context.Context, in *In) (*Out, error) { return answer(ctx, api.FleetOf(ctx), in) })
+	return NewRoute(o, func(ctx context.Context, in *In) (*Out, error) { return answer(ctx, FleetOf(ctx), in) })
 }
 
 // Stream returns a route whose handler reads the body of r, which is limited to MaxBody, and writes to w. If serve returns an error, it
 // must not have written anything.
 func Stream[In any](o Streaming, serve func(ctx context.Context, f Fleet, in *In, w http.ResponseWriter, r *http.Request) error) Route {
-	answer := func(ctx context.Context, in *In) (*api.Raw, error) {
-		return api.AnswerWith(func(w http.ResponseWriter, r *http.Request) {
+	answer := func(ctx context.Context, in *In) (*Raw, error) {
+		return AnswerWith(func(w http.ResponseWriter, r *http.Request) {
 			// Deadlines fail only in tests: httptest.ResponseRecorder has none.
 			rc, now := http.NewResponseController(w), time.Now()
 			if o.ReadTimeout != 0 {
@@ -97,12 +96,12 @@ func Stream[In any](o Streaming, serve func(ctx context.Context, f Fleet, in *In
 			if o.WriteTimeout != 0 {
 				_ = rc.SetWriteDeadline(now.Add(o.WriteTimeout))
 			}
-			r.Body = http.MaxBytesReader(w, r.Body, cmp.Or(o.MaxBody, api.MaxBodyBytes))
-			if err := serve(ctx, api.FleetOf(ctx), in, w, r); err != nil {
-				api.WriteError(w, err)
+			r.Body = http.MaxBytesReader(w, r.Body, cmp.Or(o.MaxBody, MaxBodyBytes))
+			if err := serve(ctx, FleetOf(ctx), in, w, r); err != nil {
+				WriteError(w, err)
 			}
 		}), nil
 	}
 	// existing clients send empty parameters
-	return api.Handle(o.Operation, answer, api.Answers(o.Response), api.Takes(o.Request), api.EmptyParameters)
+	return NewRoute(o.Operation, answer, Answers(o.Response), Takes(o.Request), EmptyParameters)
 }
