@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/place"
 	"github.com/palisade/palisade/apphost/tunnel"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/memory"
 )
@@ -45,7 +45,7 @@ type joinCmd struct {
 	Disk   size    `placeholder:"SIZE" help:"Disk to lend, such as 10GiB; half of what is free by default."`
 }
 
-func (c *joinCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *joinCmd) Run(ctx context.Context, t console.Terminal) error {
 	lent, err := Join(ctx, c.State, c.Token, hostapi.Offer{CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk)})
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func lendsText(o hostapi.Offer) string {
 
 type runCmd struct{ folder }
 
-func (c *runCmd) Run(ctx context.Context, _ feature.Terminal) error {
+func (c *runCmd) Run(ctx context.Context, _ console.Terminal) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ type placeCmd struct {
 // download. Package tunnel raises the limit for the buffers of devices.
 const tunnelMemory = 40 << 20
 
-func (c *placeCmd) Run(ctx context.Context, _ feature.Terminal) error {
+func (c *placeCmd) Run(ctx context.Context, _ console.Terminal) error {
 	debug.SetMemoryLimit(tunnelMemory)
 	go memory.TuneSmall(ctx)
 	go place.TuneCores(ctx)
@@ -109,7 +109,7 @@ func (c *placeCmd) Run(ctx context.Context, _ feature.Terminal) error {
 
 type leaveCmd struct{ folder }
 
-func (c *leaveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *leaveCmd) Run(ctx context.Context, t console.Terminal) error {
 	d := dir(c.State)
 	m, err := d.membership()
 	if err != nil {

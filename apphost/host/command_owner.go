@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // change updates the owner's settings in the file that the service watches.
@@ -35,7 +35,7 @@ func (f folder) change(c func(w *ownerSettings)) error {
 
 type pauseCmd struct{ folder }
 
-func (c *pauseCmd) Run(_ context.Context, t feature.Terminal) error {
+func (c *pauseCmd) Run(_ context.Context, t console.Terminal) error {
 	if m, _ := dir(c.State).membership(); m.Role == hostapi.RoleFront { // change returns the error
 		// This is no error, because scripts pause all machines alike.
 		t.Note("An entry host keeps serving during a pause; \"palisade host leave\" takes it out of the fleet.\n")
@@ -45,7 +45,7 @@ func (c *pauseCmd) Run(_ context.Context, t feature.Terminal) error {
 
 type resumeCmd struct{ folder }
 
-func (c *resumeCmd) Run(context.Context, feature.Terminal) error {
+func (c *resumeCmd) Run(context.Context, console.Terminal) error {
 	return c.change(func(w *ownerSettings) { w.Paused = false })
 }
 
@@ -60,7 +60,7 @@ type limitCmd struct {
 	Month  *size `placeholder:"SIZE" help:"What they may send and receive in a calendar month, such as 500GiB; then they stop. 0 for no limit."`
 }
 
-func (c *limitCmd) Run(_ context.Context, t feature.Terminal) error {
+func (c *limitCmd) Run(_ context.Context, t console.Terminal) error {
 	offer, err := c.offer()
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ type refuseCmd struct {
 	Undo bool   `help:"Let it run here again."`
 }
 
-func (c *refuseCmd) Run(context.Context, feature.Terminal) error {
+func (c *refuseCmd) Run(context.Context, console.Terminal) error {
 	return c.change(func(w *ownerSettings) {
 		w.Refused = slices.DeleteFunc(w.Refused, func(a string) bool { return a == c.App })
 		if !c.Undo {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/lender"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type statusCmd struct{ folder }
@@ -78,7 +78,7 @@ func (d dir) status(ctx context.Context) (s ownerStatus, _ error) {
 	return s, nil
 }
 
-func (c *statusCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *statusCmd) Run(ctx context.Context, t console.Terminal) error {
 	s, err := dir(c.State).status(ctx)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (s *ownerStatus) notes() (text string) {
 	return text
 }
 
-func (s *ownerStatus) printUsage(t feature.Terminal) error {
+func (s *ownerStatus) printUsage(t console.Terminal) error {
 	if s.Usage == nil || len(s.Usage.Apps) == 0 {
 		return nil
 	}

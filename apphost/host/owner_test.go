@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/lender"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // joinedService returns a service that is not running, with one place "p".
@@ -99,7 +99,7 @@ func TestAnOfferIsCheckedBeforeItChanges(t *testing.T) {
 
 // recorder keeps what a command prints.
 type recorder struct {
-	feature.Terminal
+	console.Terminal
 
 	tables [][]string // their headers
 	notes  string

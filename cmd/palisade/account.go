@@ -8,9 +8,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -28,7 +28,7 @@ type AccountLsCmd struct {
 	Search string `placeholder:"TEXT" help:"Only accounts with this text in their id or name."`
 }
 
-func (c *AccountLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *AccountLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "VMS", "BLOCKED BY", "PROTECTED UNTIL", "BY", "NOTE", "NAME"}
 	items := recent(list.since, c.accounts(ctx, api))
 	return printList(t, items, head, func(a client.Account) []string {
@@ -51,7 +51,7 @@ type AccountShowCmd struct {
 	ID string `arg:"" help:"Account."`
 }
 
-func (c *AccountShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *AccountShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	a, err := api.Account(ctx, c.ID)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *AccountShowCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 	return printExemptionsOf(ctx, t, api, client.ExemptionFilter{Subject: client.Target{Account: a.ID}}, "exempt  ")
 }
 
-func printAccount(t feature.Terminal, a *client.Account) error {
+func printAccount(t console.Terminal, a *client.Account) error {
 	if t.JSON() {
 		return t.PrintJSON(a)
 	}
@@ -120,7 +120,7 @@ func (p *Protection) apply(t *time.Time) {
 }
 
 // Run implements the command. Contact data and the other settings need a request each; a wrong value changes neither.
-func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *AccountSetCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	setsContact, setsOthers := c.Contact != (Contact{}), c.Note != nil || c.Protection != (Protection{})
 	switch {
 	case !setsContact && !setsOthers:
@@ -150,7 +150,7 @@ func (c *AccountSetCmd) Run(ctx context.Context, t feature.Terminal, api *client
 }
 
 // setOthers reads the account and writes it back on the condition that nobody changed it in between.
-func (c *AccountSetCmd) setOthers(ctx context.Context, t feature.Terminal, api *client.Client, write client.Write) error {
+func (c *AccountSetCmd) setOthers(ctx context.Context, t console.Terminal, api *client.Client, write client.Write) error {
 	a, err := api.Account(ctx, c.ID)
 	if isNotFound(err) {
 		a, err = client.Account{ID: c.ID, Blocks: []string{}}, nil

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Contact has the flags for an account's contact data.
@@ -41,7 +41,7 @@ func (c *AccountSetCmd) sendContact(ctx context.Context, api *client.Client, dry
 }
 
 // printContact prints an account's address and language, if it has any and the caller may read them.
-func printContact(ctx context.Context, t feature.Terminal, account string) error {
+func printContact(ctx context.Context, t console.Terminal, account string) error {
 	if t.JSON() {
 		return nil
 	}
@@ -76,7 +76,7 @@ func printContact(ctx context.Context, t feature.Terminal, account string) error
 }
 
 // silentTerminal discards the output of a step whose result a later step prints.
-type silentTerminal struct{ feature.Terminal }
+type silentTerminal struct{ console.Terminal }
 
 func (silentTerminal) PrintText(string) error { return nil }
 func (silentTerminal) PrintJSON(any) error    { return nil }

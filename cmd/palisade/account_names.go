@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -35,7 +35,7 @@ func (g *Globals) accountNamesFromAPI(ctx context.Context) accountNames {
 }
 
 // accountName returns the customer's name if the output is a terminal.
-func accountName(t feature.Terminal, id string) string {
+func accountName(t console.Terminal, id string) string {
 	if g, ok := t.(*Globals); ok && g.accountNames != nil && id != "" {
 		return g.accountNames([]string{id})[id]
 	}

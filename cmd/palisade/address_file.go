@@ -12,9 +12,9 @@ import (
 
 	"go4.org/netipx"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/networks"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/text/table"
@@ -219,7 +219,7 @@ func (numbers lineNumbers) restore(results []client.BulkResult) {
 	}
 }
 
-func noteTitles(t feature.Terminal, titles []string) {
+func noteTitles(t console.Terminal, titles []string) {
 	for _, title := range titles {
 		t.Note("note: skipped as a title: %s\n", cell(title))
 	}

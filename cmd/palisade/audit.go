@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // AuditCmd has the commands for the audit.
@@ -35,7 +35,7 @@ type AuditLsCmd struct {
 	Oldest  bool   `help:"The oldest first."`
 }
 
-func (c *AuditLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *AuditLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	records := api.Audit(ctx, client.AuditFilter{
 		After: c.After, Actor: c.Actor, Object: c.Object, Action: c.Action, Outcome: c.Outcome, Oldest: c.Oldest, Search: c.Search,
 	})

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/state/overview"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -30,7 +30,7 @@ type BackupScheduleCmd struct {
 	Off       bool     `help:"Delete the schedule. Existing backups are kept."`
 }
 
-func (c *BackupScheduleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BackupScheduleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	named := len(c.Recipient) > 0 || cmp.Or(c.Every, c.At, c.Folder) != nil || c.Keep != nil
 	switch {
 	case c.Off && named:
@@ -83,7 +83,7 @@ func (c *BackupScheduleCmd) applyTo(s overview.BackupSchedule) (overview.BackupS
 }
 
 // printBackupSchedule prints a schedule, with the values of old where they differ.
-func printBackupSchedule(t feature.Terminal, s, old *overview.BackupSchedule) {
+func printBackupSchedule(t console.Terminal, s, old *overview.BackupSchedule) {
 	line := func(name, value, before string) {
 		if value != before {
 			value += " (was " + before + ")"
@@ -100,8 +100,8 @@ func printBackupSchedule(t feature.Terminal, s, old *overview.BackupSchedule) {
 // BackupStatusCmd shows the state of scheduled backups.
 type BackupStatusCmd struct{}
 
-func (*BackupStatusCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, overview.BackupsPath, nil, func(s *overview.BackupStatus) error {
+func (*BackupStatusCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, overview.BackupsPath, nil, func(s *overview.BackupStatus) error {
 		printf(t, "backups   %s\n", cell(s.Text(local)))
 		if s.Schedule != nil {
 			printBackupSchedule(t, s.Schedule, s.Schedule)
@@ -127,7 +127,7 @@ type BackupKeygenCmd struct {
 	File string `arg:"" help:"New file for the secret key."`
 }
 
-func (c *BackupKeygenCmd) Run(t feature.Terminal) error {
+func (c *BackupKeygenCmd) Run(t console.Terminal) error {
 	if c.File == "-" {
 		return usagef("the secret key needs a file, because standard output gets the public key")
 	}

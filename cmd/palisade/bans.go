@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // liftBans lifts all bans inside a prefix, and names the blocks that remain there.
-func (f *UnblockFlags) liftBans(ctx context.Context, t feature.Terminal, api *client.Client, prefix string) error {
+func (f *UnblockFlags) liftBans(ctx context.Context, t console.Terminal, api *client.Client, prefix string) error {
 	write, done := f.write(), "lifted"
 	lifted, confirmed, err := api.LiftBans(ctx, prefix, f.Note, write)
 	if err != nil {
@@ -36,7 +36,7 @@ func (f *UnblockFlags) liftBans(ctx context.Context, t feature.Terminal, api *cl
 }
 
 // noteBlockedLists names the blocked lists with addresses in a prefix, because CrowdSec's bans are entries of a list and not blocks.
-func noteBlockedLists(ctx context.Context, t feature.Terminal, api *client.Client, prefix string) {
+func noteBlockedLists(ctx context.Context, t console.Terminal, api *client.Client, prefix string) {
 	for list, err := range api.Lists(ctx) {
 		if err != nil {
 			return

@@ -12,9 +12,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -192,7 +192,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *Globals) error {
 }
 
 // warnOfIncomingMail warns an admin who wants to stop spam, and has not thought of the direction.
-func (c *BlockAddCmd) warnOfIncomingMail(t feature.Terminal) {
+func (c *BlockAddCmd) warnOfIncomingMail(t console.Terminal) {
 	const smtp = 25
 	closesMail := slices.ContainsFunc(c.Port, func(p port) bool { return p.Protocol == "tcp" && p.From <= smtp && smtp <= max(p.From, p.To) })
 	if closesMail && c.Direction == "" && !t.JSON() {
@@ -203,7 +203,7 @@ func (c *BlockAddCmd) warnOfIncomingMail(t feature.Terminal) {
 // warnOfOpenAddresses says which addresses of a VM stay open when one of them is blocked. To cut off the VM, the user has to block the VM
 // itself. A block that only limits a rate or closes ports is not meant to cut it off. An error of this look-up is not reported, because the
 // block does not depend on it.
-func warnOfOpenAddresses(ctx context.Context, t feature.Terminal, api *client.Client, b *client.Block) {
+func warnOfOpenAddresses(ctx context.Context, t console.Terminal, api *client.Client, b *client.Block) {
 	address := b.Target.Prefix
 	if _, err := netip.ParseAddr(address); err != nil || t.JSON() || b.Kind == "limit" || b.Kind == "ports" {
 		return
@@ -222,7 +222,7 @@ func warnOfOpenAddresses(ctx context.Context, t feature.Terminal, api *client.Cl
 }
 
 // printWritten prints a block that was just changed. It returns an error if the change does not have its full effect yet.
-func printWritten(t feature.Terminal, w client.Written, waited bool, done string) error {
+func printWritten(t console.Terminal, w client.Written, waited bool, done string) error {
 	b := &w.Block
 	if b.Warning != "" && b.WarningCode != wire.WarnKeyUsed && !t.JSON() { // a repeated key is reported below
 		t.Note("palisade: warning: %s\n", clean(b.Warning))
@@ -280,7 +280,7 @@ type BlockLsCmd struct {
 	Archived bool   `help:"Only blocks on archived VMs, which the table of active or pending blocks otherwise leaves out."`
 }
 
-func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *BlockLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	f := client.BlockFilter{Reason: c.Reason, Actor: c.Actor, Kind: c.Kind, State: c.State, Search: c.Search}
 	switch {
 	case c.Target == "":
@@ -335,7 +335,7 @@ func (c *BlockLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 }
 
 // noteOthers prints a note if blocks that are not listed also apply to the target, such as a block on the VM's account.
-func (c *BlockLsCmd) noteOthers(ctx context.Context, t feature.Terminal, api *client.Client, listed []client.Block) {
+func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *client.Client, listed []client.Block) {
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // the API reports no restriction for lists and networks
 		return
@@ -352,7 +352,7 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, t feature.Terminal, api *cl
 const tableWidth = 100
 
 // printBlocks prints a table that fits on a terminal; "block show" has what was left out.
-func printBlocks(t feature.Terminal, blocks []client.Block, state string, now time.Time) error {
+func printBlocks(t console.Terminal, blocks []client.Block, state string, now time.Time) error {
 	column := cmp.Or(map[string]string{"pending": "STARTS", "lifted": "LIFTED", "ended": "ENDED"}[state], "SINCE")
 	rows := [][]string{{"ID", "TARGET", "WHAT", "REASON", column, "UNTIL", "NODES", "DROPPED"}}
 	unless := false
@@ -455,7 +455,7 @@ type BlockShowCmd struct {
 	ID string `arg:"" names:"any-block" help:"Id of the block, for example b17."`
 }
 
-func (c *BlockShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	b, err := api.Block(ctx, c.ID)
 	return show(t, b, err, func(b *client.Block) error {
 		printBlock(t, b)
@@ -485,7 +485,7 @@ type ScheduleCmd struct {
 	BlockSelection
 }
 
-func (c *ScheduleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *ScheduleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	head := []string{"AT", "WHAT", "ID", "TARGET", "BLOCK", "REASON", "BY"}
 	f := client.ScheduleFilter{Ban: c.banFilter(ctx, api, c.Bans, list.interactive), Reason: c.Reason, Search: c.Search}
 	defer c.noteHiddenBans(t, f.Ban)

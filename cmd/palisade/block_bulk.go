@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -90,7 +90,7 @@ func (c *BlockBulkCmd) send(ctx context.Context, g *Globals, body []byte) error 
 // mostLines limits how many refused lines, and how many lines with warnings, are printed.
 const mostLines = 20
 
-func (c *BlockBulkCmd) summary(t feature.Terminal, results, refused []client.BulkResult) {
+func (c *BlockBulkCmd) summary(t console.Terminal, results, refused []client.BulkResult) {
 	causes := slices.DeleteFunc(slices.Clone(refused), func(r client.BulkResult) bool { return r.Problem.Code == "aborted" })
 	for _, r := range causes[:min(len(causes), mostLines)] {
 		printf(t, "line %d: %s [%s]\n", r.Line, cell(r.Problem.Detail), r.Problem.Code)
@@ -109,7 +109,7 @@ func (c *BlockBulkCmd) summary(t feature.Terminal, results, refused []client.Bul
 }
 
 // warnOfLines prints the warnings about the blocks of a bulk request.
-func warnOfLines(t feature.Terminal, results []client.BulkResult) {
+func warnOfLines(t console.Terminal, results []client.BulkResult) {
 	warned := 0
 	for _, r := range results {
 		texts := warningsOf(&r)
@@ -143,7 +143,7 @@ func warningsOf(r *client.BulkResult) (texts []string) {
 }
 
 // warnNotCutOff names the VMs that the blocks of a bulk request do not cut off.
-func warnNotCutOff(t feature.Terminal, results []client.BulkResult) {
+func warnNotCutOff(t console.Terminal, results []client.BulkResult) {
 	var open notCutOffError
 	for _, r := range results {
 		if r.Block != nil {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text/table"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -28,7 +28,7 @@ const endFlags = "--for or --until for all blocks, or --no-end"
 
 // readEnds returns the end for each prefix, or nil if the file does not decide the ends. It adds lines whose end can't be read to
 // file.invalid. A file that may have ends which are not understood is refused, because its blocks would last for ever.
-func (c *AddressBlocks) readEnds(t feature.Terminal, file *addressFile, content string) (map[string]blockEnd, error) {
+func (c *AddressBlocks) readEnds(t console.Terminal, file *addressFile, content string) (map[string]blockEnd, error) {
 	switch {
 	case c.For != "" || !c.Until.IsZero() || c.NoEnd:
 		return nil, nil

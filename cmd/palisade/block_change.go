@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // BlockEditCmd changes a block that is not over.
@@ -26,7 +26,7 @@ type BlockEditCmd struct {
 }
 
 // Run implements the command. It reads the block, and changes it only if nobody else has changed it in between.
-func (c *BlockEditCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockEditCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil && c.PublicNote == nil {
 		return usagef("nothing to change: give --at, --for, --until, --no-end, --note or --public-note")
 	}
@@ -79,7 +79,7 @@ type BlockConfirmCmd struct {
 	Waiting
 }
 
-func (c *BlockConfirmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockConfirmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	write := c.write()
 	w, err := api.ConfirmBlock(ctx, c.ID, write)
 	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, "confirmed") })
@@ -93,7 +93,7 @@ type BlockLiftCmd struct {
 	UnblockFlags
 }
 
-func (c *BlockLiftCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockLiftCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	switch err := c.check(); {
 	case err != nil:
 		return err
@@ -162,14 +162,14 @@ func (c *BlockLiftCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 }
 
 // resolve returns the id of the block that an argument stands for.
-func (c *BlockLiftCmd) resolve(ctx context.Context, t feature.Terminal, api *client.Client, word string) (string, error) {
+func (c *BlockLiftCmd) resolve(ctx context.Context, t console.Terminal, api *client.Client, word string) (string, error) {
 	if c.Sort == (Sort{}) && c.Reason == "" && !c.isPartial() {
 		return resolveBlock(ctx, t, api, word, false)
 	}
 	return (&UnblockCmd{Target: word, UnblockFlags: c.UnblockFlags}).choose(ctx, t, api)
 }
 
-func (c *BlockLiftCmd) liftReason(ctx context.Context, t feature.Terminal, api *client.Client, target client.Target) error {
+func (c *BlockLiftCmd) liftReason(ctx context.Context, t console.Terminal, api *client.Client, target client.Target) error {
 	write := c.write()
 	lift := client.Lift{Target: target, Reason: c.Reason, Actor: c.Actor, VMs: c.VMs, Note: c.Note}
 	blocks, confirmed, err := api.LiftMatching(ctx, lift, write)
@@ -220,7 +220,7 @@ type BlockReceiptsCmd struct {
 }
 
 // Run implements the command. The exit code is 6 if a live node has not confirmed the block by the end of a wait.
-func (c *BlockReceiptsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockReceiptsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	r, err := api.BlockReceipts(ctx, c.ID, c.Wait)
 	if err != nil {
 		return err

@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // BlockSelection has the flags that narrow a list of blocks.
@@ -33,14 +33,14 @@ func (s *BlockSelection) banFilter(ctx context.Context, api *client.Client, only
 }
 
 // noteHiddenBans says so if banFilter has left out bans without being asked to.
-func (s *BlockSelection) noteHiddenBans(t feature.Terminal, filter string) {
+func (s *BlockSelection) noteHiddenBans(t console.Terminal, filter string) {
 	if filter == "false" && !s.NoBans {
 		t.Note("bans are left out; --bans lists them\n")
 	}
 }
 
 // limited ends a list after limit items, with a note if it has more. A limit of 0 is none.
-func limited[T any](t feature.Terminal, limit uint, items iter.Seq2[T, error]) iter.Seq2[T, error] {
+func limited[T any](t console.Terminal, limit uint, items iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var n uint
 		for item, err := range items {

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -22,7 +22,7 @@ type configCmd struct {
 
 type configRecommendedCmd struct{}
 
-func (*configRecommendedCmd) Run(_ context.Context, t feature.Terminal) error {
+func (*configRecommendedCmd) Run(_ context.Context, t console.Terminal) error {
 	if !t.JSON() {
 		return t.PrintText(fleetconfig.Recommended)
 	}
@@ -35,8 +35,8 @@ func (*configRecommendedCmd) Run(_ context.Context, t feature.Terminal) error {
 
 type configExportCmd struct{}
 
-func (*configExportCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/config", nil, func(export *fleetconfig.ConfigExport) error {
+func (*configExportCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/config", nil, func(export *fleetconfig.ConfigExport) error {
 		file := export.TOML()
 		for i, line := range strings.Split(file, "\n") {
 			if urlWithKey.MatchString(line) {
@@ -115,7 +115,7 @@ func withLines(err error, file *fleetconfig.File, asJSON bool) error {
 	return lines
 }
 
-func printConfigPlan(t feature.Terminal, plan *fleetconfig.ConfigPlan) {
+func printConfigPlan(t console.Terminal, plan *fleetconfig.ConfigPlan) {
 	for _, change := range plan.Changes {
 		printf(t, "%s %s\n", change.Action, change.Header())
 		for _, k := range change.Keys {

@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // DebugCmd has the commands for finding out what is wrong with a node.
@@ -23,7 +23,7 @@ type DebugBundleCmd struct {
 	Out   string        `placeholder:"FILE" positional:"" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
 }
 
-func (c *DebugBundleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) (err error) {
+func (c *DebugBundleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) (err error) {
 	if c.Trace < 0 || c.Trace > 30*time.Second {
 		return usagef("--trace: %v; up to 30s are possible", c.Trace)
 	}

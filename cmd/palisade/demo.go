@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/deploy/fleet/relay"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // DemoCmd has the commands for the demo fleet: nodes, agents and guests on this one machine.
@@ -52,7 +52,7 @@ func (s demoState) load() (*fleet.Fleet, error) {
 
 type demoStatusCmd struct{ demoState }
 
-func (c *demoStatusCmd) Run(_ context.Context, t feature.Terminal) error {
+func (c *demoStatusCmd) Run(_ context.Context, t console.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ type demoMigrateCmd struct {
 	Node string `arg:"" help:"Node to which it migrates."`
 }
 
-func (c *demoMigrateCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *demoMigrateCmd) Run(ctx context.Context, t console.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (c *demoMigrateCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type demoDownCmd struct{ demoState }
 
-func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *demoDownCmd) Run(ctx context.Context, t console.Terminal) error {
 	if err := c.remove(ctx, t); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (c *demoDownCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return nil
 }
 
-func (c *demoDownCmd) remove(ctx context.Context, t feature.Terminal) error {
+func (c *demoDownCmd) remove(ctx context.Context, t console.Terminal) error {
 	if demo.Emulated(c.State) {
 		return demo.RemoveVM(ctx, c.State)
 	}

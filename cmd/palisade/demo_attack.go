@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type demoAttackCmd struct {
@@ -14,7 +14,7 @@ type demoAttackCmd struct {
 	For time.Duration `default:"3m" help:"How long, 1s to 10m. The flood ends sooner if the VM moves away."`
 }
 
-func (c *demoAttackCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *demoAttackCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.For < time.Second || c.For > 10*time.Minute {
 		return usagef("--for is %v; give 1s to 10m", c.For)
 	}

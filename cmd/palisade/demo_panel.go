@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // demoPanelCmd does what the customers' panel of a hoster does.
@@ -15,7 +15,7 @@ type demoPanelCmd struct {
 	VM     string `arg:"" name:"vm" help:"Id or name of the VM."`
 }
 
-func (c *demoPanelCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *demoPanelCmd) Run(ctx context.Context, t console.Terminal) error {
 	f, err := c.load()
 	if err != nil {
 		return err

@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/manual"
 )
 
-func printDemo(t feature.Terminal, s fleet.Status) error {
+func printDemo(t console.Terminal, s fleet.Status) error {
 	columns := []string{"NODE", "NAMESPACE", "AGENT", "API", "TOKEN"}
 	if s.Nodes[0].Subnet != "" {
 		columns = append(columns, "SUBNET")
@@ -45,7 +45,7 @@ func isHoster(s fleet.Status) bool { return len(s.Guests) > 0 && s.Guests[0].Own
 
 // printPage prints the address of the web page, and how to reach it from another computer. The last line is the command that creates the
 // first user.
-func printPage(t feature.Terminal, self string, s fleet.Status) {
+func printPage(t console.Terminal, self string, s fleet.Status) {
 	n := s.Nodes[0]
 	_, port, _ := strings.Cut(strings.TrimPrefix(n.API, "https://"), ":")
 	printf(t, "\nThe web page is at %s/, as on every node; its certificate is from the demo's own CA.\n", n.API)
@@ -54,7 +54,7 @@ func printPage(t feature.Terminal, self string, s fleet.Status) {
 }
 
 // printSample prints what a new user needs to open a demo with sample data.
-func printSample(t feature.Terminal, self, state string, out demoUpOutput) {
+func printSample(t console.Terminal, self, state string, out demoUpOutput) {
 	n := out.Nodes[0]
 	if demo.Rootless() {
 		printf(t, "\nWithout root, the nodes detect floods but no spam or scans, and may lack some kinds of blocks (%s).\n",
@@ -87,7 +87,7 @@ func tunnel(port, connection string) string {
 }
 
 // printTries prints commands to try. They work in this order and without changes.
-func printTries(t feature.Terminal, self, state string, s fleet.Status) {
+func printTries(t console.Terminal, self, state string, s fleet.Status) {
 	if len(s.Guests) == 0 {
 		return
 	}
@@ -129,7 +129,7 @@ func printTries(t feature.Terminal, self, state string, s fleet.Status) {
 }
 
 // printSite prints where the example site is, and commands to try on it.
-func printSite(t feature.Terminal, self string, s fleet.Status) {
+func printSite(t console.Terminal, self string, s fleet.Status) {
 	if s.Site == nil {
 		return
 	}

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type demoUpCmd struct {
@@ -66,7 +66,7 @@ func (c *demoUpCmd) build(ctx context.Context, self string, progress func(string
 	})
 }
 
-func (c *demoUpCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *demoUpCmd) Run(ctx context.Context, t console.Terminal) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/test/reminder"
 )
 
@@ -73,7 +74,7 @@ func TestTheExampleFeatureWorks(t *testing.T) {
 			t.Fatal(err)
 		}
 		command.BindTo(t.Context(), (*context.Context)(nil))
-		command.BindTo(&c.Globals, (*feature.Terminal)(nil))
+		command.BindTo(&c.Globals, (*console.Terminal)(nil))
 		if err := command.Run(); err != nil {
 			t.Fatal(err)
 		}

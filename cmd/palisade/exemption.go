@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // ExemptionCmd has the commands for exemptions.
@@ -55,7 +55,7 @@ type ExemptionLsCmd struct {
 }
 
 // Run implements the command.
-func (c *ExemptionLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *ExemptionLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	subject, err := c.subject(ctx, api, c.Subject)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ type ExemptionAddCmd struct {
 }
 
 // Run implements the command.
-func (c *ExemptionAddCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ExemptionAddCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	switch {
 	case c.Reason+c.List+c.Incident == "" && len(c.Port) == 0 && !c.Bans:
 		return usagef("say what it is exempt from: --reason, --list, --port, --incident or --bans")
@@ -146,7 +146,7 @@ type ExemptionEditCmd struct {
 }
 
 // Run implements the command.
-func (c *ExemptionEditCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ExemptionEditCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.change() == (wire.ExemptionChange{}) {
 		return usagef("nothing to change: give --for, --until or --note")
 	}
@@ -167,7 +167,7 @@ type ExemptionRmCmd struct {
 }
 
 // Run implements the command.
-func (c *ExemptionRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ExemptionRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	report := exemptionReport{t: t, api: api, write: c.write(), ended: true}
 	report.write.Force = c.Force
 	id, err := exemptionID(ctx, api, c.ID)
@@ -183,7 +183,7 @@ func (c *ExemptionRmCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 
 // printExemptionsOf adds a line for each exemption to the description of a VM, an account or a block. It adds none if the caller may not
 // list exemptions, or the agent is too old to have them.
-func printExemptionsOf(ctx context.Context, t feature.Terminal, api *client.Client, f client.ExemptionFilter, label string) error {
+func printExemptionsOf(ctx context.Context, t console.Terminal, api *client.Client, f client.ExemptionFilter, label string) error {
 	if t.JSON() {
 		return nil
 	}

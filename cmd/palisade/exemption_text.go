@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func subjectText(e *wire.Exemption) string {
@@ -56,7 +56,7 @@ func exemptionLine(e *wire.Exemption) string {
 
 // exemptionReport prints the outcome of a write of an exemption, or of its dry run.
 type exemptionReport struct {
-	t     feature.Terminal
+	t     console.Terminal
 	api   *client.Client
 	write client.Write
 	ended bool

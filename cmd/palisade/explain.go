@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // ExplainCmd says what happens to a packet, or which blocks apply to a VM.
@@ -23,7 +23,7 @@ type ExplainCmd struct {
 	Node   string `help:"Ask only this node."`
 }
 
-func (c *ExplainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ExplainCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	switch target := (&Sort{}).target(c.Target); {
 	case c.Target == "":
 	case c.VM != "" || c.Dst != "":
@@ -46,7 +46,7 @@ func (c *ExplainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 
 // printVerdicts prints the verdicts on the connection that was asked about, and then those on the opposite one. The latter go to standard
 // error, because scripts look for a verdict in standard output.
-func printVerdicts(t feature.Terminal, e *client.Explanation) error {
+func printVerdicts(t console.Terminal, e *client.Explanation) error {
 	if len(e.Connections) < 2 {
 		t.Note("this node has an older version, which does not check the replies\n")
 		return printNodeVerdicts(t, e.Nodes, e.Silent)
@@ -74,7 +74,7 @@ func connectionEnds(c wire.ExplainedConnection) string {
 	return "from " + cell(cmp.Or(c.Src, "anywhere")) + " to " + cell(cmp.Or(c.Dst, "anywhere"))
 }
 
-func printNodeVerdicts(t feature.Terminal, nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
+func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
 	verdicts := newTable(t, "NODE", "VERDICT", "WHY")
 	blocks := newTable(t, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	some := false
@@ -109,7 +109,7 @@ func printNodeVerdicts(t feature.Terminal, nodes []wire.NodeExplanation, silent 
 	return blocks.flush()
 }
 
-func printHolds(t feature.Terminal, e *client.Explanation) error {
+func printHolds(t console.Terminal, e *client.Explanation) error {
 	for _, guard := range e.Guards {
 		printf(t, "protected: %s\n", cell(strings.TrimRight(guard, ": ")))
 	}
@@ -147,7 +147,7 @@ func printHolds(t feature.Terminal, e *client.Explanation) error {
 
 // printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
 // These lines go to standard error, because scripts read the table of blocks from the second line of standard output.
-func printCauses(t feature.Terminal, r *client.Restriction) bool {
+func printCauses(t console.Terminal, r *client.Restriction) bool {
 	if r == nil || r.Details == nil { // the node has an older version
 		return false
 	}

@@ -46,6 +46,7 @@ import (
 	"github.com/palisade/palisade/feature/upstream"
 	"github.com/palisade/palisade/feature/watch"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // features returns all features of this build.
@@ -84,7 +85,7 @@ func (c *cli) addCommands(of []feature.Feature) error {
 	return nil
 }
 
-var _ feature.Terminal = (*Globals)(nil)
+var _ console.Terminal = (*Globals)(nil)
 
 // sharedClient returns one client for all requests of a feature's command. Each client has its own connections, and a node accepts only
 // so many from a customer. The first call must not be concurrent with another.

@@ -9,13 +9,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type carryCmd struct {
 	VM string `arg:""`
 }
 
-func (c *carryCmd) Run(_ context.Context, t feature.Terminal) error {
+func (c *carryCmd) Run(_ context.Context, t console.Terminal) error {
 	return t.PrintText("carries " + c.VM)
 }
 
@@ -39,7 +40,7 @@ func TestFeaturesAddSubcommands(t *testing.T) {
 			return "", err
 		}
 		k.BindTo(t.Context(), (*context.Context)(nil))
-		k.BindTo(&c.Globals, (*feature.Terminal)(nil))
+		k.BindTo(&c.Globals, (*console.Terminal)(nil))
 		err = k.Run()
 		return out.String(), err
 	}

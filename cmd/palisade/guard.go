@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // GuardCmd has the commands for protected prefixes and VMs, which can never be blocked.
@@ -22,7 +22,7 @@ type GuardLsCmd struct {
 	All bool `help:"Also show prefixes that are protected because they are reserved, or belong to nodes, each with the reason."`
 }
 
-func (c *GuardLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *GuardLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.All && !t.JSON() {
 		return printAllGuards(t, api.Guards(ctx, true))
 	}
@@ -61,7 +61,7 @@ func withGateways(added, all iter.Seq2[client.Guard, error]) iter.Seq2[client.Gu
 	}
 }
 
-func printAllGuards(t feature.Terminal, guards iter.Seq2[client.Guard, error]) error {
+func printAllGuards(t console.Terminal, guards iter.Seq2[client.Guard, error]) error {
 	var reasons guardReasons
 	for w, err := range guards {
 		if err != nil {
@@ -114,13 +114,13 @@ type GuardAddCmd struct {
 	Writing
 }
 
-func (c *GuardAddCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *GuardAddCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
 		return addGuard(ctx, t, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
 	})
 }
 
-func addGuard(ctx context.Context, t feature.Terminal, api *client.Client, req client.GuardRequest, write client.Write) error {
+func addGuard(ctx context.Context, t console.Terminal, api *client.Client, req client.GuardRequest, write client.Write) error {
 	w, err := api.AddGuard(ctx, req, write)
 	return printOutcome(t, write, err, func() error {
 		switch {
@@ -144,7 +144,7 @@ type GuardRmCmd struct {
 	Writing
 }
 
-func (c *GuardRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *GuardRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
 		name, remove := target.Prefix, api.RemoveGuard
 		if target.VM != "" {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -53,7 +53,7 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 }
 
 // repeat finishes an init that was interrupted. It leaves the fleet as it is.
-func (c *InitCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode) error {
+func (c *InitCmd) repeat(ctx context.Context, t console.Terminal, n *newNode) error {
 	started, err := n.finish(ctx, t)
 	if started && !c.IfMissing {
 		err = c.await(ctx, t, n)
@@ -65,7 +65,7 @@ func (c *InitCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode) er
 }
 
 // await waits until the agent is ready, and says which VMs it sees.
-func (*InitCmd) await(ctx context.Context, t feature.Terminal, n *newNode) error {
+func (*InitCmd) await(ctx context.Context, t console.Terminal, n *newNode) error {
 	if err := awaitLeader(ctx, n.API.Socket); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func awaitLeader(ctx context.Context, socket string) error {
 	}
 }
 
-func (c *InitCmd) print(t feature.Terminal, formed agent.Formed, started bool) error {
+func (c *InitCmd) print(t console.Terminal, formed agent.Formed, started bool) error {
 	return show(t, formed, nil, func(f *agent.Formed) error {
 		printf(t, "formed fleet %s with node %s\n", f.Fleet, cell(f.Node))
 		printf(t, "  CA           SHA-256 %s\n", f.Authority)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -201,7 +201,7 @@ func (g *Globals) joinToken(given string) (string, error) {
 const agentGrace = 3 * time.Second
 
 // await waits until the agent on this node has caught up and its kernel enforces the state. Then it says which VMs the agent sees.
-func (c *JoinCmd) await(ctx context.Context, t feature.Terminal, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
+func (c *JoinCmd) await(ctx context.Context, t console.Terminal, cfg agent.Config, out *joinOutput, say func(string, ...any)) error {
 	api, err := client.New(client.Options{Socket: cfg.API.Socket, RetryFor: -1})
 	if err != nil {
 		return err

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // relocate gives a member its own new address, the address of another member, or both.
-func (c *JoinCmd) relocate(ctx context.Context, t feature.Terminal, cfg agent.Config, member string) error {
+func (c *JoinCmd) relocate(ctx context.Context, t console.Terminal, cfg agent.Config, member string) error {
 	if !c.Listen.IsValid() {
 		return meet(t, cfg, member)
 	}
@@ -36,7 +36,7 @@ func (c *JoinCmd) relocate(ctx context.Context, t feature.Terminal, cfg agent.Co
 }
 
 // meet gives this node, which is already a member, another address at which to look for its fleet.
-func meet(t feature.Terminal, cfg agent.Config, address string) error {
+func meet(t console.Terminal, cfg agent.Config, address string) error {
 	if err := agent.Meet(cfg, address); err != nil {
 		return err
 	}

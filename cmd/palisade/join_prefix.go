@@ -5,13 +5,13 @@ import (
 	"fmt"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // pickPrefixes keeps the ids of a new node's VMs apart from those of other clusters. It writes the config before the node is admitted:
 // a join that is repeated after an interruption can't ask the fleet again, because its token is used.
-func (c *JoinCmd) pickPrefixes(ctx context.Context, t feature.Terminal, n *newNode, o agent.JoinOptions) error {
+func (c *JoinCmd) pickPrefixes(ctx context.Context, t console.Terminal, n *newNode, o agent.JoinOptions) error {
 	prefixes, found, err := setup.PickPrefixes(ctx, &n.Config, o)
 	if err != nil {
 		return err

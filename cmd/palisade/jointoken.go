@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/lockout"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // JoinTokenCmd has the commands for join tokens.
@@ -20,7 +20,7 @@ type JoinTokenCmd struct {
 // JoinTokenLsCmd lists join tokens.
 type JoinTokenLsCmd struct{}
 
-func (c *JoinTokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *JoinTokenLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	items := recent(list.since, api.JoinTokens(ctx))
 	return printList(t, items, []string{"ID", "STATE", "NODE", "ZONE", "EXPIRES", "USED BY", "BY"},
 		func(token client.JoinToken) []string {
@@ -44,7 +44,7 @@ type JoinTokenCreateCmd struct {
 	TTL    time.Duration `name:"ttl" default:"15m" help:"How long it can be used, at most 168h."`
 }
 
-func (c *JoinTokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *JoinTokenCreateCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	request := client.JoinTokenRequest{Node: c.Node, Zone: c.Zone, Remote: c.Remote, Again: c.Again, Uses: c.Uses, TTL: c.TTL.String()}
 	token, err := api.CreateJoinToken(ctx, request)
 	return show(t, token, err, func(token *client.NewJoinToken) error {
@@ -63,7 +63,7 @@ type JoinTokenRmCmd struct {
 	IDs []string `arg:"" name:"id" help:"Ids, as join-token ls shows them."`
 }
 
-func (c *JoinTokenRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *JoinTokenRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return doEach(ctx, t, c.IDs, api.DeleteJoinToken, "deleted %s\n")
 }
 
@@ -78,7 +78,7 @@ type CAShowCmd struct {
 	PEM bool `name:"pem" help:"Print the certificates alone, for --ca on other machines."`
 }
 
-func (c *CAShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *CAShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	f, err := api.Fleet(ctx)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *CAShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cli
 	return printFleet(t, &f)
 }
 
-func printFleet(t feature.Terminal, f *client.Fleet) error {
+func printFleet(t console.Terminal, f *client.Fleet) error {
 	printf(t, "fleet %s, epoch %d, formed %s\n", cell(f.ID), f.Epoch, local(f.FormedAt))
 	table := newTable(t, "CA SHA-256", "STATE", "UNTIL")
 	for _, a := range f.Authorities {
@@ -124,7 +124,7 @@ type CARotateCmd struct {
 	lockout.Flags
 }
 
-func (c *CARotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *CARotateCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	warning, err := lockout.ByNewCA(ctx, t)
 	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
 		return err
@@ -145,7 +145,7 @@ type GossipKeyCmd struct {
 // GossipKeyRotateCmd begins a rotation of the gossip key.
 type GossipKeyRotateCmd struct{ rotation }
 
-func (c *GossipKeyRotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *GossipKeyRotateCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return c.run(ctx, t, api, api.RotateGossipKey, func(f *client.Fleet) bool { return len(f.GossipKeys) == 1 })
 }
 
@@ -154,7 +154,7 @@ type rotation struct {
 	Wait time.Duration `default:"0s" help:"How long to wait until the rotation is complete on every node. By default it continues in the background."`
 }
 
-func (c *rotation) run(ctx context.Context, t feature.Terminal, api *client.Client, begin func(context.Context) (client.Fleet, error),
+func (c *rotation) run(ctx context.Context, t console.Terminal, api *client.Client, begin func(context.Context) (client.Fleet, error),
 	ended func(*client.Fleet) bool) error {
 	f, err := begin(ctx)
 	if err != nil {

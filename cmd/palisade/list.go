@@ -14,9 +14,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -34,7 +34,7 @@ type ListCmd struct {
 // ListLsCmd lists lists.
 type ListLsCmd struct{}
 
-func (c *ListLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *ListLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	head := []string{"NAME", "ENTRIES", "BLOCKS", "LOADED", "FROM", "OWNER"}
 	items := recent(list.since, api.Lists(ctx))
 	return printList(t, items, head, func(l client.List) []string {
@@ -84,7 +84,7 @@ func (c *ListShowCmd) Run(ctx context.Context, g *Globals, api *client.Client) e
 	return out.Flush()
 }
 
-func printOneList(t feature.Terminal, l *client.List) error {
+func printOneList(t console.Terminal, l *client.List) error {
 	if t.JSON() {
 		return t.PrintJSON(l)
 	}
@@ -172,7 +172,7 @@ func (c *ListPutCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	return printListResult(g, c.Name, &r)
 }
 
-func printListResult(t feature.Terminal, name string, r *client.ListResult) error {
+func printListResult(t console.Terminal, name string, r *client.ListResult) error {
 	unconfirmed := func() error {
 		if len(r.Unconfirmed) > 0 {
 			return &unconfirmedError{r.Unconfirmed}
@@ -258,7 +258,7 @@ type ListPatchCmd struct {
 	Writing
 }
 
-func (c *ListPatchCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ListPatchCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	body := client.ListPatchRequest{Add: c.Add, Remove: c.Remove, Owner: c.Owner, Note: c.Note}
 	r, err := api.PatchList(ctx, c.Name, body, client.ListPatch{SkipInvalid: c.SkipInvalid, Force: c.Force, DryRun: c.DryRun},
 		client.Write{Key: c.Key, IfMatch: c.IfMatch, Wait: c.Wait})
@@ -275,7 +275,7 @@ type ListRmCmd struct {
 	Writing
 }
 
-func (c *ListRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *ListRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	write := c.write()
 	write.IfMatch = c.IfMatch
 	err := api.DeleteList(ctx, c.Name, write)

@@ -4,16 +4,16 @@ import (
 	"context"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // defaultFeedBytes is what the API stores if a request has no max_bytes.
 const defaultFeedBytes = 32 << 20
 
 // save sets or edits the feed, and prints the list.
-func (c *ListSourceCmd) save(ctx context.Context, t feature.Terminal, api *client.Client, request client.ListSourceRequest) error {
+func (c *ListSourceCmd) save(ctx context.Context, t console.Terminal, api *client.Client, request client.ListSourceRequest) error {
 	var list client.List
 	w := c.write()
 	// feedOf writes defaults as the request does, so that they do not look like changes.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -106,7 +106,7 @@ func (o *csvOutput) flush() error {
 }
 
 // printBlocksCSV prints blocks with whole texts and times, and the same columns in every state.
-func printBlocksCSV(t feature.Terminal, blocks []client.Block) error {
+func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 	table := newTable(t, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
 		"SINCE", "UNTIL", "LIFTED", "LIFTED BY", "NODES", "UNCONFIRMED", "DROPPED", "NOTE")
 	for _, b := range blocks {

@@ -19,9 +19,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func versionText() string { return fmt.Sprintf("palisade %s (%s)", buildVersion(), runtime.Version()) }
@@ -29,7 +29,7 @@ func versionText() string { return fmt.Sprintf("palisade %s (%s)", buildVersion(
 // VersionCmd is the command "palisade version".
 type VersionCmd struct{}
 
-func (c *VersionCmd) Run(_ context.Context, t feature.Terminal) error {
+func (c *VersionCmd) Run(_ context.Context, t console.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(map[string]string{"version": buildVersion(), "go": runtime.Version()})
 	}
@@ -153,8 +153,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 		return run(ctx, args, stdout, stderr)
 	}
 	kctx.BindTo(ctx, (*context.Context)(nil))
-	kctx.Bind(&c.Globals, parser, c.listing(), feature.Arguments(kctx.Args))
-	kctx.BindTo(&c.Globals, (*feature.Terminal)(nil))
+	kctx.Bind(&c.Globals, parser, c.listing(), console.Arguments(kctx.Args))
+	kctx.BindTo(&c.Globals, (*console.Terminal)(nil))
 	if err := c.setUpListing(kctx); err != nil {
 		return c.fail(stderr, err)
 	}

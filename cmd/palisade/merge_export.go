@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // MergeCmd has the commands that carry customers from one fleet to another.
@@ -67,7 +67,7 @@ type mergedSync struct {
 type MergeExportCmd struct{}
 
 // Run implements the command.
-func (*MergeExportCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (*MergeExportCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	fleet, err := api.Fleet(ctx)
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -26,7 +26,7 @@ type MergeImportCmd struct {
 // merger has the progress of an import.
 type merger struct {
 	mergeFile
-	t     feature.Terminal
+	t     console.Terminal
 	api   *client.Client
 	force bool
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // NodeCmd has the commands for nodes.
@@ -32,7 +32,7 @@ type NodeCmd struct {
 // NodeLsCmd lists nodes.
 type NodeLsCmd struct{}
 
-func (c *NodeLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *NodeLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "ROLE", "STATE", "HEALTHY", "APPLIED", "ENFORCED", "CLOCK", "CERTIFICATE", "VMS", "VERSION", "ADDRESSES",
 		"ZONE", "RTT", "PROBLEM"}
 	critical := map[string]bool{}
@@ -61,12 +61,12 @@ type NodeShowCmd struct {
 	ID string `arg:"" help:"Id of the node."`
 }
 
-func (c *NodeShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *NodeShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	n, err := api.Node(ctx, c.ID)
 	return show(t, n, err, func(n *client.Node) error { return printNode(t, n) })
 }
 
-func printNode(t feature.Terminal, n *client.Node) error {
+func printNode(t console.Terminal, n *client.Node) error {
 	printf(t, "%s  %s  %s  %s\n", cell(n.ID), cell(n.Name), n.Role, cell(n.Version))
 	printf(t, "  addresses  %s\n", cell(strings.Join(n.Addresses, ", ")))
 	printf(t, "  index      applied %d, in the kernel %d\n", n.AppliedIndex, n.EnforcedIndex)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // NodeBypassCmd takes Palisade out of this node's packet path.
@@ -40,7 +40,7 @@ func (c *NodeBypassCmd) Run(ctx context.Context, g *Globals) error {
 	return nil
 }
 
-func (c *NodeBypassCmd) undo(ctx context.Context, t feature.Terminal, cfg agent.Config) error {
+func (c *NodeBypassCmd) undo(ctx context.Context, t console.Terminal, cfg agent.Config) error {
 	was, enforces, err := agent.EndBypass(ctx, cfg)
 	switch {
 	case err != nil:

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -16,7 +16,7 @@ type NodeDrainCmd struct {
 	Key string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *NodeDrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *NodeDrainCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, false, client.Write{Key: c.Key})
 	return show(t, n, err, func(n *client.Node) error {
 		printf(t, "%s is drained: it keeps enforcing, and votes no more once another node has taken its place\n", cell(n.ID))
@@ -34,7 +34,7 @@ func (c *NodeDrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 }
 
 // printVMsOn lists the VMs of a node.
-func printVMsOn(ctx context.Context, t feature.Terminal, api *client.Client, node string) error {
+func printVMsOn(ctx context.Context, t console.Terminal, api *client.Client, node string) error {
 	return printList(t, api.VMs(ctx, client.VMFilter{Node: node}), []string{"ID", "NAME", "STATE", "OWNER", "ON"},
 		func(vm client.VM) []string {
 			return []string{vm.ID, vm.Name, vm.State, vm.Owner, place(&vm)}
@@ -47,7 +47,7 @@ type NodeUndrainCmd struct {
 	Key string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *NodeUndrainCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *NodeUndrainCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	n, err := api.DrainNode(ctx, c.ID, true, client.Write{Key: c.Key})
 	return show(t, n, err, func(n *client.Node) error {
 		if n.Remote {
@@ -67,7 +67,7 @@ type NodeRetireCmd struct {
 	Wait  time.Duration `default:"20s" help:"How long to wait for a running node to confirm that it has deleted its keys and customer data."`
 }
 
-func (c *NodeRetireCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *NodeRetireCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	status, _ := api.Status(ctx) // RetireNode reports a failure
 	n, err := api.RetireNode(ctx, c.ID, c.Force, client.Write{Key: c.Key})
 	if err == nil && status.Node != n.ID && !slices.Contains(silentNodes(&status), n.ID) {
@@ -109,7 +109,7 @@ type SettleCmd struct {
 	Key   string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key."`
 }
 
-func (c *SettleCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *SettleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if err := api.SettleEpoch(ctx, c.Epoch, client.Write{Key: c.Key}); err != nil {
 		return err
 	}

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // NodeSetCmd changes a node.
@@ -13,7 +13,7 @@ type NodeSetCmd struct {
 	Remote bool   `required:"" negatable:"" help:"The node never votes, and holds no replicas of other nodes' files."`
 }
 
-func (c *NodeSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *NodeSetCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	n, err := api.PatchNode(ctx, c.ID, client.NodePatch{Remote: c.Remote}, client.Write{})
 	return show(t, n, err, func(n *client.Node) error {
 		if !n.Remote {
@@ -25,7 +25,7 @@ func (c *NodeSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 	})
 }
 
-func warnOfSingleVoter(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func warnOfSingleVoter(ctx context.Context, t console.Terminal, api *client.Client) error {
 	eligible := 0
 	for n, err := range api.Nodes(ctx) {
 		if err != nil {

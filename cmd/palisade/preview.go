@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // printOutcome ends a command that writes: it returns the error of the write, prints what a dry run would do, or calls show.
-func printOutcome(t feature.Terminal, w client.Write, err error, show func() error) error {
+func printOutcome(t console.Terminal, w client.Write, err error, show func() error) error {
 	switch {
 	case err != nil:
 		return err
@@ -20,7 +20,7 @@ func printOutcome(t feature.Terminal, w client.Write, err error, show func() err
 }
 
 // printPreview shows what a write would do. If the write would be refused, it returns the refusal as an error.
-func printPreview(t feature.Terminal, p *client.Preview) error {
+func printPreview(t console.Terminal, p *client.Preview) error {
 	if t.JSON() {
 		if err := t.PrintJSON(p); err != nil {
 			return err
@@ -68,7 +68,7 @@ func printPreview(t feature.Terminal, p *client.Preview) error {
 	return nil
 }
 
-func printImpact(t feature.Terminal, i *client.Impact) {
+func printImpact(t console.Terminal, i *client.Impact) {
 	printf(t, "  covers       %s on %s: %s\n", count(i.CountVMs, "VM"), count(len(i.Nodes), "node"), cell(some(i.VMs, 10)))
 	if len(i.Services) > 0 {
 		printf(t, "  also         %s\n", cell(servicesText(i.Services)))

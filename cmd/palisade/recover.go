@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // RecoverCmd makes a surviving node the only voter of its fleet.
@@ -66,7 +66,7 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 	return nil
 }
 
-func printRecoverPlan(t feature.Terminal, p *agent.RecoverPlan) {
+func printRecoverPlan(t console.Terminal, p *agent.RecoverPlan) {
 	printf(t, "fleet     %s\n", p.Fleet)
 	printf(t, "this node %s; its disk ends with log index %d: %s, %s\n", cell(p.Node), p.Index,
 		count(p.Blocks, "active block"), count(p.VMs, "VM"))
@@ -94,7 +94,7 @@ func printRecoverPlan(t feature.Terminal, p *agent.RecoverPlan) {
 	printf(t, "What their kernels block stays blocked until somebody lifts it or settles the epoch.\n\n")
 }
 
-func printAfterRefound(t feature.Terminal, epoch uint64) {
+func printAfterRefound(t console.Terminal, epoch uint64) {
 	printf(t, "Next: start the agent unless it runs (systemctl start palisade). The other nodes rejoin by themselves once they reach this one; retire those that are gone:\n")
 	printf(t, "  palisade node ls\n  palisade node retire ID --force\n")
 	printf(t, "Join tokens made before have ended: nobody knows any more which of them were used. Make new ones for nodes that are to join.\n")

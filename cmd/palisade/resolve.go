@@ -11,9 +11,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Values of the tag "names", which says what an argument stands for.
@@ -211,7 +211,7 @@ func targetsNamed(ctx context.Context, api *client.Client, word string) (targets
 
 // resolveBlock returns the id of the only active or pending block on what a word names. If there is none, a wider block counts for
 // reading, such as one on the VM's account. Changing that would affect others, so it needs its id.
-func resolveBlock(ctx context.Context, t feature.Terminal, api *client.Client, word string, reading bool) (string, error) {
+func resolveBlock(ctx context.Context, t console.Terminal, api *client.Client, word string, reading bool) (string, error) {
 	if blockID.MatchString(word) {
 		return word, nil
 	}

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // incidentID matches the prefix of an incident's id. An argument with this prefix is never looked up as a VM's name, so that a customer
@@ -25,7 +25,7 @@ var incidentID = regexp.MustCompile(`^\d{8}-\d{6}-`)
 type incidentLine struct{ id, before, kind, after string }
 
 // text returns the summary as a terminal shows it. terminal is nil in the message of an error.
-func (l incidentLine) text(terminal feature.Terminal) string {
+func (l incidentLine) text(terminal console.Terminal) string {
 	name := language.IncidentName(language.English, l.kind)
 	if terminal != nil {
 		name = language.IncidentNameOn(terminal, l.kind, incident.KindOf(l.kind).Name)
@@ -105,7 +105,7 @@ func responsesOf(ctx context.Context, api *client.Client, vm string, states ...s
 }
 
 // printIncidentsOf prints the lines of "vm show" about open incidents and waiting proposals, unless the caller may not read them.
-func printIncidentsOf(ctx context.Context, t feature.Terminal, api *client.Client, vm string) error {
+func printIncidentsOf(ctx context.Context, t console.Terminal, api *client.Client, vm string) error {
 	if t.JSON() {
 		return nil
 	}

@@ -11,12 +11,12 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/sharedconfig"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // RestoreCmd brings a fleet back from a backup.
@@ -134,7 +134,7 @@ func (c *RestoreCmd) propose(ctx context.Context, g *Globals, n *newNode, p *age
 }
 
 // prepare checks a machine without config and identity, and gives it an id that the backup does not have.
-func (c *RestoreCmd) prepare(ctx context.Context, t feature.Terminal, n *newNode, content *backup.Content) error {
+func (c *RestoreCmd) prepare(ctx context.Context, t console.Terminal, n *newNode, content *backup.Content) error {
 	if n.blank == nil || agent.Belongs(n.Config) {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (c *RestoreCmd) prepare(ctx context.Context, t feature.Terminal, n *newNode
 }
 
 // finishRestore writes the config of a new machine and starts its agent. On other nodes, the admin starts the agent.
-func (n *newNode) finishRestore(ctx context.Context, t feature.Terminal, record *setup.Restore) error {
+func (n *newNode) finishRestore(ctx context.Context, t console.Terminal, record *setup.Restore) error {
 	if !record.NewMachine {
 		return datadir.HandOver(n.DataDir)
 	}
@@ -160,7 +160,7 @@ func (n *newNode) finishRestore(ctx context.Context, t feature.Terminal, record 
 }
 
 // repeat finishes a restore that has already replaced the state.
-func (c *RestoreCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode, record *setup.Restore, files *filestore.Contents) error {
+func (c *RestoreCmd) repeat(ctx context.Context, t console.Terminal, n *newNode, record *setup.Restore, files *filestore.Contents) error {
 	if err := n.finishRestore(ctx, t, record); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (c *RestoreCmd) repeat(ctx context.Context, t feature.Terminal, n *newNode,
 }
 
 // restore carries out a plan that was confirmed.
-func (c *RestoreCmd) restore(ctx context.Context, t feature.Terminal, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
+func (c *RestoreCmd) restore(ctx context.Context, t console.Terminal, n *newNode, p *agent.RestorePlan, out restoreOutput) error {
 	record := &setup.Restore{Backup: p.Header, Keep: c.Keep, NoFiles: c.NoFiles, Epoch: p.NewEpoch, NewMachine: n.blank != nil}
 	if err := record.Save(n.DataDir); err != nil {
 		return err

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // SessionCmd has the commands for sessions.
@@ -18,7 +18,7 @@ type SessionLsCmd struct {
 	User string `help:"Only those of this user."`
 }
 
-func (c *SessionLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *SessionLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	head := []string{"ID", "USER", "SCOPE", "FROM", "SINCE", "LAST USED", "ENDS"}
 	items := recent(list.since, api.Sessions(ctx, c.User))
 	return printList(t, items, head, func(s client.Session) []string {
@@ -44,7 +44,7 @@ type SessionRmCmd struct {
 	User string   `help:"All sessions of this user instead."`
 }
 
-func (c *SessionRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *SessionRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if (len(c.IDs) == 0) == (c.User == "") {
 		return usagef("give either ids or --user")
 	}

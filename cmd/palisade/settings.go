@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // SettingsCmd has the commands for the fleet's settings.
@@ -18,7 +18,7 @@ type SettingsCmd struct {
 // SettingsShowCmd shows the settings.
 type SettingsShowCmd struct{}
 
-func (c *SettingsShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *SettingsShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	s, err := api.Settings(ctx)
 	if err != nil {
 		return err
@@ -26,7 +26,7 @@ func (c *SettingsShowCmd) Run(ctx context.Context, t feature.Terminal, api *clie
 	return printSettings(t, &s)
 }
 
-func printSettings(t feature.Terminal, s *client.Settings) error {
+func printSettings(t console.Terminal, s *client.Settings) error {
 	if t.JSON() {
 		return t.PrintJSON(s)
 	}
@@ -78,7 +78,7 @@ type SettingsSetCmd struct {
 	Writing
 }
 
-func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *SettingsSetCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if *c == (SettingsSetCmd{Writing: c.Writing}) {
 		return usagef("nothing to change: see palisade settings set --help")
 	}
@@ -89,7 +89,7 @@ func (c *SettingsSetCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 }
 
 // set applies the flags to the current settings and saves them. It fails if they are changed concurrently.
-func (c *SettingsSetCmd) set(ctx context.Context, t feature.Terminal, api *client.Client, write client.Write) error {
+func (c *SettingsSetCmd) set(ctx context.Context, t console.Terminal, api *client.Client, write client.Write) error {
 	s, err := api.Settings(ctx)
 	if err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/internal/linux/datadir"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // newNodeFlags are the flags of the commands that prepare a machine.
@@ -118,7 +118,7 @@ func (n *newNode) checkOptions() setup.Options {
 }
 
 // finish does the steps that are left once this node has its identity, and reports whether systemd runs the agent. It can be repeated.
-func (n *newNode) finish(ctx context.Context, t feature.Terminal) (started bool, err error) {
+func (n *newNode) finish(ctx context.Context, t console.Terminal) (started bool, err error) {
 	if id := setup.MemberID(&n.Config); id != n.Node.ID {
 		return false, fmt.Errorf("this node belongs to a fleet already, as %q and not as %q; see %s", id, n.Node.ID, n.DataDir)
 	}
@@ -147,7 +147,7 @@ func (n *newNode) parse() (err error) {
 }
 
 // save writes a config that was changed. It is called once the node is a member, so that a failed attempt leaves the file as it was.
-func (n *newNode) save(t feature.Terminal) error {
+func (n *newNode) save(t console.Terminal) error {
 	text, change := n.renumbered, "in place of a retired id"
 	if n.blank != nil {
 		text, change = n.blank.Filled(n.values), fmt.Sprintf("at %s, hypervisor %v", n.values.Address, n.Inventory.Driver)
@@ -172,7 +172,7 @@ type joinFlags struct {
 }
 
 // check refuses a machine that can't work as a member.
-func (f *joinFlags) check(ctx context.Context, t feature.Terminal, o setup.Options) error {
+func (f *joinFlags) check(ctx context.Context, t console.Terminal, o setup.Options) error {
 	if f.SkipCheck {
 		return nil
 	}
@@ -188,7 +188,7 @@ func (f *joinFlags) check(ctx context.Context, t feature.Terminal, o setup.Optio
 }
 
 // alreadySo says that a command had nothing to do.
-func alreadySo(t feature.Terminal, what string) error {
+func alreadySo(t console.Terminal, what string) error {
 	if t.JSON() {
 		return t.PrintJSON(map[string]bool{"already": true})
 	}
@@ -205,7 +205,7 @@ func failures(found []setup.Finding) (err error) {
 	return err
 }
 
-func printFindings(t feature.Terminal, found []setup.Finding) {
+func printFindings(t console.Terminal, found []setup.Finding) {
 	for _, f := range found {
 		printf(t, "%-8s %-11s %s\n", f.Result, f.Check, cell(f.Text))
 	}

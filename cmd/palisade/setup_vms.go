@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -22,7 +22,7 @@ import (
 const inventoryWait = 40 * time.Second
 
 // reportVMs says which VMs the running agent sees. Only the agent knows that: it has fewer rights than this command.
-func reportVMs(ctx context.Context, t feature.Terminal, cfg *agent.Config) error {
+func reportVMs(ctx context.Context, t console.Terminal, cfg *agent.Config) error {
 	if cfg.Inventory.Driver == "none" {
 		return nil
 	}
@@ -67,7 +67,7 @@ func harmOn(ctx context.Context, api *client.Client, node string) (found []setup
 }
 
 // reportFindings prints findings. With JSON output it prints only the warnings, to standard error.
-func reportFindings(t feature.Terminal, found ...setup.Finding) {
+func reportFindings(t console.Terminal, found ...setup.Finding) {
 	if !t.JSON() {
 		printFindings(t, found)
 		return

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -65,7 +65,7 @@ func (c *StatCmd) unwell(s *client.Status) string {
 	return ""
 }
 
-func printStatus(t feature.Terminal, s *fullStatus) error {
+func printStatus(t console.Terminal, s *fullStatus) error {
 	quorum := "yes"
 	if !s.Quorum {
 		quorum = "NO: nothing can be written; everything that is blocked stays blocked"
@@ -116,7 +116,7 @@ func printStatus(t feature.Terminal, s *fullStatus) error {
 	return nil
 }
 
-func printProblems(t feature.Terminal, list []client.NodeProblem) {
+func printProblems(t console.Terminal, list []client.NodeProblem) {
 	if len(list) == 0 {
 		printf(t, "problems  none\n")
 		return

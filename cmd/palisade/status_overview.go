@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/state/overview"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/wan"
 )
 
@@ -49,7 +49,7 @@ func optionalDocument[T any](ctx context.Context, api *client.Client, path strin
 	return &document
 }
 
-func printOverview(t feature.Terminal, s *fullStatus) {
+func printOverview(t console.Terminal, s *fullStatus) {
 	if s.Backups != nil {
 		printf(t, "backups   %s\n", cell(s.Backups.Text(local)))
 	}

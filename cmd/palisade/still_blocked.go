@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // mostNamed is the largest number of VMs that a warning names.
@@ -75,7 +75,7 @@ func together(blocks []client.Block) *client.Block {
 
 // warnStillBlocked names the VMs that are still blocked, or may be, after the lifts in a bulk request. "block lift" gives the same
 // warnings.
-func warnStillBlocked(t feature.Terminal, results []client.BulkResult) {
+func warnStillBlocked(t console.Terminal, results []client.BulkResult) {
 	var lifted []client.Block
 	for _, r := range results {
 		if lifted = append(lifted, r.Blocks...); r.Block != nil {

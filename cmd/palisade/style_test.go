@@ -17,7 +17,7 @@ func takes[T any](n *kong.Node) bool {
 }
 
 func TestCommandsTakeATerminal(t *testing.T) {
-	checkRule(t, "let Run take a feature.Terminal instead of *Globals", map[string]string{
+	checkRule(t, "let Run take a console.Terminal instead of *Globals", map[string]string{
 		"it works on this machine": "agent, boot, check, init, join, recover, restore, uninstall, node bypass, hook libvirt",
 		"it can read standard input": "audit verify, backup show, block bulk, block sync, config apply, config diff, " +
 			"list put, list source, list edit, merge import, user add, user passwd, vm set",

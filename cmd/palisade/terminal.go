@@ -7,24 +7,24 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // printf prints to standard output. Text that does not come from this program must go through cell first, or it could add lines.
-func printf(t feature.Terminal, format string, args ...any) {
+func printf(t console.Terminal, format string, args ...any) {
 	_ = t.PrintText(fmt.Sprintf(format, args...))
 }
 
 // pendingTable collects rows for Terminal.PrintTable.
 type pendingTable struct {
-	to   feature.Terminal
+	to   console.Terminal
 	head []string
 	rows [][]string
 }
 
-func newTable(t feature.Terminal, head ...string) *pendingTable {
+func newTable(t console.Terminal, head ...string) *pendingTable {
 	return &pendingTable{to: t, head: head}
 }
 
@@ -33,7 +33,7 @@ func (p *pendingTable) row(cells ...string) { p.rows = append(p.rows, slices.Clo
 func (p *pendingTable) flush() error { return p.to.PrintTable(p.head, p.rows) }
 
 // show prints the document that a call returned, as JSON or by calling text. If the call failed, show returns its error.
-func show[T any](t feature.Terminal, doc T, err error, text func(*T) error) error {
+func show[T any](t console.Terminal, doc T, err error, text func(*T) error) error {
 	switch {
 	case err != nil:
 		return err
@@ -44,7 +44,7 @@ func show[T any](t feature.Terminal, doc T, err error, text func(*T) error) erro
 }
 
 // printList prints a list of the API: all pages as one document, or as a table.
-func printList[T any](t feature.Terminal, items iter.Seq2[T, error], head []string, row func(T) []string) error {
+func printList[T any](t console.Terminal, items iter.Seq2[T, error], head []string, row func(T) []string) error {
 	list := wire.Page[T]{Items: []T{}}
 	for item, err := range items {
 		if err != nil {
@@ -63,7 +63,7 @@ func printList[T any](t feature.Terminal, items iter.Seq2[T, error], head []stri
 }
 
 // printDone prints what was done, unless the output is JSON.
-func printDone(t feature.Terminal, format string, args ...any) error {
+func printDone(t console.Terminal, format string, args ...any) error {
 	if !t.JSON() {
 		printf(t, format, args...)
 	}
@@ -71,7 +71,7 @@ func printDone(t feature.Terminal, format string, args ...any) error {
 }
 
 // doEach calls do for each name. Then it prints the names for which it succeeded, in the place of %s in done.
-func doEach(ctx context.Context, t feature.Terminal, names []string, do func(context.Context, string, client.Write) error,
+func doEach(ctx context.Context, t console.Terminal, names []string, do func(context.Context, string, client.Write) error,
 	done string) error {
 	changed, err := tryEach(names, func(name string) error { return do(ctx, name, client.Write{}) })
 	if len(changed) > 0 {

@@ -9,11 +9,11 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/state/causes"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -212,7 +212,7 @@ func delay(changed, at time.Time) string {
 }
 
 // noteText returns the note of a block. A policy's note is stored with an older name of the incident's kind, which a terminal replaces.
-func noteText(t feature.Terminal, note string) string {
+func noteText(t console.Terminal, note string) string {
 	id, kindName := causes.ReadPolicyNote(note)
 	all := incident.AllKinds()
 	at := slices.IndexFunc(all, func(k incident.Kind) bool { return k.Name == kindName })
@@ -224,7 +224,7 @@ func noteText(t feature.Terminal, note string) string {
 }
 
 // printBlock shows one block, where it is in force and where not.
-func printBlock(t feature.Terminal, b *client.Block) {
+func printBlock(t console.Terminal, b *client.Block) {
 	printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
 		b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), local(b.CreatedAt))
 	if name := accountName(t, b.Target.Account); name != "" {
@@ -299,7 +299,7 @@ func printBlock(t feature.Terminal, b *client.Block) {
 }
 
 // printUpstream says what routers outside of the fleet discard for a block.
-func printUpstream(t feature.Terminal, b *client.Block) {
+func printUpstream(t console.Terminal, b *client.Block) {
 	for _, r := range b.Upstream {
 		switch {
 		case r.Node == "":

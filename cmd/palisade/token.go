@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // TokenCmd has the commands for API tokens.
@@ -22,7 +22,7 @@ type TokenCmd struct {
 // TokenLsCmd lists tokens.
 type TokenLsCmd struct{}
 
-func (c *TokenLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *TokenLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	first := false
 	var listed []client.Token
 	items := recent(list.since, api.Tokens(ctx))
@@ -61,7 +61,7 @@ type TokenCreateCmd struct {
 	IfMissing bool     `help:"If a valid token has this name, role and --from, say so and exit with 0; no secret is printed."`
 }
 
-func (c *TokenCreateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *TokenCreateCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.IfMissing {
 		for token, err := range api.Tokens(ctx) {
 			if err != nil {
@@ -127,7 +127,7 @@ type TokenRmCmd struct {
 	Names []string `arg:"" name:"name" help:"Names, as token ls shows them."`
 }
 
-func (c *TokenRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *TokenRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	tokens := map[string]client.Token{}
 	for token, err := range api.Tokens(ctx) {
 		if err != nil {

@@ -3,10 +3,10 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/lockout"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // TokenRotateCmd gives a token a new secret. Only the secret goes to standard output.
@@ -18,7 +18,7 @@ type TokenRotateCmd struct {
 	lockout.Flags
 }
 
-func (c *TokenRotateCmd) warning(ctx context.Context, t feature.Terminal) ([]string, error) {
+func (c *TokenRotateCmd) warning(ctx context.Context, t console.Terminal) ([]string, error) {
 	overlap, invalid := wire.ParseDuration(c.Overlap) // the API refuses an invalid one
 	noOverlap := c.Overlap == "0" || c.Overlap != "" && invalid == nil && overlap == 0
 	if !c.Finish && !noOverlap {
@@ -27,7 +27,7 @@ func (c *TokenRotateCmd) warning(ctx context.Context, t feature.Terminal) ([]str
 	return lockout.ByEndOfSecrets(ctx, t, c.Name, noOverlap)
 }
 
-func (c *TokenRotateCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *TokenRotateCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	warning, err := c.warning(ctx, t)
 	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
 		return err
@@ -54,7 +54,7 @@ func (c *TokenRotateCmd) Run(ctx context.Context, t feature.Terminal, api *clien
 }
 
 // noteOldSecrets says until when the old secrets of a token are valid, and whether they are still in use.
-func noteOldSecrets(t feature.Terminal, token client.Token) {
+func noteOldSecrets(t console.Terminal, token client.Token) {
 	for _, s := range token.OldSecrets {
 		if s.Expired {
 			continue

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // UnblockCmd lifts a block on a target: now, at a time, or for a while.
@@ -18,7 +18,7 @@ type UnblockCmd struct {
 }
 
 // Run implements the command.
-func (c *UnblockCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.Bans || c.Actor != "" || c.VMs {
 		return (&BlockLiftCmd{IDs: []string{c.Target}, UnblockFlags: c.UnblockFlags}).Run(ctx, t, api)
 	}
@@ -37,7 +37,7 @@ func (c *UnblockCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cl
 
 // choose returns the id of the block that is meant. It never picks one of several, or one that is on more than the target: each block
 // has its own reason, and somebody else may have made it.
-func (c *UnblockCmd) choose(ctx context.Context, t feature.Terminal, api *client.Client) (string, error) {
+func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
 	if c.From != "" {
 		id, err := resolveBlock(ctx, t, api, c.From, false)
 		if p, refused := errors.AsType[*client.Problem](err); refused {

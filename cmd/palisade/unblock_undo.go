@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // BlockUndoCmd takes back an unblock.
@@ -16,7 +16,7 @@ type BlockUndoCmd struct {
 }
 
 // Run implements the command.
-func (c *BlockUndoCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockUndoCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	write := c.write()
 	write.Force = c.Force
 	w, err := api.UndoUnblock(ctx, c.ID, write)
@@ -65,7 +65,7 @@ type BlockResumeCmd struct {
 }
 
 // Run implements the command.
-func (c *BlockResumeCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *BlockResumeCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	request, done := wire.ResumeRequest{}, "is in force again"
 	if c.Only != "" {
 		request.Only, done = new(new(Sort).target(c.Only)), "applies to "+cell(c.Only)+" again"

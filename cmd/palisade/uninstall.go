@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/linux/hook"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -153,7 +153,7 @@ func silentNodes(s *client.Status) (ids []string) {
 }
 
 // leaveFleet retires this node, once the others have a quorum without it. force gives up the links of moved VMs, never the quorum.
-func leaveFleet(ctx context.Context, t feature.Terminal, api *client.Client, id string, force bool) error {
+func leaveFleet(ctx context.Context, t console.Terminal, api *client.Client, id string, force bool) error {
 	if _, err := api.DrainNode(ctx, id, false, client.Write{}); err != nil {
 		return err
 	}

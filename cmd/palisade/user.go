@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -29,7 +29,7 @@ type UserCmd struct {
 // UserLsCmd lists users.
 type UserLsCmd struct{}
 
-func (c *UserLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *UserLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	items := recent(list.since, api.Users(ctx))
 	return printList(t, items, []string{"NAME", "SCOPE", "CREATED", "CHANGED BY", "LAST LOGIN", "FROM", "CODES"},
 		func(u client.User) []string {
@@ -129,7 +129,7 @@ type UserScopeCmd struct {
 	Scope string `arg:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 }
 
-func (c *UserScopeCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *UserScopeCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	current, err := api.User(ctx, c.Name)
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (c *UserScopeCmd) Run(ctx context.Context, t feature.Terminal, api *client.
 	return show(t, u, err, func(u *client.User) error { return printUser(t, u) })
 }
 
-func printUser(t feature.Terminal, u *client.User) error {
+func printUser(t console.Terminal, u *client.User) error {
 	printf(t, "%s  role %s\n", cell(u.Name), cell(u.Scope))
 	return nil
 }
@@ -148,7 +148,7 @@ type UserCodesCmd struct {
 	Names []string `arg:"" name:"name" help:"Names, as user ls shows them."`
 }
 
-func (c *UserCodesCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *UserCodesCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return doEach(ctx, t, c.Names, api.ResetCodes, "%s: the password is enough now, and all sessions have ended\n")
 }
 
@@ -158,7 +158,7 @@ type UserRmCmd struct {
 	Tokens bool     `help:"Also delete the API tokens and join tokens that the users made. Without it, they are named and keep working: a program may need one."`
 }
 
-func (c *UserRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *UserRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return doEach(ctx, t, c.Names, func(ctx context.Context, name string, w client.Write) error {
 		u, err := api.User(ctx, name)
 		if err != nil {
@@ -177,7 +177,7 @@ func (c *UserRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Cli
 }
 
 // printLeft names the tokens that a deleted user made.
-func printLeft(t feature.Terminal, u *client.User, deleted bool) {
+func printLeft(t console.Terminal, u *client.User, deleted bool) {
 	for _, kind := range []struct {
 		what, remove string
 		ids          []string

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -40,7 +41,7 @@ type VMLsCmd struct {
 	At      when.PastFlag `placeholder:"TIME" help:"With --address: only who had it then, as in '2026-12-20 14:45'."`
 }
 
-func (c *VMLsCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client, list listing) error {
+func (c *VMLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client, list listing) error {
 	if c.Address != "" || !c.At.IsZero() {
 		return c.had(ctx, t, list)
 	}
@@ -94,7 +95,7 @@ type VMShowCmd struct {
 	VM string `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
 }
 
-func (c *VMShowCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *VMShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	v, err := api.VM(ctx, c.VM)
 	if err != nil {
 		return err
@@ -116,7 +117,7 @@ func openText(enforceable bool) string {
 	return "  NOT ENFORCEABLE: its packets do not pass the node's kernel"
 }
 
-func printVM(t feature.Terminal, v *client.VM) error {
+func printVM(t console.Terminal, v *client.VM) error {
 	if t.JSON() {
 		return t.PrintJSON(v)
 	}
@@ -268,7 +269,7 @@ type VMSetCmd struct {
 	Writing
 }
 
-func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t feature.Terminal, api *client.Client) error {
+func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t console.Terminal, api *client.Client) error {
 	if c.SameCustomer && (c.Owner == nil || *c.Owner == "") {
 		return usagef("--same-customer needs the customer's account: give --owner")
 	}
@@ -304,7 +305,7 @@ func (c *VMSetCmd) isSameTarget(before, now *client.VM) bool {
 }
 
 // set applies the flags to v and saves it. It fails if the VM has changed since v was read.
-func (c *VMSetCmd) set(ctx context.Context, g *Globals, t feature.Terminal, api *client.Client, v client.VM, write client.Write) error {
+func (c *VMSetCmd) set(ctx context.Context, g *Globals, t console.Terminal, api *client.Client, v client.VM, write client.Write) error {
 	body := client.VMRequest{Name: v.Name, Owner: v.Owner, Addresses: v.Declared, DoNotBlockUntil: v.DoNotBlockUntil}
 	c.apply(&body.DoNotBlockUntil)
 	replace(&body.SourceGuard, c.SourceGuard)
@@ -360,7 +361,7 @@ func confirmOwner(ctx context.Context, g *Globals, api *client.Client, id string
 }
 
 // noteReplaced names the declared addresses that --address has removed, because a user who wanted to add an address does not expect that.
-func noteReplaced(t feature.Terminal, before, after []string) {
+func noteReplaced(t console.Terminal, before, after []string) {
 	lost := slices.DeleteFunc(slices.Clone(before), func(address string) bool { return slices.Contains(after, address) })
 	if len(lost) > 0 {
 		t.Note("note: no longer declared: %s (--address replaces all; repeat it for each that is to stay)\n", cell(strings.Join(lost, ", ")))
@@ -373,7 +374,7 @@ type VMRmCmd struct {
 	Writing
 }
 
-func (c *VMRmCmd) Run(ctx context.Context, t feature.Terminal, api *client.Client) error {
+func (c *VMRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	write := c.write()
 	err := api.ForgetVM(ctx, c.VM, write)
 	return printOutcome(t, write, err, func() error { return printDone(t, "%s is forgotten\n", cell(c.VM)) })

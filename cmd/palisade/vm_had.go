@@ -5,12 +5,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/owners"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // had lists which VMs had an address, and when.
-func (c *VMLsCmd) had(ctx context.Context, t feature.Terminal, list listing) error {
+func (c *VMLsCmd) had(ctx context.Context, t console.Terminal, list listing) error {
 	if only := (VMLsCmd{Address: c.Address, At: c.At}); c.Address == "" || *c != only {
 		return usagef("--at needs --address, and both exclude the other flags")
 	}
@@ -25,7 +25,7 @@ func (c *VMLsCmd) had(ctx context.Context, t feature.Terminal, list listing) err
 		}
 		t.Note("who had %s %s\n", cell(c.Address), asked)
 	}
-	return feature.Show(ctx, t, "/v1/owners", query, func(out *owners.Owners) error {
+	return console.Show(ctx, t, "/v1/owners", query, func(out *owners.Owners) error {
 		var rows [][]string
 		for _, tenancy := range out.Items {
 			from, until := local(tenancy.From), "now"

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -31,7 +31,7 @@ type exceptCmd struct {
 	Billing *string `xor:"sort" enum:",allow,deny" placeholder:"allow|deny" help:"Instead of TARGET: whether billing may make exceptions."`
 }
 
-func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *exceptCmd) Run(ctx context.Context, t console.Terminal) error {
 	if (c.Target == "") == (c.Billing == nil) {
 		return errors.New("give either a target, as in: palisade block except b7 192.0.2.25 --remote, or --billing")
 	}
@@ -60,7 +60,7 @@ func (c *exceptCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // report returns err if the request has failed. Otherwise it prints document as JSON, or line as text.
-func report(t feature.Terminal, err error, document any, line string) error {
+func report(t console.Terminal, err error, document any, line string) error {
 	switch {
 	case err != nil:
 		return err
@@ -74,7 +74,7 @@ type listCmd struct {
 	Block string `arg:"" optional:"" names:"exempt" help:"Only those from this block."`
 }
 
-func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *listCmd) Run(ctx context.Context, t console.Terminal) error {
 	all, err := exceptionsOf(ctx, t, c.Block)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
 func isID(argument string) bool { return !strings.Contains(argument, " ") }
 
 // exceptionsOf returns the exceptions that such an argument selects, or all if it is empty.
-func exceptionsOf(ctx context.Context, t feature.Terminal, argument string) (all exceptionList, err error) {
+func exceptionsOf(ctx context.Context, t console.Terminal, argument string) (all exceptionList, err error) {
 	query := url.Values{}
 	if argument != "" && isID(argument) {
 		query.Set("block", argument)
@@ -122,7 +122,7 @@ type removeCmd struct {
 	ID string `arg:"" names:"exempt" help:"Id of the exception, as palisade block exceptions shows it."`
 }
 
-func (c *removeCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *removeCmd) Run(ctx context.Context, t console.Terminal) error {
 	if !isID(c.ID) {
 		all, err := exceptionsOf(ctx, t, c.ID)
 		if err != nil {

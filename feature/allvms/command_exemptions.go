@@ -8,15 +8,15 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
 // printOtherExemptions prints the exemptions that free somebody from an open block, unless they are listed already. They get a table of
 // their own, which stays out of the CSV.
-func printOtherExemptions(ctx context.Context, t feature.Terminal, argument string, listed []fsm.Exception) error {
+func printOtherExemptions(ctx context.Context, t console.Terminal, argument string, listed []fsm.Exception) error {
 	var page wire.Page[wire.Exemption]
 	err := t.Get(ctx, "/v1/exemptions", exemptionQuery(argument), &page)
 	if p, ok := errors.AsType[*wire.Problem](err); ok && (p.Status == http.StatusForbidden || p.Status == http.StatusNotFound) {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -31,8 +31,8 @@ type policyCmd struct {
 
 type policyLsCmd struct{}
 
-func (*policyLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/policies", nil, func(out *Policies) error {
+func (*policyLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/policies", nil, func(out *Policies) error {
 		var rows [][]string
 		for i := range out.Items {
 			p := &out.Items[i]
@@ -78,7 +78,7 @@ type policySetCmd struct {
 	MinDuration string `placeholder:"DURATION" scope:"" help:"Respond only once the traffic has kept up for so long, 1s to 1h. One burst then blocks nothing."`
 }
 
-func (c *policySetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *policySetCmd) Run(ctx context.Context, t console.Terminal) error {
 	p := Policy{On: c.On, VM: c.VM, Account: c.Account, Mode: c.Mode, Lasts: c.Lasts, MaxVMs: c.MaxVMs, Trial: c.Trial,
 		MinDuration: c.MinDuration}
 	for _, text := range c.Step {
@@ -118,7 +118,7 @@ func (c *policySetCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // read returns the stored policy, or nil if there is none.
-func (c *policySetCmd) read(ctx context.Context, t feature.Terminal) (*edit.Stored[Policy], error) {
+func (c *policySetCmd) read(ctx context.Context, t console.Terminal) (*edit.Stored[Policy], error) {
 	var all Policies
 	err := t.Get(ctx, "/v1/policies", nil, &all)
 	p := find(all.Items, c.Name)
@@ -135,7 +135,7 @@ func (c *policySetCmd) read(ctx context.Context, t feature.Terminal) (*edit.Stor
 	return stored, nil
 }
 
-func (p *PolicyPreview) print(t feature.Terminal) error {
+func (p *PolicyPreview) print(t console.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(p)
 	}
@@ -175,7 +175,7 @@ type policyRmCmd struct {
 	Name string `arg:"" help:"Name of the policy."`
 }
 
-func (c *policyRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *policyRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, "/v1/policies/"+url.PathEscape(c.Name), nil, nil)
 }
 
@@ -190,8 +190,8 @@ type lsCmd struct {
 	State string `enum:",proposed,acting,over,stopped,refused,outdated" default:"" placeholder:"STATE" help:"Only these: proposed, acting, over, stopped, refused or outdated."`
 }
 
-func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/answers", map[string]string{"state": c.State}, func(out *Answers) error {
+func (c *lsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/answers", map[string]string{"state": c.State}, func(out *Answers) error {
 		var rows [][]string
 		for i := range out.Items {
 			rows = append(rows, out.Items[i].row(t))
@@ -200,7 +200,7 @@ func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	})
 }
 
-func (l *ListedAnswer) row(t feature.Terminal) []string {
+func (l *ListedAnswer) row(t console.Terminal) []string {
 	blocks, why := strings.Join(l.Blocks, " "), l.Why
 	if len(l.SynProxy) > 0 {
 		blocks = strings.TrimSpace(blocks + " " + (&StepRequest{Kind: kindSynProxy, Ports: l.SynProxy}).String())
@@ -233,7 +233,7 @@ type acceptCmd struct {
 	Incident string `arg:"" names:"proposal" help:"Id of the incident, as in palisade response ls."`
 }
 
-func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *acceptCmd) Run(ctx context.Context, t console.Terminal) error {
 	return settle(ctx, t, c.Incident, "accept")
 }
 
@@ -241,7 +241,7 @@ type startCmd struct {
 	Incident string `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 }
 
-func (c *startCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *startCmd) Run(ctx context.Context, t console.Terminal) error {
 	return settle(ctx, t, c.Incident, "start")
 }
 
@@ -249,11 +249,11 @@ type declineCmd struct {
 	Incident string `arg:"" names:"response" help:"Id of the incident, as in palisade response ls."`
 }
 
-func (c *declineCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *declineCmd) Run(ctx context.Context, t console.Terminal) error {
 	return settle(ctx, t, c.Incident, "decline")
 }
 
-func settle(ctx context.Context, t feature.Terminal, id, verb string) error {
+func settle(ctx context.Context, t console.Terminal, id, verb string) error {
 	var out ListedAnswer
 	if err := t.Send(ctx, http.MethodPost, "/v1/answers/"+url.PathEscape(id)+"/"+verb, nil, &out); err != nil {
 		return err

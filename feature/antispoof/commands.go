@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -23,8 +24,8 @@ type commands struct {
 
 type spoofingCmd struct{}
 
-func (*spoofingCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, overviewPath, nil, func(all *spoofingOverview) error {
+func (*spoofingCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, overviewPath, nil, func(all *spoofingOverview) error {
 		var rows [][]string
 		for _, vm := range all.Items {
 			var sources []string
@@ -52,7 +53,7 @@ type allowCmd struct {
 	Force bool   `help:"Allow it even if a machine outside the fleet may use it."`
 }
 
-func (c *allowCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *allowCmd) Run(ctx context.Context, t console.Terminal) error {
 	var out allowedMACs
 	if err := t.Send(ctx, http.MethodPost, grantsPath(c.VM), allowMACRequest{MAC: c.MAC, Note: c.Note, Force: c.Force}, &out); err != nil {
 		return err
@@ -65,7 +66,7 @@ type disallowCmd struct {
 	MAC string `arg:"" name:"mac" help:"The MAC address."`
 }
 
-func (c *disallowCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *disallowCmd) Run(ctx context.Context, t console.Terminal) error {
 	var out allowedMACs
 	if err := t.Send(ctx, http.MethodDelete, grantsPath(c.VM)+"/"+url.PathEscape(c.MAC), nil, &out); err != nil {
 		return err
@@ -75,7 +76,7 @@ func (c *disallowCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 func grantsPath(vm string) string { return "/v1/vms/" + url.PathEscape(vm) + "/allowed-macs" }
 
-func printGrants(t feature.Terminal, all *allowedMACs) error {
+func printGrants(t console.Terminal, all *allowedMACs) error {
 	if t.JSON() {
 		return t.PrintJSON(all)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const path = "/v1/billing-limit"
@@ -47,7 +48,7 @@ type limitCmd struct {
 	Accounts *int `arg:"" optional:"" help:"The new limit; without it, the present one is shown."`
 }
 
-func (c *limitCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *limitCmd) Run(ctx context.Context, t console.Terminal) error {
 	var rate api.BillingRate
 	var err error
 	if c.Accounts != nil {

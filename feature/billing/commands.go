@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -26,14 +26,14 @@ type billingCommands struct {
 
 type syncsCmd struct{}
 
-func (*syncsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*syncsCmd) Run(ctx context.Context, t console.Terminal) error {
 	show := func(at time.Time) string {
 		if at.IsZero() {
 			return "-"
 		}
 		return text.Time(at)
 	}
-	return feature.Show(ctx, t, syncsPath, nil, func(all *billingSyncs) error {
+	return console.Show(ctx, t, syncsPath, nil, func(all *billingSyncs) error {
 		var rows [][]string
 		for _, s := range all.Items {
 			rows = append(rows, []string{s.Actor, s.Reason, show(s.LastRun), show(s.Due), cmp.Or(s.Problem, "-")})
@@ -46,7 +46,7 @@ type servicesCmd struct {
 	Search string `arg:"" optional:"" help:"Only services with exactly this id, client, VM id, state or match."`
 }
 
-func (c *servicesCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *servicesCmd) Run(ctx context.Context, t console.Terminal) error {
 	all := wire.Page[billingService]{Items: []billingService{}}
 	query := url.Values{"limit": {"1000"}}
 	if c.Search != "" {
@@ -78,7 +78,7 @@ type rebindCmd struct {
 	Actor   string `help:"The billing system, such as token:whmcs; needed if several have a service with this id."`
 }
 
-func (c *rebindCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *rebindCmd) Run(ctx context.Context, t console.Terminal) error {
 	target := servicesPath + "/" + url.PathEscape(c.Service) + "/rebind"
 	if c.Actor != "" {
 		target += "?actor=" + url.QueryEscape(c.Actor)
@@ -95,7 +95,7 @@ type forgetCmd struct {
 	Reason string `default:"unpaid" help:"Reason of its blocks."`
 }
 
-func (c *forgetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *forgetCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := url.Values{"actor": {c.Actor}, "reason": {c.Reason}}
 	if err := t.Send(ctx, http.MethodDelete, syncsPath+"?"+query.Encode(), nil, nil); err != nil {
 		return err
@@ -109,7 +109,7 @@ type shareClientsCmd struct {
 	Off   bool   `help:"Keep its clients apart again. Accounts that are shared already stay so."`
 }
 
-func (c *shareClientsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *shareClientsCmd) Run(ctx context.Context, t console.Terminal) error {
 	if err := t.Send(ctx, http.MethodPut, sharedClientsPath, sharedClients{Actor: c.Actor, Shared: !c.Off}, nil); err != nil {
 		return err
 	}

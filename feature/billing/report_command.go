@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -35,7 +35,7 @@ type reportCmd struct {
 	DryRun             bool          `help:"Change nothing; say what would happen."`
 }
 
-func (c *reportCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *reportCmd) Run(ctx context.Context, t console.Terminal) error {
 	body, modified, err := readTable(c.File)
 	if err != nil {
 		return exitError{exitUsage, err.Error()}

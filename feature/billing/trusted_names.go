@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const trustedNamesPath = "/v1/billing/trusted-names"
@@ -52,7 +52,7 @@ type trustNamesCmd struct {
 	Off   bool   `help:"Stop trusting its names. Owners stay, and its next report removes the addresses."`
 }
 
-func (c *trustNamesCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *trustNamesCmd) Run(ctx context.Context, t console.Terminal) error {
 	actor := c.Actor
 	if !strings.Contains(actor, ":") {
 		actor = "token:" + actor

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -22,15 +22,15 @@ type clockCmd struct {
 
 type showCmd struct{}
 
-func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, showPath, nil, func(c *fleetClock) error { return c.print(t) })
+func (*showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, showPath, nil, func(c *fleetClock) error { return c.print(t) })
 }
 
 type resetCmd struct {
 	Yes bool `help:"Confirm that the voters' clocks are right. Without it, the command only shows them."`
 }
 
-func (r *resetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (r *resetCmd) Run(ctx context.Context, t console.Terminal) error {
 	var c fleetClock
 	var err error
 	if r.Yes {
@@ -50,7 +50,7 @@ func (r *resetCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return c.print(t)
 }
 
-func (c *fleetClock) print(t feature.Terminal) error {
+func (c *fleetClock) print(t console.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(c)
 	}

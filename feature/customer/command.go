@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -41,7 +41,7 @@ type siteCmd struct {
 	PayURL    *string `clear:"" name:"pay-url" placeholder:"URL" help:"Where customers pay; {account} stands for the account's id."`
 }
 
-func (c *siteCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *siteCmd) Run(ctx context.Context, t console.Terminal) error {
 	var site customers.Site
 	if err := t.Get(ctx, sitePath, nil, &site); err != nil {
 		return err
@@ -72,7 +72,7 @@ func (c *accountCmd) path(of string) string { return "/v1/accounts/" + url.PathE
 
 type linkCmd struct{ accountCmd }
 
-func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *linkCmd) Run(ctx context.Context, t console.Terminal) error {
 	var link customers.Link
 	if err := t.Send(ctx, http.MethodPost, c.path("/links"), nil, &link); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type revokeCmd struct{ accountCmd }
 
-func (c *revokeCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *revokeCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, c.path("/links"), nil, nil)
 }
 
@@ -96,7 +96,7 @@ type tokenCreateCmd struct {
 	ValidDays int    `placeholder:"DAYS" help:"After how many days it expires; never by default."`
 }
 
-func (c *tokenCreateCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *tokenCreateCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := url.Values{}
 	if c.Label != "" {
 		query.Set("label", c.Label)
@@ -117,8 +117,8 @@ func (c *tokenCreateCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type tokenLsCmd struct{ accountCmd }
 
-func (c *tokenLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, c.path("/tokens"), nil, func(all *accountTokens) error {
+func (c *tokenLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, c.path("/tokens"), nil, func(all *accountTokens) error {
 		var rows [][]string
 		for _, token := range all.Items {
 			rows = append(rows, []string{token.ID, text.Time(token.CreatedAt), token.Actor,
@@ -140,6 +140,6 @@ type tokenRmCmd struct {
 	ID string `arg:"" help:"As in: palisade account token ls"`
 }
 
-func (c *tokenRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *tokenRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, c.path("/tokens/"+url.PathEscape(c.ID)), nil, nil)
 }

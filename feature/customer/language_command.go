@@ -9,7 +9,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -24,8 +24,8 @@ type languageCommands struct {
 
 type languageLsCmd struct{}
 
-func (*languageLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, languagesPath, nil, func(all *languageList) error {
+func (*languageLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, languagesPath, nil, func(all *languageList) error {
 		var rows [][]string
 		for _, l := range all.Items {
 			shipped := "no"
@@ -44,7 +44,7 @@ type languageCmd struct {
 
 func (c *languageCmd) path() string { return languagesPath + "/" + url.PathEscape(c.Tag) }
 
-func (c *languageCmd) change(ctx context.Context, t feature.Terminal, method string, body any) error {
+func (c *languageCmd) change(ctx context.Context, t console.Terminal, method string, body any) error {
 	var change languageChange
 	if err := t.Send(ctx, method, c.path(), body, &change); err != nil {
 		return err
@@ -57,8 +57,8 @@ func (c *languageCmd) change(ctx context.Context, t feature.Terminal, method str
 
 type languageExportCmd struct{ languageCmd }
 
-func (c *languageExportCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, c.path(), nil, func(l *languageFile) error { return t.PrintText(l.File) })
+func (c *languageExportCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, c.path(), nil, func(l *languageFile) error { return t.PrintText(l.File) })
 }
 
 type languageLoadCmd struct {
@@ -66,7 +66,7 @@ type languageLoadCmd struct {
 	File string `arg:"" help:"The TOML file, or - for standard input."`
 }
 
-func (c *languageLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *languageLoadCmd) Run(ctx context.Context, t console.Terminal) error {
 	in := os.Stdin
 	if c.File != "-" {
 		file, err := os.Open(c.File)
@@ -88,6 +88,6 @@ func (c *languageLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type languageRmCmd struct{ languageCmd }
 
-func (c *languageRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *languageRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return c.change(ctx, t, http.MethodDelete, nil)
 }

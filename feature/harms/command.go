@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -22,8 +22,8 @@ type harmCmd struct {
 
 type lsCmd struct{}
 
-func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, listPath, nil, func(all *harmList) error {
+func (*lsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, listPath, nil, func(all *harmList) error {
 		rows := make([][]string, 0, len(all.Items))
 		for _, c := range all.Items {
 			rows = append(rows, []string{c.ID, text.Time(c.Since), c.Text, c.Command})
@@ -37,7 +37,7 @@ type dismissCmd struct {
 	All bool     `help:"Dismiss all cases that are listed now."`
 }
 
-func (c *dismissCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *dismissCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.All == (len(c.IDs) > 0) {
 		return errors.New("give either the ids of cases, or --all")
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -18,8 +18,8 @@ type showCmd struct {
 	Node string `arg:"" optional:"" help:"Only this node, with each of its cores."`
 }
 
-func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/health", map[string]string{"node": c.Node}, func(out *Health) error {
+func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/health", map[string]string{"node": c.Node}, func(out *Health) error {
 		if err := show(t, out, c.Node != ""); err != nil {
 			return err
 		}
@@ -35,7 +35,7 @@ func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	})
 }
 
-func show(t feature.Terminal, h *Health, one bool) error {
+func show(t console.Terminal, h *Health, one bool) error {
 	if !one {
 		var rows [][]string
 		for i := range h.Nodes {

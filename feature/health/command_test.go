@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // terminal collects what a command prints. Methods that the command does not use are missing.
 type terminal struct {
-	feature.Terminal
+	console.Terminal
 	answer Health
 	query  string
 	out    strings.Builder

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/lockout"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -20,8 +20,8 @@ type commands struct {
 
 type showCmd struct{}
 
-func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/keys", nil, func(s *keyStatus) error { return printStatus(t, s) })
+func (*showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/keys", nil, func(s *keyStatus) error { return printStatus(t, s) })
 }
 
 type rotateCmd struct {
@@ -30,7 +30,7 @@ type rotateCmd struct {
 	lockout.Flags
 }
 
-func (c *rotateCmd) warning(ctx context.Context, t feature.Terminal) ([]string, error) {
+func (c *rotateCmd) warning(ctx context.Context, t console.Terminal) ([]string, error) {
 	var status keyStatus
 	if t.Get(ctx, "/v1/keys", nil, &status) == nil && status.resumes(c.Again) {
 		return nil, nil
@@ -38,7 +38,7 @@ func (c *rotateCmd) warning(ctx context.Context, t feature.Terminal) ([]string, 
 	return lockout.ByNewCA(ctx, t)
 }
 
-func (c *rotateCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *rotateCmd) Run(ctx context.Context, t console.Terminal) error {
 	warning, err := c.warning(ctx, t)
 	if proceed, err := c.Proceed(ctx, t, warning, err); !proceed {
 		return err
@@ -66,7 +66,7 @@ func (c *rotateCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // await returns the last status. It outlasts errors, because the leader may change meanwhile.
-func (c *rotateCmd) await(ctx context.Context, t feature.Terminal) (*keyStatus, error) {
+func (c *rotateCmd) await(ctx context.Context, t console.Terminal) (*keyStatus, error) {
 	for deadline := time.Now().Add(c.Wait); ; {
 		var status keyStatus
 		err := t.Get(ctx, "/v1/keys", nil, &status)
@@ -76,7 +76,7 @@ func (c *rotateCmd) await(ctx context.Context, t feature.Terminal) (*keyStatus, 
 	}
 }
 
-func printStatus(t feature.Terminal, s *keyStatus) error {
+func printStatus(t console.Terminal, s *keyStatus) error {
 	if t.JSON() {
 		return t.PrintJSON(s)
 	}

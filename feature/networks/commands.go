@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -19,8 +19,8 @@ type networkCmd struct {
 
 type lsCmd struct{}
 
-func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/networks", nil, func(all *networks) error { return printNetworks(t, all) })
+func (*lsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/networks", nil, func(all *networks) error { return printNetworks(t, all) })
 }
 
 type setCmd struct {
@@ -29,7 +29,7 @@ type setCmd struct {
 	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 }
 
-func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *setCmd) Run(ctx context.Context, t console.Terminal) error {
 	body := network{Prefix: c.Prefix, Shared: c.Use != "private", Ours: c.Use == "ours", Force: c.Force}
 	var all networks
 	if err := t.Send(ctx, http.MethodPost, "/v1/networks", body, &all); err != nil {
@@ -41,7 +41,7 @@ func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return printNetworks(t, &all)
 }
 
-func printNetworks(t feature.Terminal, all *networks) error {
+func printNetworks(t console.Terminal, all *networks) error {
 	rows := make([][]string, 0, len(all.Items))
 	for _, n := range all.Items {
 		use := "private"

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/edit"
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/neutron/internal/cloud"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -25,8 +26,8 @@ type neutronCmd struct {
 
 type showCmd struct{}
 
-func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, route, nil, func(s *neutronStatus) error {
+func (*showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, route, nil, func(s *neutronStatus) error {
 		if !s.Connected {
 			return t.PrintText("Neutron is not read; to begin: palisade neutron set clouds.yaml\n")
 		}
@@ -61,7 +62,7 @@ func (s *neutronStatus) options() options {
 	return options{AuthURL: s.AuthURL, Credential: feature.Hidden, Networks: s.Networks}
 }
 
-func (c *setCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
+func (c *setCmd) Run(ctx context.Context, t console.Terminal) (err error) {
 	var credential *cloud.Credential
 	request := options{Credential: c.File, Networks: c.Network}
 	if c.File != "" || !edit.Partial(t) {
@@ -97,7 +98,7 @@ func (c *setCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
 
 type rmCmd struct{}
 
-func (*rmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*rmCmd) Run(ctx context.Context, t console.Terminal) error {
 	if err := t.Send(ctx, http.MethodDelete, route, nil, nil); err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/internal/customermail"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -43,7 +43,7 @@ type gatewayCmd struct {
 
 type gatewayLsCmd struct{}
 
-func (*gatewayLsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*gatewayLsCmd) Run(ctx context.Context, t console.Terminal) error {
 	var all Setup
 	if err := t.Get(ctx, "/v1/notify", nil, &all); err != nil {
 		return err
@@ -73,7 +73,7 @@ type gatewaySetCmd struct {
 	MaxConnections int    `placeholder:"N" help:"For a mail server or an HTTP channel: how many notifications are sent at once; 3 if not given."`
 }
 
-func (c *gatewaySetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *gatewaySetCmd) Run(ctx context.Context, t console.Terminal) error {
 	missing := c.URL == "" && c.URLFile == "" && !edit.Partial(t)
 	if missing || c.URL != "" && c.URLFile != "" {
 		return errors.New("give either a URL or --url-file")
@@ -113,7 +113,7 @@ type gatewayRmCmd struct {
 	Name string `arg:"" help:"Channel."`
 }
 
-func (c *gatewayRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *gatewayRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, routeOf("gateways", c.Name), nil, nil)
 }
 
@@ -157,12 +157,12 @@ type sentCmd struct {
 	Limit int    `default:"50" all:"1000" help:"How many are listed, 1000 at most."`
 }
 
-func (c *sentCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *sentCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := map[string]string{"limit": strconv.Itoa(c.Limit)}
 	if c.State != "all" {
 		query["state"] = c.State
 	}
-	return feature.Show(ctx, t, "/v1/notify/messages", query, func(all *Messages) error {
+	return console.Show(ctx, t, "/v1/notify/messages", query, func(all *Messages) error {
 		var rows [][]string
 		for _, m := range all.Items {
 			subject, answer := cmp.Or(m.Subject, fmt.Sprintf("%d events", m.Count)), cmp.Or(m.Problem, m.Answer)
@@ -179,7 +179,7 @@ type failedMessages struct {
 }
 
 // each sends a request for each message.
-func (c *failedMessages) each(ctx context.Context, t feature.Terminal, method, suffix string) error {
+func (c *failedMessages) each(ctx context.Context, t console.Terminal, method, suffix string) error {
 	if c.All == (len(c.IDs) > 0) {
 		return errors.New("give either ids of notifications or --all")
 	}
@@ -206,13 +206,13 @@ func (c *failedMessages) each(ctx context.Context, t feature.Terminal, method, s
 
 type retryCmd struct{ failedMessages }
 
-func (c *retryCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *retryCmd) Run(ctx context.Context, t console.Terminal) error {
 	return c.each(ctx, t, http.MethodPost, "/retry")
 }
 
 type forgetCmd struct{ failedMessages }
 
-func (c *forgetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *forgetCmd) Run(ctx context.Context, t console.Terminal) error {
 	return c.each(ctx, t, http.MethodDelete, "")
 }
 
@@ -220,7 +220,7 @@ type testCmd struct {
 	Recipient string `arg:"" help:"Recipient."`
 }
 
-func (c *testCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *testCmd) Run(ctx context.Context, t console.Terminal) error {
 	var result TestResult
 	if err := t.Send(ctx, http.MethodPost, routeOf("recipients", c.Recipient)+"/test", nil, &result); err != nil {
 		return err

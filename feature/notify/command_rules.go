@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type recipientCmd struct {
@@ -20,7 +20,7 @@ type recipientCmd struct {
 
 type recipientLsCmd struct{}
 
-func (*recipientLsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*recipientLsCmd) Run(ctx context.Context, t console.Terminal) error {
 	var all Setup
 	if err := t.Get(ctx, "/v1/notify", nil, &all); err != nil {
 		return err
@@ -49,7 +49,7 @@ type recipientSetCmd struct {
 	Account     string `placeholder:"ID" scope:"" help:"The customer to whom the recipient belongs. It then gets only events of this account and no staff notes, whatever a rule says."`
 }
 
-func (c *recipientSetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *recipientSetCmd) Run(ctx context.Context, t console.Terminal) error {
 	r := Recipient{Language: c.Language, TimeZone: c.TimeZone, Account: c.Account}
 	given := 0
 	for _, way := range []struct{ channel, address, file string }{
@@ -84,7 +84,7 @@ type recipientRmCmd struct {
 	Name string `arg:"" help:"Recipient."`
 }
 
-func (c *recipientRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *recipientRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, routeOf("recipients", c.Name), nil, nil)
 }
 
@@ -97,7 +97,7 @@ type ruleCmd struct {
 
 type ruleLsCmd struct{}
 
-func (*ruleLsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*ruleLsCmd) Run(ctx context.Context, t console.Terminal) error {
 	var all Setup
 	if err := t.Get(ctx, "/v1/notify", nil, &all); err != nil {
 		return err
@@ -127,7 +127,7 @@ type ruleSetCmd struct {
 	Hours  string   `placeholder:"FROM-TO" scope:"" help:"Only between these times of the recipient's day, such as 08:00-20:00."`
 }
 
-func (c *ruleSetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *ruleSetCmd) Run(ctx context.Context, t console.Terminal) error {
 	r := Rule{Events: c.Events, Recipients: c.To, By: c.By, Owners: c.Owners, Nodes: c.Nodes, Days: c.Days, Hours: c.Hours}
 	if err := saveRule(ctx, t, c.Name, r); err != nil {
 		return err
@@ -149,6 +149,6 @@ type ruleRmCmd struct {
 	Name string `arg:"" help:"Rule."`
 }
 
-func (c *ruleRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *ruleRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, routeOf("rules", c.Name), nil, nil)
 }

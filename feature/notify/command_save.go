@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // setupObject describes a channel, a recipient or a rule to edit.Save. collection is its part of the path, such as "rules". find returns
 // nil if the setup does not have the object.
-func setupObject[T any](ctx context.Context, t feature.Terminal, collection, id string, find func(*Setup) *edit.Stored[T]) edit.Object[T] {
+func setupObject[T any](ctx context.Context, t console.Terminal, collection, id string, find func(*Setup) *edit.Stored[T]) edit.Object[T] {
 	nouns := map[string]string{"gateways": "channel", "recipients": "recipient", "rules": "rule"}
 	return edit.Object[T]{
 		Name: nouns[collection] + " " + id,
@@ -32,7 +32,7 @@ func setupObject[T any](ctx context.Context, t feature.Terminal, collection, id 
 	}
 }
 
-func saveGateway(ctx context.Context, t feature.Terminal, id string, request Gateway) error {
+func saveGateway(ctx context.Context, t console.Terminal, id string, request Gateway) error {
 	return edit.Save(ctx, t, setupObject(ctx, t, "gateways", id, func(all *Setup) *edit.Stored[Gateway] {
 		for _, g := range all.Gateways {
 			if g.ID == id {
@@ -43,7 +43,7 @@ func saveGateway(ctx context.Context, t feature.Terminal, id string, request Gat
 	}), request)
 }
 
-func saveRecipient(ctx context.Context, t feature.Terminal, id string, request Recipient) error {
+func saveRecipient(ctx context.Context, t console.Terminal, id string, request Recipient) error {
 	return edit.Save(ctx, t, setupObject(ctx, t, "recipients", id, func(all *Setup) *edit.Stored[Recipient] {
 		for _, r := range all.Recipients {
 			if r.ID == id {
@@ -54,7 +54,7 @@ func saveRecipient(ctx context.Context, t feature.Terminal, id string, request R
 	}), request)
 }
 
-func saveRule(ctx context.Context, t feature.Terminal, id string, request Rule) error {
+func saveRule(ctx context.Context, t console.Terminal, id string, request Rule) error {
 	return edit.Save(ctx, t, setupObject(ctx, t, "rules", id, func(all *Setup) *edit.Stored[Rule] {
 		for _, r := range all.Rules {
 			if r.ID != id {

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/internal/testutil/texttest"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func TestSecretsAreReadHoweverTheyWereSaved(t *testing.T) {
@@ -29,7 +29,7 @@ func TestSecretsAreReadHoweverTheyWereSaved(t *testing.T) {
 
 // terminal keeps what a command sends.
 type terminal struct {
-	feature.Terminal
+	console.Terminal
 	sent  any
 	calls []string
 	rules []NamedRule // nil: they can't be read

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type commands struct {
@@ -21,7 +21,7 @@ type eraseCmd struct {
 	SentBy   string   `placeholder:"ACTOR" help:"Erase all values that this billing system has sent, for example token:billing after a theft."`
 }
 
-func (c *eraseCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *eraseCmd) Run(ctx context.Context, t console.Terminal) error {
 	var out erasedProfiles
 	if err := t.Send(ctx, http.MethodPost, erasePath, profileErasure(*c), &out); err != nil {
 		return err
@@ -42,7 +42,7 @@ type frozenCmd struct {
 	Keep     bool     `xor:"decision" help:"The data was set on purpose: let it override billing."`
 }
 
-func (c *frozenCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *frozenCmd) Run(ctx context.Context, t console.Terminal) error {
 	if !c.Release && !c.Keep {
 		return c.list(ctx, t)
 	}
@@ -59,11 +59,11 @@ func (c *frozenCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return t.PrintText(fmt.Sprintf("released the contact data of %s; billing's next sync updates it\n", accountCount(out.Resolved)))
 }
 
-func (c *frozenCmd) list(ctx context.Context, t feature.Terminal) error {
+func (c *frozenCmd) list(ctx context.Context, t console.Terminal) error {
 	if len(c.Accounts) > 0 || c.All {
 		return errors.New("add --release to let billing overwrite the contact data, or --keep")
 	}
-	return feature.Show(ctx, t, frozenPath, nil, func(out *frozenProfiles) error {
+	return console.Show(ctx, t, frozenPath, nil, func(out *frozenProfiles) error {
 		var rows [][]string
 		for _, p := range out.Items {
 			rows = append(rows, []string{p.Account, strings.Join(p.Fields, ","), strings.Join(p.Differs, ","), p.Email})

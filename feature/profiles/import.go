@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -26,7 +26,7 @@ type importResult struct {
 	Skipped []string `json:"skipped,omitempty"`
 }
 
-func (c *importCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
+func (c *importCmd) Run(ctx context.Context, t console.Terminal) (err error) {
 	in := os.Stdin
 	if c.File != "-" {
 		if in, err = os.Open(c.File); err != nil {
@@ -62,7 +62,7 @@ func (c *importCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
 	return c.print(t, importResult{total, file.unusable}, len(file.changes))
 }
 
-func (c *importCmd) print(t feature.Terminal, result importResult, accounts int) error {
+func (c *importCmd) print(t console.Terminal, result importResult, accounts int) error {
 	const named = 10
 	if len(result.Kept) > 0 {
 		t.Note("note: staff or billing have set other values for %s, which stay: %s\n",

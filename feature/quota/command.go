@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -60,7 +61,7 @@ type setCmd struct {
 	Then   string `default:"bill" sets:"bits_per_second" placeholder:"bill|block|RATE" edit:"then,bits_per_second" help:"What follows when it is used up: only a notification, a block, or a rate for public traffic, such as 10mbit."`
 }
 
-func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *setCmd) Run(ctx context.Context, t console.Terminal) error {
 	terms := state.QuotaTerms{Bytes: uint64(c.Size), Counts: c.Counts, Day: c.Day, Zone: c.Zone, Then: c.Then}
 	if c.Then != state.ThenBill && c.Then != state.ThenBlock {
 		rate, err := wire.ParseRate(strings.TrimPrefix(c.Then, state.ThenLimit+" "))
@@ -76,7 +77,7 @@ func (c *setCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // save sets or edits the terms, and prints the quota.
-func (c *setCmd) save(ctx context.Context, t feature.Terminal, terms state.QuotaTerms) error {
+func (c *setCmd) save(ctx context.Context, t console.Terminal, terms state.QuotaTerms) error {
 	var saved trafficQuota
 	err := edit.Save(ctx, t, edit.Object[state.QuotaTerms]{
 		Name: "the quota of " + c.Target, BackgroundWrites: true,
@@ -103,7 +104,7 @@ func (c *setCmd) save(ctx context.Context, t feature.Terminal, terms state.Quota
 }
 
 // send makes a request, and prints the quota in its answer.
-func send(ctx context.Context, t feature.Terminal, method, path string, body any) error {
+func send(ctx context.Context, t console.Terminal, method, path string, body any) error {
 	var q trafficQuota
 	switch err := t.Send(ctx, method, path, body, &q); {
 	case err != nil:
@@ -139,20 +140,20 @@ func (q *trafficQuota) text() string {
 
 type showCmd struct{ whose }
 
-func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, c.path(), nil, func(q *trafficQuota) error { return t.PrintText(q.text()) })
+func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, c.path(), nil, func(q *trafficQuota) error { return t.PrintText(q.text()) })
 }
 
 type listCmd struct {
 	Near bool `help:"Only those of which at least 80 % is used, the highest share first."`
 }
 
-func (c *listCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *listCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := map[string]string{}
 	if c.Near {
 		query["near"] = "80"
 	}
-	return feature.Show(ctx, t, path, query, func(all *quotaList) error {
+	return console.Show(ctx, t, path, query, func(all *quotaList) error {
 		var rows [][]string
 		for _, q := range all.Items {
 			percent := strconv.Itoa(int(q.percent())) + " %"
@@ -174,19 +175,19 @@ type extendCmd struct {
 	Reference string `help:"Order reference. Traffic with the same reference is added only once."`
 }
 
-func (c *extendCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *extendCmd) Run(ctx context.Context, t console.Terminal) error {
 	return send(ctx, t, http.MethodPost, c.path()+"/additions", additionRequest{Bytes: uint64(c.Size), Reference: c.Reference})
 }
 
 type resetCmd struct{ whose }
 
-func (c *resetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *resetCmd) Run(ctx context.Context, t console.Terminal) error {
 	return send(ctx, t, http.MethodPost, c.path()+"/reset", nil)
 }
 
 type removeCmd struct{ whose }
 
-func (c *removeCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *removeCmd) Run(ctx context.Context, t console.Terminal) error {
 	return send(ctx, t, http.MethodDelete, c.path(), nil)
 }
 
@@ -195,7 +196,7 @@ type historyCmd struct {
 	CSV bool `name:"csv" help:"Print a line for each day, VM and owner."`
 }
 
-func (c *historyCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *historyCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.CSV {
 		var file bytes.Buffer
 		if err := t.Download(ctx, c.path()+"/periods.csv", &file); err != nil {
@@ -203,7 +204,7 @@ func (c *historyCmd) Run(ctx context.Context, t feature.Terminal) error {
 		}
 		return t.PrintText(file.String())
 	}
-	return feature.Show(ctx, t, c.path()+"/periods", nil, func(all *periodList) error {
+	return console.Show(ctx, t, c.path()+"/periods", nil, func(all *periodList) error {
 		var rows [][]string
 		for i, p := range all.Items {
 			if i == 0 || len(p.Days) > 0 {

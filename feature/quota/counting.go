@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const countingPath = "/v1/traffic-counting"
@@ -46,7 +47,7 @@ type countCmd struct {
 	Switch string `arg:"" enum:"on,off" help:"on or off."`
 }
 
-func (c *countCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *countCmd) Run(ctx context.Context, t console.Terminal) error {
 	var out trafficCounting
 	switch err := t.Put(ctx, countingPath, usage.Counting{Always: c.Switch == "on"}, &out); {
 	case err != nil:

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -36,7 +36,7 @@ func linesQuery(month, account string) (url.Values, error) {
 	return query, nil
 }
 
-func printCSV(ctx context.Context, t feature.Terminal, path string, query url.Values) error {
+func printCSV(ctx context.Context, t console.Terminal, path string, query url.Values) error {
 	var file bytes.Buffer
 	if err := t.Download(ctx, path+".csv?"+query.Encode(), &file); err != nil {
 		return err
@@ -44,7 +44,7 @@ func printCSV(ctx context.Context, t feature.Terminal, path string, query url.Va
 	return t.PrintText(file.String())
 }
 
-func (c *invoiceCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *invoiceCmd) Run(ctx context.Context, t console.Terminal) error {
 	query, err := linesQuery(c.Month, c.Account)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func lineHeadings() []string {
 	return []string{"ACCOUNT", "VM", "FROM", "UNTIL", "ALLOWANCE", "ADDED", "USED", "EXCESS", "WAIVED", "95TH IN/OUT", "INCOMPLETE"}
 }
 
-func allPages[T any](ctx context.Context, t feature.Terminal, path string, query url.Values) ([]T, error) {
+func allPages[T any](ctx context.Context, t console.Terminal, path string, query url.Values) ([]T, error) {
 	lines := []T{}
 	query.Set("limit", strconv.Itoa(statements.RatedAtOnce))
 	for {

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -106,7 +106,7 @@ type samplesCmd struct {
 	VM      string `name:"vm" help:"The invoice lines with this VM's id or name; - for those without a VM."`
 }
 
-func (c *samplesCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *samplesCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.Account == "" && c.VM == "" {
 		return errors.New("give --account, --vm or both")
 	}

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type statementsCmd struct {
@@ -20,7 +20,7 @@ type statementsCmd struct {
 	CSV     bool   `name:"csv" help:"Print CSV, with exact numbers."`
 }
 
-func (c *statementsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *statementsCmd) Run(ctx context.Context, t console.Terminal) error {
 	query, err := linesQuery(c.Month, c.Account)
 	if err != nil {
 		return err
@@ -50,8 +50,8 @@ func (c *statementsCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type changesCmd struct{ whose }
 
-func (c *changesCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, c.path()+"/changes", nil, func(changes *quotaChanges) error {
+func (c *changesCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, c.path()+"/changes", nil, func(changes *quotaChanges) error {
 		var rows [][]string
 		for _, e := range changes.Items {
 			since := ""

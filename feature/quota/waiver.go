@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const waiverPath = "/v1/traffic-waiver"
@@ -51,7 +52,7 @@ type waiveCmd struct {
 	Waive string `arg:"" optional:"" name:"traffic" sets:"waive" help:"attacks, or unsolicited to also waive unsolicited UDP and ICMP without an attack. Leave it out to see the setting."`
 }
 
-func (c *waiveCmd) Run(ctx context.Context, t feature.Terminal) (err error) {
+func (c *waiveCmd) Run(ctx context.Context, t console.Terminal) (err error) {
 	var out state.TrafficWaiver
 	if c.Waive == "" {
 		err = t.Get(ctx, waiverPath, nil, &out)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type commands struct {
@@ -16,8 +16,8 @@ type showCmd struct {
 	Node string `arg:"" optional:"" help:"Only this node."`
 }
 
-func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/record", map[string]string{"node": c.Node}, func(out *Record) error {
+func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/record", map[string]string{"node": c.Node}, func(out *Record) error {
 		var rows [][]string
 		for _, n := range out.Nodes {
 			row := []string{n.Node, n.Database, "writes", strconv.Itoa(n.Waiting), fmt.Sprintf("%.0f s", n.Lag), strconv.FormatUint(n.Lost, 10)}

@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -53,7 +53,7 @@ func (e laterError) Unwrap() error { return e.error }
 // CommandExitCode returns EX_TEMPFAIL of sysexits.h.
 func (laterError) CommandExitCode() int { return 75 }
 
-func (c *addCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *addCmd) Run(ctx context.Context, t console.Terminal) error {
 	data, err := c.read()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func whom(r *record.AbuseReport) string {
 	return fmt.Sprintf("%s of %s", vm, text.Labelled(r.Owner, r.OwnerLabel))
 }
 
-func printReport(t feature.Terminal, r *record.AbuseReport) error {
+func printReport(t console.Terminal, r *record.AbuseReport) error {
 	if t.JSON() {
 		return t.PrintJSON(r)
 	}
@@ -137,12 +137,12 @@ type lsCmd struct {
 	Account string `help:"Only reports about VMs that this account had at that time."`
 }
 
-func (c *lsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *lsCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := map[string]string{"result": c.Result, "case": c.Case, "account": c.Account, "limit": "1000"}
 	if c.Waiting {
 		query["waiting"] = "true"
 	}
-	return feature.Show(ctx, t, "/v1/reports", query, func(all *reportList) error {
+	return console.Show(ctx, t, "/v1/reports", query, func(all *reportList) error {
 		var rows [][]string
 		for i := range all.Items {
 			r := &all.Items[i]
@@ -165,8 +165,8 @@ type showCmd struct {
 	ID string `arg:"" help:"As in: palisade report ls"`
 }
 
-func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, reportPath(c.ID), nil, func(r *record.WholeReport) error {
+func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, reportPath(c.ID), nil, func(r *record.WholeReport) error {
 		if err := printReport(t, &r.AbuseReport); err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ type saveCmd struct {
 	File string `arg:"" help:"The file to create, such as report.eml."`
 }
 
-func (c *saveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *saveCmd) Run(ctx context.Context, t console.Terminal) error {
 	f, err := os.OpenFile(c.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -211,7 +211,7 @@ type assignCmd struct {
 	Kind    string `enum:",guessing,mail,scan,flood,phishing,malware,copyright,child_abuse,other" default:"" placeholder:"KIND" help:"If it was not read right: brute_force, spam, scan, flood, phishing, malware, copyright, child_abuse or other."`
 }
 
-func (c *assignCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *assignCmd) Run(ctx context.Context, t console.Terminal) error {
 	at, err := when.Parse(c.Time, time.Now(), when.Past)
 	if err != nil {
 		return err
@@ -231,7 +231,7 @@ type dismissCmd struct {
 	ID string `arg:"" help:"As in: palisade report ls"`
 }
 
-func (c *dismissCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *dismissCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodPost, reportPath(c.ID)+"/dismiss", nil, nil)
 }
 
@@ -240,13 +240,13 @@ type settingsCmd struct {
 	Quiet    string `placeholder:"DURATION" help:"How long the abuse must have stopped until its case is closed; 1h by default."`
 }
 
-func (c *settingsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *settingsCmd) Run(ctx context.Context, t console.Terminal) error {
 	if *c != (settingsCmd{}) {
 		if err := t.Send(ctx, http.MethodPatch, settingsPath, reportSettings{KeepDays: c.KeepDays, Quiet: c.Quiet}, nil); err != nil {
 			return err
 		}
 	}
-	return feature.Show(ctx, t, settingsPath, nil, func(s *reportSettings) error {
+	return console.Show(ctx, t, settingsPath, nil, func(s *reportSettings) error {
 		return t.PrintText(fmt.Sprintf("reports are kept for %d days; a case is closed when it has been quiet for %s\n", s.KeepDays, s.Quiet))
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"regexp"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -19,7 +19,7 @@ type caseCmd struct {
 }
 
 // path returns the path of the case in the API.
-func (c *caseCmd) path(ctx context.Context, t feature.Terminal) (string, error) {
+func (c *caseCmd) path(ctx context.Context, t console.Terminal) (string, error) {
 	id := c.Case
 	if reportID.MatchString(id) {
 		var r record.AbuseReport
@@ -34,7 +34,7 @@ func (c *caseCmd) path(ctx context.Context, t feature.Terminal) (string, error) 
 	return "/v1/incidents/" + url.PathEscape(id), nil
 }
 
-func printChange(t feature.Terminal, i *changedCase, done string) error {
+func printChange(t console.Terminal, i *changedCase, done string) error {
 	if t.JSON() {
 		return t.PrintJSON(i)
 	}
@@ -48,7 +48,7 @@ type confirmCmd struct {
 	NoURL bool     `name:"no-url" xor:"urls" help:"Show the customer no URL."`
 }
 
-func (c *confirmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *confirmCmd) Run(ctx context.Context, t console.Terminal) error {
 	path, err := c.path(ctx, t)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (c *confirmCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type closeCmd struct{ caseCmd }
 
-func (c *closeCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *closeCmd) Run(ctx context.Context, t console.Terminal) error {
 	path, err := c.path(ctx, t)
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type commands struct {
@@ -21,8 +21,8 @@ type trafficCmd struct {
 	Node  string `placeholder:"ID" help:"Only VMs on this node."`
 }
 
-func (c *trafficCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/traffic", map[string]string{"order": c.Order, "limit": strconv.Itoa(c.Limit), "vm": c.VM, "node": c.Node},
+func (c *trafficCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/traffic", map[string]string{"order": c.Order, "limit": strconv.Itoa(c.Limit), "vm": c.VM, "node": c.Node},
 		func(out *Traffic) error {
 			var rows [][]string
 			for _, b := range out.VMs {
@@ -57,7 +57,7 @@ func (c *trafficCmd) Run(ctx context.Context, t feature.Terminal) error {
 		})
 }
 
-func (c *trafficCmd) uplinks(t feature.Terminal, all []NodeUplink) error {
+func (c *trafficCmd) uplinks(t console.Terminal, all []NodeUplink) error {
 	if len(all) == 0 {
 		return nil
 	}

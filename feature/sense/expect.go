@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -182,7 +183,7 @@ type expectCmd struct {
 	Note string  `help:"Free-text note: why it is expected."`
 }
 
-func (c *expectCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *expectCmd) Run(ctx context.Context, t console.Terminal) error {
 	request := struct {
 		expectRequest
 		Rate *uint64 `json:"rate,omitempty"` // so that the API refuses a 0

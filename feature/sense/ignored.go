@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const (
@@ -161,7 +162,7 @@ type ignoreCmd struct {
 	Note        string   `help:"Free-text note: why it is ignored."`
 }
 
-func (c *ignoreCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *ignoreCmd) Run(ctx context.Context, t console.Terminal) error {
 	ignored := ignoredDestination{Kinds: c.On, Note: c.Note}
 	if err := t.Put(ctx, ignoredPath+"/"+url.PathEscape(c.Destination), ignored, &ignored); err != nil {
 		return err
@@ -176,14 +177,14 @@ type unignoreCmd struct {
 	Destination string `arg:"" help:"As in: palisade incident ignored"`
 }
 
-func (c *unignoreCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *unignoreCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, ignoredPath+"/"+url.PathEscape(c.Destination), nil, nil)
 }
 
 type ignoredCmd struct{}
 
-func (*ignoredCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, ignoredPath, nil, func(out *ignoredList) error {
+func (*ignoredCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, ignoredPath, nil, func(out *ignoredList) error {
 		var rows [][]string
 		for _, i := range out.Items {
 			rows = append(rows, []string{i.Destination, strings.Join(i.Kinds, " "), i.Note})

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -31,8 +31,8 @@ type incidentLsCmd struct {
 	VM string `arg:"" optional:"" names:"vm" help:"Only of this VM: its id, or a unique name."`
 }
 
-func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/incidents", map[string]string{"limit": "1000", "vm": c.VM}, func(out *Incidents) error {
+func (c *incidentLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/incidents", map[string]string{"limit": "1000", "vm": c.VM}, func(out *Incidents) error {
 		var rows [][]string
 		for _, i := range out.Items {
 			lasted := "goes on"
@@ -54,7 +54,7 @@ func (c *incidentLsCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // codeWithName returns the code by which a threshold is set. On a terminal, the name of its kind follows.
-func codeWithName(t feature.Terminal, kind string) string {
+func codeWithName(t console.Terminal, kind string) string {
 	if !language.Interactive(t) {
 		return kind
 	}
@@ -109,7 +109,7 @@ func (c *ceilingsCmd) of() string {
 	return ofFleet
 }
 
-func (c *ceilingsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *ceilingsCmd) Run(ctx context.Context, t console.Terminal) error {
 	set, err := c.ceilings()
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (c *ceilingsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			}
 		}
 	}
-	return feature.Show(ctx, t, "/v1/ceilings", map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix},
+	return console.Show(ctx, t, "/v1/ceilings", map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix},
 		func(now *Ceilings) error {
 			var sudden Ceilings
 			// A node of an older release refuses the parameter. The thresholds are worth showing anyway.
@@ -145,7 +145,7 @@ func (c *ceilingsCmd) Run(ctx context.Context, t feature.Terminal) error {
 			if err := t.PrintTable([]string{"KIND", "CEILING", "OF"}, rows); err != nil || c.VM+c.Account == "" {
 				return err
 			}
-			return feature.Show(ctx, t, "/v1/traffic/sums", map[string]string{"vm": c.VM, "account": c.Account},
+			return console.Show(ctx, t, "/v1/traffic/sums", map[string]string{"vm": c.VM, "account": c.Account},
 				func(sums *TrafficSums) error { return t.PrintText(sums.text()) })
 		})
 }

@@ -17,9 +17,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -27,8 +27,8 @@ type incidentShowCmd struct {
 	ID string `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
 }
 
-func (c *incidentShowCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/incidents/"+url.PathEscape(c.ID), nil, func(found *Detailed) error {
+func (c *incidentShowCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/incidents/"+url.PathEscape(c.ID), nil, func(found *Detailed) error {
 		return t.PrintText(found.text(language.IncidentNameOn(t, found.Kind, incident.KindOf(found.Kind).Name)))
 	})
 }
@@ -38,7 +38,7 @@ type incidentExportCmd struct {
 	To string `arg:"" optional:"" placeholder:"FOLDER" help:"A folder that does not exist yet; incident-ID if it is missing."`
 }
 
-func (c *incidentExportCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *incidentExportCmd) Run(ctx context.Context, t console.Terminal) error {
 	found := &Detailed{}
 	if err := t.Get(ctx, "/v1/incidents/"+url.PathEscape(c.ID), nil, found); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *incidentExportCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return nil
 }
 
-func exportPackets(ctx context.Context, t feature.Terminal, found *Detailed, path string) error {
+func exportPackets(ctx context.Context, t console.Terminal, found *Detailed, path string) error {
 	if found.Seen == nil || found.Seen.Bytes == 0 {
 		return errors.New("none were kept")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -46,8 +47,8 @@ func listOverrides(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output
 
 type overridesCmd struct{}
 
-func (*overridesCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, overridesPath, nil, func(out *thresholdOverrides) error {
+func (*overridesCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, overridesPath, nil, func(out *thresholdOverrides) error {
 		var rows [][]string
 		for _, o := range out.Items {
 			for _, kind := range slices.Sorted(maps.Keys(o.Thresholds)) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type commands struct {
@@ -17,8 +17,8 @@ type coresCmd struct {
 	Node string `arg:"" optional:"" help:"Only this node, with the packets of each core."`
 }
 
-func (c *coresCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/cores", map[string]string{"node": c.Node}, func(out *Cores) error {
+func (c *coresCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/cores", map[string]string{"node": c.Node}, func(out *Cores) error {
 		var interfaces, packets [][]string
 		for _, n := range out.Nodes {
 			for _, i := range n.Interfaces {

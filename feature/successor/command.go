@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -24,8 +24,8 @@ type successorCmd struct {
 
 type lsCmd struct{}
 
-func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/successors", nil, func(s *Successors) error { return list(t, s) })
+func (*lsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/successors", nil, func(s *Successors) error { return list(t, s) })
 }
 
 type replacedVM struct {
@@ -34,13 +34,13 @@ type replacedVM struct {
 
 type acceptCmd struct{ replacedVM }
 
-func (c *acceptCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *acceptCmd) Run(ctx context.Context, t console.Terminal) error {
 	return decide(ctx, t, c.VM, "accept")
 }
 
 type declineCmd struct{ replacedVM }
 
-func (c *declineCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *declineCmd) Run(ctx context.Context, t console.Terminal) error {
 	return decide(ctx, t, c.VM, "decline")
 }
 
@@ -48,7 +48,7 @@ type followCmd struct {
 	By []string `arg:"" enum:"name,mac,address,never" help:"Only to a VM with the same name, mac or address. Several are possible. never: always ask."`
 }
 
-func (c *followCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *followCmd) Run(ctx context.Context, t console.Terminal) error {
 	body := Follow{[]string{}}
 	for _, by := range c.By {
 		if by != "never" {
@@ -58,11 +58,11 @@ func (c *followCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return send(ctx, t, http.MethodPut, "/v1/successors", body)
 }
 
-func decide(ctx context.Context, t feature.Terminal, vm, verb string) error {
+func decide(ctx context.Context, t console.Terminal, vm, verb string) error {
 	return send(ctx, t, http.MethodPost, "/v1/successors/"+url.PathEscape(vm)+"/"+verb, nil)
 }
 
-func send(ctx context.Context, t feature.Terminal, method, path string, body any) error {
+func send(ctx context.Context, t console.Terminal, method, path string, body any) error {
 	var s Successors
 	if err := t.Send(ctx, method, path, body, &s); err != nil {
 		return err
@@ -73,7 +73,7 @@ func send(ctx context.Context, t feature.Terminal, method, path string, body any
 	return list(t, &s)
 }
 
-func list(t feature.Terminal, s *Successors) error {
+func list(t console.Terminal, s *Successors) error {
 	rows := make([][]string, 0, len(s.Items))
 	for _, i := range s.Items {
 		if i.reusesID() {

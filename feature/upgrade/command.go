@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type commands struct {
@@ -21,15 +21,15 @@ type upgradeCmd struct {
 
 type showCmd struct{}
 
-func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/upgrade", nil, func(u *wire.Upgrade) error { return printState(t, u) })
+func (*showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/upgrade", nil, func(u *wire.Upgrade) error { return printState(t, u) })
 }
 
 type finishCmd struct {
 	After string `placeholder:"TIME" help:"Do not make it final now. Instead, make this and later upgrades final automatically, this long after the last node was upgraded: for example 14d, or never. Default: 7d."`
 }
 
-func (c *finishCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *finishCmd) Run(ctx context.Context, t console.Terminal) error {
 	method, path, body := http.MethodPost, "/v1/upgrade/finish", any(nil)
 	if c.After != "" {
 		method, path, body = http.MethodPut, "/v1/upgrade", wire.UpgradeTimer{FinishAfter: c.After}
@@ -44,7 +44,7 @@ func (c *finishCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return printState(t, &u)
 }
 
-func printState(t feature.Terminal, u *wire.Upgrade) error {
+func printState(t console.Terminal, u *wire.Upgrade) error {
 	text := u.Text() + "\n"
 	if u.State == wire.UpgradeFinal && u.FinishAfter != wire.FinishNever {
 		text += fmt.Sprintf("Later upgrades become final automatically when all nodes have had the new version for %s.\n", u.FinishAfter)

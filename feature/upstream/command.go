@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -23,15 +24,15 @@ type upstreamCmd struct {
 
 type lsCmd struct{}
 
-func (*lsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/upstream", nil, func(u *Upstream) error { return list(t, u) })
+func (*lsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/upstream", nil, func(u *Upstream) error { return list(t, u) })
 }
 
 type limitCmd struct {
 	Routes int `arg:"" sets:"max_routes" help:"1 to 1000."`
 }
 
-func (c *limitCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *limitCmd) Run(ctx context.Context, t console.Terminal) error {
 	var u Upstream
 	if err := t.Put(ctx, "/v1/upstream", UpstreamLimit{c.Routes}, &u); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (c *limitCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return list(t, &u)
 }
 
-func list(t feature.Terminal, u *Upstream) error {
+func list(t console.Terminal, u *Upstream) error {
 	var rows [][]string
 	for _, n := range u.Nodes {
 		session := n.Why

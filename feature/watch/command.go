@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -20,7 +20,7 @@ type watchCmd struct {
 	Timeout time.Duration `default:"5s" help:"How long to wait until all nodes have switched."`
 }
 
-func (c *watchCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *watchCmd) Run(ctx context.Context, t console.Terminal) error {
 	var now watchOnly
 	var err error
 	if c.State == "" {

@@ -175,6 +175,7 @@ var folders = []folder{
 	{"internal/linux/ufw", helpers, "the rules that ufw needs for the suspension page"},
 	{"internal/pki", helpers, "certificates, join tokens and the encryption of secrets, without I/O"},
 	{"internal/util/configtype", helpers, "types for the values in config files"},
+	{"internal/util/console", helpers, "the terminal through which commands call the API and print"},
 	{"internal/util/dnsupdate", helpers, "sends dynamic DNS updates"},
 	{"internal/util/files", helpers, "writes files atomically; reads secrets and certificates"},
 	{"internal/util/jsonstream", helpers, "reads untrusted JSON in bounded memory"},

@@ -93,7 +93,6 @@ var rules = []rule{
 		forbids: func(from, to pkg) bool {
 			return from.isOf(appHosts, clients, deployment) && !to.isOf(from.layer, clients, helpers)
 		},
-		except: []exception{{"apphost/host", "agent/kit/feature"}}, // its commands print through feature.Terminal
 	},
 	{
 		text:    "libvirt's hook imports only helpers",

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // New returns the feature.
@@ -61,6 +62,6 @@ type remindCmd struct {
 	In   time.Duration `default:"24h" help:"How long from now."`
 }
 
-func (c *remindCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *remindCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Put(ctx, "/v1/reminders/"+url.PathEscape(c.VM), reminder{Text: c.Text, Due: time.Now().Add(c.In)}, nil)
 }

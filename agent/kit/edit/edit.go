@@ -11,8 +11,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Option is a flag or an argument that sets fields of the request.
@@ -35,10 +35,10 @@ type Command struct {
 	Put func(ctx context.Context, path string, revision uint64, body, out any) error
 }
 
-// Terminal is the terminal of the palisade command. With any other feature.Terminal, Save only writes the request.
+// Terminal is the terminal of the palisade command. With any other console.Terminal, Save only writes the request.
 type Terminal interface{ EditCommand() *Command }
 
-func commandOf(t feature.Terminal) *Command {
+func commandOf(t console.Terminal) *Command {
 	if own, ok := t.(Terminal); ok {
 		return own.EditCommand()
 	}
@@ -46,13 +46,13 @@ func commandOf(t feature.Terminal) *Command {
 }
 
 // Partial reports whether the running command is "edit" rather than "set". An edit may omit options that "set" requires.
-func Partial(t feature.Terminal) bool {
+func Partial(t console.Terminal) bool {
 	c := commandOf(t)
 	return c != nil && c.Partial
 }
 
 // Put sends a PUT request that fails unless the object has this revision. The revision 0 is no condition.
-func Put(ctx context.Context, t feature.Terminal, path string, revision uint64, body, out any) error {
+func Put(ctx context.Context, t console.Terminal, path string, revision uint64, body, out any) error {
 	if revision == 0 {
 		return t.Put(ctx, path, body, out)
 	}
@@ -84,7 +84,7 @@ type Object[T any] struct {
 
 // Save writes a request: all of it for set, and only the fields of the named options for edit. It prints old and new values to standard
 // error, because scripts read the standard output of set.
-func Save[T any](ctx context.Context, t feature.Terminal, o Object[T], request T) error {
+func Save[T any](ctx context.Context, t console.Terminal, o Object[T], request T) error {
 	c := commandOf(t)
 	if c == nil || c.DryRun && !c.Partial {
 		_, err := o.Write(request, 0)

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -20,7 +20,7 @@ type Flags struct {
 	Yes    bool `help:"Don't ask on a terminal before clients are locked out."`
 }
 
-// Terminal is a feature.Terminal that can ask its user.
+// Terminal is a console.Terminal that can ask its user.
 type Terminal interface {
 	// Confirm returns an error if a person is there and declines.
 	Confirm(ctx context.Context, question string) error
@@ -28,7 +28,7 @@ type Terminal interface {
 
 // Proceed prints a warning's lines, and reports whether the command should go on. Scripts are warned but not stopped: the fleet can't see
 // whether a client has been updated, and a rotation after a theft must not fail. lookup is the error that came with the warning.
-func (f Flags) Proceed(ctx context.Context, t feature.Terminal, warning []string, lookup error) (bool, error) {
+func (f Flags) Proceed(ctx context.Context, t console.Terminal, warning []string, lookup error) (bool, error) {
 	if lookup != nil {
 		if f.DryRun {
 			return false, lookup
@@ -56,7 +56,7 @@ func (f Flags) Proceed(ctx context.Context, t feature.Terminal, warning []string
 
 // ByNewCA returns the warning before a rotation of the CA, nil before the first one. A CA file outlasts one rotation, but not two. TLS does
 // not tell a server which CAs a client trusts, and a new client may have got an old file, so it names every token that has been used.
-func ByNewCA(ctx context.Context, t feature.Terminal) ([]string, error) {
+func ByNewCA(ctx context.Context, t console.Terminal) ([]string, error) {
 	var fleet wire.Fleet
 	if err := t.Get(ctx, "/v1/ca", nil, &fleet); err != nil || len(fleet.Authorities) == 0 {
 		return nil, err
@@ -76,7 +76,7 @@ func ByNewCA(ctx context.Context, t feature.Terminal) ([]string, error) {
 }
 
 // absentHosts names the app hosts that have not called since a rotation. The others have learned the new CA by themselves.
-func absentHosts(ctx context.Context, t feature.Terminal, rotation time.Time) (lines []string) {
+func absentHosts(ctx context.Context, t console.Terminal, rotation time.Time) (lines []string) {
 	var hosts wire.Page[struct {
 		ID, Name, State string
 		Heard           time.Time
@@ -93,7 +93,7 @@ func absentHosts(ctx context.Context, t feature.Terminal, rotation time.Time) (l
 }
 
 // ByEndOfSecrets returns the warning before the old secrets of a token end, and also its current one if all is true.
-func ByEndOfSecrets(ctx context.Context, t feature.Terminal, name string, all bool) ([]string, error) {
+func ByEndOfSecrets(ctx context.Context, t console.Terminal, name string, all bool) ([]string, error) {
 	tokens, err := allTokens(ctx, t)
 	i := slices.IndexFunc(tokens, func(token wire.Token) bool { return token.Name == name })
 	if i < 0 {
@@ -126,7 +126,7 @@ func ByEndOfSecrets(ctx context.Context, t feature.Terminal, name string, all bo
 
 func unused(token wire.Token) bool { return token.Expired || token.LastUsed.IsZero() }
 
-func allTokens(ctx context.Context, t feature.Terminal) (all []wire.Token, _ error) {
+func allTokens(ctx context.Context, t console.Terminal) (all []wire.Token, _ error) {
 	query := url.Values{}
 	for {
 		var page wire.Page[wire.Token]

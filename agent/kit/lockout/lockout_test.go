@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // terminal has a fleet whose CA and tokens were rotated in February, and a user who declines.
-type terminal struct{ feature.Terminal }
+type terminal struct{ console.Terminal }
 
 func (terminal) Note(string, ...any)                   {}
 func (terminal) Confirm(context.Context, string) error { return errors.New("no") }

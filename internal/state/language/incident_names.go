@@ -16,7 +16,7 @@ func IncidentName(tag, kind string) string {
 	return cmp.Or(shipped()[tag]["kind_"+kind], incident.KindOf(kind).Name)
 }
 
-// Interactive reports whether a person reads the output of a command's feature.Terminal.
+// Interactive reports whether a person reads the output of a command's console.Terminal.
 func Interactive(terminal any) bool {
 	t, ok := terminal.(interface{ Interactive() bool })
 	return ok && t.Interactive()

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Commands is the value for feature.Feature.Commands.
@@ -49,8 +49,8 @@ func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
 
 type appLsCmd struct{}
 
-func (*appLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/apps", nil, func(all *apitypes.AppList) error {
+func (*appLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/apps", nil, func(all *apitypes.AppList) error {
 		var rows [][]string
 		for _, a := range all.Items {
 			fronts, backs := countRunning(&a)
@@ -81,8 +81,8 @@ type showCmd struct {
 	Name string `arg:"" help:"App."`
 }
 
-func (c *showCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, appPath(c.Name), nil, func(a *apitypes.AppStatus) error {
+func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, appPath(c.Name), nil, func(a *apitypes.AppStatus) error {
 		defer warnOfSpace(t, a)
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type domainCmd struct {
@@ -21,7 +21,7 @@ type domainAddCmd struct {
 
 func domainPath(app, name string) string { return appPath(app) + "/domains/" + url.PathEscape(name) }
 
-func (c *domainAddCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *domainAddCmd) Run(ctx context.Context, t console.Terminal) error {
 	var added apitypes.AppDomain
 	if err := t.Put(ctx, domainPath(c.App, c.Domain), nil, &added); err != nil {
 		return err
@@ -47,12 +47,12 @@ type domainRemoveCmd struct {
 	Domain string `arg:"" help:"Host name."`
 }
 
-func (c *domainRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *domainRemoveCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, domainPath(c.App, c.Domain), nil, nil)
 }
 
 // showDomains prints the host names of an app.
-func showDomains(t feature.Terminal, all []apitypes.AppDomain) error {
+func showDomains(t console.Terminal, all []apitypes.AppDomain) error {
 	if len(all) == 0 {
 		return nil
 	}

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // setArgs applies --keep-entrypoint to a request that has its command.
@@ -20,7 +20,7 @@ func (c *runCmd) setArgs(body *apitypes.AppRequest) error {
 	return nil
 }
 
-func warnOfEntrypoint(t feature.Terminal, a *apitypes.AppStatus) {
+func warnOfEntrypoint(t console.Terminal, a *apitypes.AppStatus) {
 	if len(a.SkippedEntrypoint) > 0 {
 		t.Note("Warning: the command skips the image's ENTRYPOINT %q. To replace only CMD, as Docker does, add --keep-entrypoint.\n",
 			strings.Join(a.SkippedEntrypoint, " "))

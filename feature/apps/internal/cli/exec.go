@@ -18,11 +18,11 @@ import (
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/execstream"
 	"github.com/palisade/palisade/apphost/tarball"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -34,7 +34,7 @@ type execCmd struct {
 	Stdin   bool     `short:"i" help:"Pass standard input to the command, up to 4GiB. The command starts once all of it is uploaded."`
 }
 
-func (c *execCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+func (c *execCmd) Run(ctx context.Context, t console.Terminal, typed console.Arguments) error {
 	path, command := appPath(c.Name)+"/execs", afterDashes(typed)
 	if len(command) == 0 || len(command) != len(c.Command) {
 		return fmt.Errorf("give a command after --, as in: palisade app exec %s -- ls /data", c.Name)
@@ -70,7 +70,7 @@ func (c *execCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 	return nil
 }
 
-func (c *execCmd) start(ctx context.Context, t feature.Terminal, command []string, stdin *os.File) (e state.AppExec, err error) {
+func (c *execCmd) start(ctx context.Context, t console.Terminal, command []string, stdin *os.File) (e state.AppExec, err error) {
 	var size int64 // 0 for a pipe
 	if info, err := stdin.Stat(); err == nil && info.Mode().IsRegular() {
 		size = info.Size()
@@ -109,7 +109,7 @@ func pipeHasData(f *os.File) bool {
 }
 
 // awaitExec updates e until it has ended. If the user interrupts the wait, the command is killed.
-func awaitExec(ctx context.Context, t feature.Terminal, path string, e *state.AppExec) (err error) {
+func awaitExec(ctx context.Context, t console.Terminal, path string, e *state.AppExec) (err error) {
 	pause := loop.Backoff{First: askEvery, Longest: time.Second}
 	for err == nil && e.Ended.IsZero() && loop.Sleep(ctx, pause.Next()) {
 		err = t.Get(ctx, path, nil, e)

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -32,7 +32,7 @@ type inviteCmd struct {
 	Address string `placeholder:"IP" help:"The address at which visitors reach an entry host. By default the address from which it joins."`
 }
 
-func (c *inviteCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *inviteCmd) Run(ctx context.Context, t console.Terminal) error {
 	body := map[string]string{"role": c.Role, "owner": c.Owner, "address": c.Address}
 	for name, value := range body {
 		if value == "" {
@@ -52,8 +52,8 @@ func (c *inviteCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type hostLsCmd struct{}
 
-func (*hostLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, "/v1/hosts", nil, func(all *apitypes.HostList) error {
+func (*hostLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, "/v1/hosts", nil, func(all *apitypes.HostList) error {
 		var rows [][]string
 		for _, h := range all.Items {
 			heard, address := "never", ""
@@ -92,7 +92,7 @@ type hostSetCmd struct {
 	Own *bool  `negatable:"" help:"The machine is your own, so apps with --own-hosts may run there."`
 }
 
-func (c *hostSetCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *hostSetCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.Own == nil {
 		return errors.New("give --own or --no-own")
 	}
@@ -106,7 +106,7 @@ type hostRemoveCmd struct {
 	DeleteVolumes bool `help:"With --now: remove it even if the volumes of apps are lost with it."`
 }
 
-func (c *hostRemoveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *hostRemoveCmd) Run(ctx context.Context, t console.Terminal) error {
 	path := "/v1/hosts/" + url.PathEscape(c.ID)
 	switch {
 	case c.Now && c.DeleteVolumes:

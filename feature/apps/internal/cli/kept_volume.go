@@ -8,17 +8,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
 type volumeLsCmd struct{}
 
-func (*volumeLsCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, apitypes.KeptPath, nil, func(all *apitypes.KeptVolumeList) error {
+func (*volumeLsCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, apitypes.KeptPath, nil, func(all *apitypes.KeptVolumeList) error {
 		var rows [][]string
 		for _, v := range all.Items {
 			reason := "its app was stopped"
@@ -46,12 +46,12 @@ type volumeRmCmd struct {
 	ID string `arg:"" help:"As in: palisade app volume ls"`
 }
 
-func (c *volumeRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, apitypes.KeptPath+"/"+url.PathEscape(c.ID), nil, nil)
 }
 
 // findKept returns the kept volume with this id, or the newest one of a stopped app with this name.
-func findKept(ctx context.Context, t feature.Terminal, name string) (*apitypes.KeptVolumeStatus, error) {
+func findKept(ctx context.Context, t console.Terminal, name string) (*apitypes.KeptVolumeStatus, error) {
 	var all apitypes.KeptVolumeList
 	if err := t.Get(ctx, apitypes.KeptPath, nil, &all); err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func findKept(ctx context.Context, t feature.Terminal, name string) (*apitypes.K
 }
 
 // saveKeptOnNode is saveOnNode for a kept volume.
-func saveKeptOnNode(ctx context.Context, t feature.Terminal, name string) (path string, err error) {
+func saveKeptOnNode(ctx context.Context, t console.Terminal, name string) (path string, err error) {
 	v, err := findKept(ctx, t, name)
 	if err != nil {
 		return "", err
@@ -93,7 +93,7 @@ func saveKeptOnNode(ctx context.Context, t feature.Terminal, name string) (path 
 }
 
 // noteKeptVolume says whether a new app has got the volume that a stopped one has left, if there is one.
-func noteKeptVolume(ctx context.Context, t feature.Terminal, a *apitypes.AppStatus) {
+func noteKeptVolume(ctx context.Context, t console.Terminal, a *apitypes.AppStatus) {
 	if a.Volume.Reused {
 		t.Note("The app begins with the kept volume of the stopped app %s.\n", a.Name)
 	} else if v, err := findKept(ctx, t, a.Name); err == nil {

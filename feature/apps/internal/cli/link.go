@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -41,7 +41,7 @@ type linkCmd struct {
 	Wait time.Duration `default:"1m" help:"How long to wait until the private connection works; 0 does not wait."`
 }
 
-func (c *linkCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *linkCmd) Run(ctx context.Context, t console.Terminal) error {
 	asked, err := parseLinks(c.Port)
 	if err != nil {
 		return err
@@ -77,11 +77,11 @@ type unlinkCmd struct {
 	Link string `arg:"" help:"Host name of the private connection, as app show lists it."`
 }
 
-func (c *unlinkCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *unlinkCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Unlink: []string{c.Link}}, nil)
 }
 
-func showLinks(t feature.Terminal, links []apitypes.AppLink) error {
+func showLinks(t console.Terminal, links []apitypes.AppLink) error {
 	if len(links) == 0 {
 		return nil
 	}

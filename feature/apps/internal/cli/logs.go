@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/when"
@@ -30,7 +30,7 @@ type logsCmd struct {
 	Follow bool          `short:"f" help:"Keep printing new lines, until interrupted."`
 }
 
-func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *logsCmd) Run(ctx context.Context, t console.Terminal) error {
 	r := logReader{t: t, app: c.Name, printed: map[string]uint64{}, since: c.Since.Time}
 	limit := c.Limit
 	if c.All {
@@ -57,7 +57,7 @@ func (c *logsCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return nil
 }
 
-func printLines(t feature.Terminal, lines apitypes.AppLines) error {
+func printLines(t console.Terminal, lines apitypes.AppLines) error {
 	if t.JSON() {
 		return t.PrintJSON(lines)
 	}
@@ -70,7 +70,7 @@ func printLines(t feature.Terminal, lines apitypes.AppLines) error {
 
 // logReader reads each line of an app once.
 type logReader struct {
-	t       feature.Terminal
+	t       console.Terminal
 	app     string
 	place   string // "": all
 	since   time.Time

@@ -21,11 +21,12 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // apiTerminal lets commands read from the real routes.
 type apiTerminal struct {
-	feature.Terminal
+	console.Terminal
 	api http.Handler
 }
 

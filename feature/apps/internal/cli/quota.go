@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type quotaCmd struct {
@@ -20,13 +20,13 @@ type quotaCmd struct {
 	Disk    *host.Size `placeholder:"SIZE" help:"Disk of all replicas, each with its image."`
 }
 
-func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *quotaCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.Apps != nil || c.CPU != nil || c.Memory != nil || c.Disk != nil {
 		if err := c.set(ctx, t); err != nil {
 			return err
 		}
 	}
-	return feature.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *apitypes.AppQuotaStatus) error {
+	return console.Show(ctx, t, "/v1/app-quota", map[string]string{"account": c.Account}, func(q *apitypes.AppQuotaStatus) error {
 		row := func(name string, q state.AppQuota) []string {
 			return []string{name, strconv.Itoa(q.Apps), strconv.FormatFloat(q.CPU, 'f', -1, 32),
 				host.Size(q.Memory).String(), host.Size(q.Disk).String()}
@@ -36,7 +36,7 @@ func (c *quotaCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // set changes the figures that were given, and keeps the others.
-func (c *quotaCmd) set(ctx context.Context, t feature.Terminal) error {
+func (c *quotaCmd) set(ctx context.Context, t console.Terminal) error {
 	if c.Account == "" {
 		return errors.New("give the account whose quota is to change")
 	}

@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -63,17 +63,17 @@ type runCmd struct {
 
 type updateCmd struct{ runCmd }
 
-func (c *updateCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+func (c *updateCmd) Run(ctx context.Context, t console.Terminal, typed console.Arguments) error {
 	return c.run(ctx, t, typed, false)
 }
 
-func (c *runCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+func (c *runCmd) Run(ctx context.Context, t console.Terminal, typed console.Arguments) error {
 	return c.run(ctx, t, typed, true)
 }
 
 // command returns the value for AppRequest.Command. The parser does not say where "--" was, and may have taken the first word after it for
 // the new image.
-func (c *runCmd) command(typed feature.Arguments) (*[]string, error) {
+func (c *runCmd) command(typed console.Arguments) (*[]string, error) {
 	words := afterDashes(typed)
 	switch {
 	case len(c.Command) == 0 && (len(words) != 1 || c.Next == "" || isArchive(c.Next)): // also if "--" stands before the image
@@ -89,7 +89,7 @@ func (c *runCmd) command(typed feature.Arguments) (*[]string, error) {
 	return &words, nil
 }
 
-func (c *runCmd) run(ctx context.Context, t feature.Terminal, typed feature.Arguments, mayCreate bool) error {
+func (c *runCmd) run(ctx context.Context, t console.Terminal, typed console.Arguments, mayCreate bool) error {
 	body := apitypes.AppRequest{
 		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
@@ -245,7 +245,7 @@ type scaleCmd struct {
 	Backs  int    `help:"How many replicas run."`
 }
 
-func (c *scaleCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *scaleCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.Fronts == 0 && c.Backs == 0 {
 		return errors.New("give --entry-hosts, --app-hosts or both; \"palisade app stop\" ends an app")
 	}
@@ -284,7 +284,7 @@ type rollbackCmd struct {
 	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
-func (c *rollbackCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *rollbackCmd) Run(ctx context.Context, t console.Terminal) error {
 	var status apitypes.AppStatus
 	body := apitypes.AppRollback{Version: c.Version, StopFirst: c.StopFirst}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", body, &status); err != nil {
@@ -300,7 +300,7 @@ type transferCmd struct {
 	Wait    time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
-func (c *transferCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *transferCmd) Run(ctx context.Context, t console.Terminal) error {
 	environment, err := variables(c.Env)
 	if err != nil {
 		return err

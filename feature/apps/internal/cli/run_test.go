@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func TestAWrongVariableIsRefusedWithoutShowingIt(t *testing.T) {
@@ -37,7 +37,7 @@ func TestTheCommandFollowsTheDashes(t *testing.T) {
 	} {
 		words := append(strings.Fields(strings.Replace(c.typed, "-- ", "", 1)), "")
 		parsed := runCmd{Next: words[1], Command: words[min(2, len(words)-1) : len(words)-1]}
-		command, err := parsed.command(feature.Arguments(strings.Fields(c.typed)))
+		command, err := parsed.command(console.Arguments(strings.Fields(c.typed)))
 		got := fmt.Sprintf("%s %v", parsed.Next, command)
 		if err != nil {
 			got = "error"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -18,7 +18,7 @@ type stopCmd struct {
 	Account  string `placeholder:"ID" help:"Change nothing unless the app belongs to this account."`
 }
 
-func (c *stopCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *stopCmd) Run(ctx context.Context, t console.Terminal) error {
 	path := endPath(endRequest{Name: c.Name, Account: c.Account, FreeName: c.FreeName})
 	if err := t.Send(ctx, http.MethodDelete, path, nil, nil); err != nil {
 		return err
@@ -41,7 +41,7 @@ type appRmCmd struct {
 	Account  string `placeholder:"ID" help:"Change nothing unless the app belongs to this account."`
 }
 
-func (c *appRmCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *appRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	path := endPath(endRequest{Name: c.Name, Account: c.Account, FreeName: c.FreeName, DeleteVolumes: true})
 	return t.Send(ctx, http.MethodDelete, path, nil, nil)
 }
@@ -72,7 +72,7 @@ type restartCmd struct {
 	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
-func (c *restartCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *restartCmd) Run(ctx context.Context, t console.Terminal) error {
 	var status apitypes.AppStatus
 	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Restart: true, StopFirst: c.StopFirst}, &status); err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -24,7 +24,7 @@ type taskCmd struct {
 	Cancel  bool     `help:"End the task that runs, instead of starting one."`
 }
 
-func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arguments) error {
+func (c *taskCmd) Run(ctx context.Context, t console.Terminal, typed console.Arguments) error {
 	path, command := appPath(c.Name)+"/tasks", afterDashes(typed)
 	switch {
 	case c.Cancel && len(c.Command) == 0:
@@ -55,7 +55,7 @@ func (c *taskCmd) Run(ctx context.Context, t feature.Terminal, typed feature.Arg
 }
 
 // followTask prints the output of a task until it has ended, and keeps task up to date.
-func followTask(ctx context.Context, t feature.Terminal, task *state.AppTask) error {
+func followTask(ctx context.Context, t console.Terminal, task *state.AppTask) error {
 	r := logReader{t: t, app: task.App, place: task.ID, printed: map[string]uint64{}}
 	for listed := false; task.Ended.IsZero(); {
 		if !loop.Sleep(ctx, followEvery) {
@@ -103,7 +103,7 @@ func (e taskError) CommandExitCode() int {
 }
 
 // afterDashes returns the words after "--", nil if there is none.
-func afterDashes(typed feature.Arguments) []string {
+func afterDashes(typed console.Arguments) []string {
 	if i := slices.Index(typed, "--"); i >= 0 {
 		return typed[i+1:]
 	}
@@ -124,7 +124,7 @@ func splitCommand(command string) (words []string, _ error) {
 	return words, nil
 }
 
-func showTasks(t feature.Terminal, tasks []state.AppTask) error {
+func showTasks(t console.Terminal, tasks []state.AppTask) error {
 	if len(tasks) == 0 {
 		return nil
 	}

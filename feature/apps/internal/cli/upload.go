@@ -16,10 +16,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/registry"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -27,7 +27,7 @@ import (
 const progressEvery = 3 * time.Second
 
 // upload has the fleet check the request for an app, then sends the image, and adds it to the request.
-func (c *runCmd) upload(ctx context.Context, t feature.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
+func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
 	needs, err := checkRequest(ctx, t, app.name, body)
 	if err != nil {
 		return apitypes.StoredImage{}, err
@@ -52,7 +52,7 @@ func (c *runCmd) upload(ctx context.Context, t feature.Terminal, app runTarget, 
 
 // sendImage uploads an image without the layers of needs.Base. It also returns the value for AppRequest.ImageSource.
 func (c *runCmd) sendImage(
-	ctx context.Context, t feature.Terminal, image *imageSource, needs apitypes.ImageRequirements,
+	ctx context.Context, t console.Terminal, image *imageSource, needs apitypes.ImageRequirements,
 ) (stored apitypes.StoredImage, source string, err error) {
 	ctx, cancel := context.WithCancel(ctx) // ends the pull if the upload fails
 	defer cancel()
@@ -78,7 +78,7 @@ func (c *runCmd) sendImage(
 	return stored, archive.source, err
 }
 
-func checkRequest(ctx context.Context, t feature.Terminal, app string, body *apitypes.AppRequest) (apitypes.ImageRequirements, error) {
+func checkRequest(ctx context.Context, t console.Terminal, app string, body *apitypes.AppRequest) (apitypes.ImageRequirements, error) {
 	var needs apitypes.ImageRequirements
 	err := t.Send(ctx, http.MethodPost, appPath(app)+"/check", body, &needs)
 	if problem, refused := errors.AsType[*wire.Problem](err); refused && problem.Code == wire.CodeNotFound {
@@ -114,7 +114,7 @@ func openArchive(ctx context.Context, name string, knownLayers []string) (*archi
 	return archive, nil
 }
 
-func pullArchive(ctx context.Context, t feature.Terminal, r registry.Reference, needs apitypes.ImageRequirements) (*archiveStream, error) {
+func pullArchive(ctx context.Context, t console.Terminal, r registry.Reference, needs apitypes.ImageRequirements) (*archiveStream, error) {
 	image, err := r.Resolve(ctx, needs.Arch, needs.BaseLayers)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (a *archiveStream) Read(p []byte) (int, error) {
 }
 
 // send uploads the archive, and shows the progress.
-func (a *archiveStream) send(ctx context.Context, t feature.Terminal, query url.Values) (stored apitypes.StoredImage, _ error) {
+func (a *archiveStream) send(ctx context.Context, t console.Terminal, query url.Values) (stored apitypes.StoredImage, _ error) {
 	body := piped(a.writeCompressed)
 	defer body.Close()
 	done := make(chan error)

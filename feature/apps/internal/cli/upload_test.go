@@ -14,10 +14,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func TestWhatMayBeAFileIsNeverPulled(t *testing.T) {
@@ -51,7 +51,7 @@ func TestWhatMayBeAFileIsNeverPulled(t *testing.T) {
 
 // slowLine imitates an API that waits before it reads an upload. Its check of an app's options returns the field refusal.
 type slowLine struct {
-	feature.Terminal
+	console.Terminal
 
 	refusal         wire.Code
 	uploaded, notes bytes.Buffer

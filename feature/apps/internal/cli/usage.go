@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 type usageCmd struct {
@@ -17,9 +17,9 @@ type usageCmd struct {
 	Hosts   bool   `help:"Show what ran on each app host, for its owner."`
 }
 
-func (c *usageCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *usageCmd) Run(ctx context.Context, t console.Terminal) error {
 	query := map[string]string{"month": c.Month, "account": c.Account}
-	return feature.Show(ctx, t, "/v1/app-usage", query, func(all *apitypes.UsageList) error {
+	return console.Show(ctx, t, "/v1/app-usage", query, func(all *apitypes.UsageList) error {
 		head := []string{"ACCOUNT", "APP", "CORE-HOURS", "GIB-HOURS", "SENT"}
 		row := func(u *apitypes.UsedThere) []string { return []string{u.Account, u.App} }
 		if c.Hosts {

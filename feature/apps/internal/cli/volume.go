@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -34,7 +34,7 @@ type volumeSaveCmd struct {
 	Replace bool `help:"Replace the file if it exists. It stays until the new archive is complete."`
 }
 
-func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeSaveCmd) Run(ctx context.Context, t console.Terminal) error {
 	if _, err := os.Lstat(c.File); err == nil && !c.Replace {
 		return fmt.Errorf("%s exists; choose another name, or add --replace", c.File)
 	}
@@ -55,7 +55,7 @@ func (c *volumeSaveCmd) Run(ctx context.Context, t feature.Terminal) error {
 }
 
 // saveOnNode has a volume copied to a node, and returns the path of the archive in the API.
-func saveOnNode(ctx context.Context, t feature.Terminal, name string) (path string, err error) {
+func saveOnNode(ctx context.Context, t console.Terminal, name string) (path string, err error) {
 	var v apitypes.AppVolume
 	err = t.Send(ctx, http.MethodPost, appPath(name)+"/volume/save", nil, &v)
 	if refusal, ok := errors.AsType[*wire.Problem](err); ok && refusal.Code == wire.CodeNotFound {
@@ -75,7 +75,7 @@ type volumeLoadCmd struct {
 	File string `arg:"" help:"A tar archive, also with gzip."`
 }
 
-func (c *volumeLoadCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeLoadCmd) Run(ctx context.Context, t console.Terminal) error {
 	f, err := os.Open(c.File)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ type volumeCopyCmd struct {
 	Name string `arg:"" help:"App."`
 }
 
-func (c *volumeCopyCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeCopyCmd) Run(ctx context.Context, t console.Terminal) error {
 	var v apitypes.AppVolume
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/copy", nil, &v); err != nil {
 		return err
@@ -115,7 +115,7 @@ type volumeRestoreCmd struct {
 	Wait     time.Duration `default:"10m" help:"How long to wait until it answers, once the data is restored; 0 does not wait."`
 }
 
-func (c *volumeRestoreCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeRestoreCmd) Run(ctx context.Context, t console.Terminal) error {
 	var v apitypes.AppVolume
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/volume/restore", apitypes.VolumeRestore{Previous: c.Previous}, &v); err != nil {
 		return startError(t, c.Name, err)
@@ -146,7 +146,7 @@ func jobError(result *state.VolumeResult) error {
 }
 
 // awaitJob waits until a job for the volume of an app has ended. Meanwhile it prints what the app waits for.
-func awaitJob(ctx context.Context, t feature.Terminal, app, job string) error {
+func awaitJob(ctx context.Context, t console.Terminal, app, job string) error {
 	for shown, seen := "", false; loop.Sleep(ctx, askEvery); {
 		var status apitypes.AppStatus
 		if err := t.Get(ctx, appPath(app), nil, &status); err != nil {

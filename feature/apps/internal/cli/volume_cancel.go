@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 const howToCancel = "The fleet may still replace the data. To prevent that: palisade app volume cancel %s\n"
@@ -18,7 +18,7 @@ type volumeCancelCmd struct {
 	Name string `arg:"" help:"App."`
 }
 
-func (c *volumeCancelCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *volumeCancelCmd) Run(ctx context.Context, t console.Terminal) error {
 	var status apitypes.AppStatus
 	if err := t.Get(ctx, appPath(c.Name), nil, &status); err != nil {
 		return err
@@ -29,12 +29,12 @@ func (c *volumeCancelCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return cancelJob(ctx, t, c.Name, status.Volume.Job)
 }
 
-func cancelJob(ctx context.Context, t feature.Terminal, app, job string) error {
+func cancelJob(ctx context.Context, t console.Terminal, app, job string) error {
 	return t.Send(ctx, http.MethodDelete, appPath(app)+"/volume/jobs/"+job, nil, nil)
 }
 
 // startError returns the error of a request for a restore or a load. Unless that is a refusal, the job may have started.
-func startError(t feature.Terminal, app string, err error) error {
+func startError(t console.Terminal, app string, err error) error {
 	if p, answered := errors.AsType[*wire.Problem](err); !answered || p.Status >= http.StatusInternalServerError {
 		t.Note(howToCancel, app)
 	}
@@ -42,7 +42,7 @@ func startError(t feature.Terminal, app string, err error) error {
 }
 
 // awaitRestore is awaitJob for a restore or a load. If the user interrupts the wait, the job is cancelled.
-func awaitRestore(ctx context.Context, t feature.Terminal, app, job string) error {
+func awaitRestore(ctx context.Context, t console.Terminal, app, job string) error {
 	err := awaitJob(ctx, t, app, job)
 	if err == nil || errors.As(err, new(jobFailedError)) {
 		return err

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/host"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -42,7 +42,7 @@ func foldersOf(a *apitypes.AppStatus) []string {
 }
 
 // warnOfVolumes warns of each folder that the image declares as a VOLUME but that is outside the app's volume.
-func warnOfVolumes(t feature.Terminal, declared, kept []string) {
+func warnOfVolumes(t console.Terminal, declared, kept []string) {
 	for _, folder := range declared {
 		if !slices.ContainsFunc(kept, func(outer string) bool { return strings.HasPrefix(folder+"/", outer+"/") }) {
 			t.Note("Warning: the image declares VOLUME %q, but what the app writes there is lost with each update. See --volume.\n", folder)
@@ -51,7 +51,7 @@ func warnOfVolumes(t feature.Terminal, declared, kept []string) {
 }
 
 // warnOfHiddenFiles warns of each folder that an update adds to the volume of an existing app.
-func warnOfHiddenFiles(t feature.Terminal, before, after *apitypes.AppStatus) {
+func warnOfHiddenFiles(t console.Terminal, before, after *apitypes.AppStatus) {
 	for _, folder := range foldersOf(after) {
 		if before.Name != "" && !slices.Contains(foldersOf(before), folder) {
 			t.Note("Warning: the volume hides the files that the app has written to %s. It begins with the image's files.\n", folder)
@@ -59,7 +59,7 @@ func warnOfHiddenFiles(t feature.Terminal, before, after *apitypes.AppStatus) {
 	}
 }
 
-func warnOfSpace(t feature.Terminal, a *apitypes.AppStatus) {
+func warnOfSpace(t console.Terminal, a *apitypes.AppStatus) {
 	switch v := a.Volume; {
 	case v == nil:
 	case v.ActualSize > 0:

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 func TestSavingAVolumeReplacesNoFileUnasked(t *testing.T) {
@@ -26,7 +26,7 @@ func TestSavingAVolumeReplacesNoFileUnasked(t *testing.T) {
 
 // notes is a terminal that collects notes.
 type notes struct {
-	feature.Terminal
+	console.Terminal
 	strings.Builder
 }
 

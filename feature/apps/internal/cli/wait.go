@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -27,7 +27,7 @@ const (
 
 // await waits until the requested version of an app serves, and no other one. Meanwhile it prints what it waits for, and at the end the
 // app's addresses. With a limit of 0 it does not wait.
-func await(ctx context.Context, t feature.Terminal, asked *apitypes.AppStatus, limit time.Duration) error {
+func await(ctx context.Context, t console.Terminal, asked *apitypes.AppStatus, limit time.Duration) error {
 	if limit == 0 {
 		return nil
 	}
@@ -101,7 +101,7 @@ func reasons(a *apitypes.AppStatus) []string {
 }
 
 // failure describes the version that has failed, with its last lines if it has run.
-func failure(ctx context.Context, t feature.Terminal, a *apitypes.AppStatus) string {
+func failure(ctx context.Context, t console.Terminal, a *apitypes.AppStatus) string {
 	if a.Failed.Place == "" {
 		return apitypes.FailureText(a.Failed, a.Version)
 	}
@@ -113,7 +113,7 @@ func answersAtName(a *apitypes.AppStatus) bool {
 	return len(a.Domains) == 0 || a.Domains[0].State == "ready"
 }
 
-func printRunning(t feature.Terminal, status *apitypes.AppStatus) error {
+func printRunning(t console.Terminal, status *apitypes.AppStatus) error {
 	if t.JSON() {
 		return t.PrintJSON(status)
 	}
@@ -138,7 +138,7 @@ func printRunning(t feature.Terminal, status *apitypes.AppStatus) error {
 
 // lastLines returns the last lines that an app has written, or one copy of it if place is set. It returns "" for callers who may not read
 // them.
-func lastLines(ctx context.Context, t feature.Terminal, name, place string) string {
+func lastLines(ctx context.Context, t console.Terminal, name, place string) string {
 	var all apitypes.AppLines
 	query := url.Values{"limit": {strconv.Itoa(linesOfFault)}}
 	if place != "" {

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // terminal answers each GET request with one status.
 type terminal struct {
-	feature.Terminal
+	console.Terminal
 
 	status apitypes.AppStatus
 }

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Command is `palisade vm home`.
@@ -20,7 +20,7 @@ type Command struct {
 }
 
 // Run implements kong's command.
-func (c *Command) Run(ctx context.Context, t feature.Terminal) error {
+func (c *Command) Run(ctx context.Context, t console.Terminal) error {
 	if c.Here == (c.Node != "") {
 		return errors.New("give either a node, to make a tunnel to its segment, or --here, to end the VM's tunnels")
 	}

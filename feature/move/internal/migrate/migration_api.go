@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -113,7 +114,7 @@ type Command struct {
 }
 
 // Run implements kong's command.
-func (c *Command) Run(ctx context.Context, t feature.Terminal) error {
+func (c *Command) Run(ctx context.Context, t console.Terminal) error {
 	path := "/v1/vms/" + url.PathEscape(c.VM) + "/move"
 	var move Move
 	if err := t.Send(ctx, http.MethodPost, path, MoveRequest{To: c.Node}, &move); err != nil {

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/console"
 )
 
 // Commands is "palisade notify customers".
@@ -22,7 +22,7 @@ type Commands struct {
 
 type showCmd struct{}
 
-func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*showCmd) Run(ctx context.Context, t console.Terminal) error {
 	var s shared.CustomerMail
 	if err := t.Get(ctx, settingsPath, nil, &s); err != nil {
 		return err
@@ -30,7 +30,7 @@ func (*showCmd) Run(ctx context.Context, t feature.Terminal) error {
 	return printSettings(t, &s)
 }
 
-func printSettings(t feature.Terminal, s *shared.CustomerMail) error {
+func printSettings(t console.Terminal, s *shared.CustomerMail) error {
 	switch {
 	case t.JSON():
 		return t.PrintJSON(s)
@@ -50,7 +50,7 @@ type onCmd struct {
 	Unpaid    *bool   `negatable:"" help:"Also mail about blocks with the reason unpaid, which billing systems usually announce."`
 }
 
-func (c *onCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (c *onCmd) Run(ctx context.Context, t console.Terminal) error {
 	var s shared.CustomerMail
 	if err := t.Get(ctx, settingsPath, nil, &s); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (c *onCmd) Run(ctx context.Context, t feature.Terminal) error {
 
 type offCmd struct{}
 
-func (*offCmd) Run(ctx context.Context, t feature.Terminal) error {
+func (*offCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, settingsPath, nil, nil)
 }
 
@@ -75,8 +75,8 @@ type previewCmd struct {
 	Language string `placeholder:"TAG" help:"The language, such as de; by default that of accounts without one."`
 }
 
-func (c *previewCmd) Run(ctx context.Context, t feature.Terminal) error {
-	return feature.Show(ctx, t, settingsPath+"/preview", map[string]string{"language": c.Language}, func(all *MailPreview) error {
+func (c *previewCmd) Run(ctx context.Context, t console.Terminal) error {
+	return console.Show(ctx, t, settingsPath+"/preview", map[string]string{"language": c.Language}, func(all *MailPreview) error {
 		if c.Language != "" && !strings.EqualFold(c.Language, all.Language) {
 			t.Note("The fleet has no texts for %s, so such customers get %s.\n", c.Language, all.Language)
 		}
