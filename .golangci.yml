@@ -63,8 +63,6 @@ linters:
     forbidigo:
       forbid:
         - pattern: ^print(ln)?$
-        - pattern: ^feature\.(GetObject|Objects)$
-          msg: declare the kind with internal/state/objects, which decodes each object once
         - pattern: ^panic$
           msg: an agent that dies on a peer's input takes the fleet with it; return an error
     govet:

@@ -22,7 +22,6 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/node/filestore"
-	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // section returns a pointer to a struct that the whole config file can be decoded into: the fields of Config and one field for each feature
@@ -86,7 +85,6 @@ func validateFeatures(features []feature.Feature) (errs []error) {
 type featureParts struct {
 	checks    []feature.Problem
 	routes    []api.Route
-	private   []string // see feature.Parts.Private
 	details   map[string]*api.VMDetail
 	needed    []func(*fsm.View) map[string][]string
 	screens   []func(fsm.Op) (fsm.Op, *fsm.Error, error)
@@ -103,21 +101,6 @@ type featureParts struct {
 	backups   *backups
 	services  []*api.Services
 	discards  []discardedOf // see feature.Parts.Discarded
-}
-
-// settingKinds implements feature.Node.SettingKinds.
-func (p *featureParts) settingKinds() (kinds []string) {
-	for kind := range objects.Kinds() {
-		if kind.Lifecycle.FollowsReinstall {
-			kinds = append(kinds, kind.Name())
-		}
-	}
-	for _, r := range p.routes {
-		if kind := r.SettingKind(); kind != "" && !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
-		}
-	}
-	return kinds
 }
 
 // discardedOf returns which packets of a VM were discarded.
@@ -186,7 +169,7 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 		}
 	}
 	m := w.member
-	limits := &objectLimits{view: m.store.View, byKind: map[string]int{}}
+	limits := &objectLimits{view: m.store.View}
 	out.screens, out.checks = append(out.screens, limits.screen), append(out.checks, limits.problem())
 	out.files = w.newReplicator(out)
 	out.backups = &backups{
@@ -210,9 +193,8 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 				return append(byBlocks, byFeatures...), errors.Join(err, failed)
 			},
 			Tables: t.forFeatures(), Connections: t.declared.Connections(), Proxied: t.declared.Proxied(),
-			Hypervisor:   &out.host,
-			Steps:        func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
-			SettingKinds: out.settingKinds,
+			Hypervisor: &out.host,
+			Steps:      func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
 		}
 		supervised := supervisor.New(ctx, f, supervisor.Options{
 			Node: node, Loops: loops, AsLeader: m.asLeader,
@@ -222,11 +204,9 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 		w.planFeature(f.Name, supervised, h, t)
 		p := supervised.Parts() //nolint:contextcheck // callbacks without a context have their own deadlines
 		maps.Copy(out.answers, p.Answers)
-		maps.Copy(limits.byKind, p.MaxObjects)
 		w.reports.Add(p.Reported)
 		out.files.Add(p.Stores, p.Blobs) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
 		out.routes = append(out.routes, p.Routes...)
-		out.private = append(out.private, p.Private...)
 		out.steps = append(out.steps, p.Steps...)
 		if p.Screen != nil {
 			out.screens = append(out.screens, p.Screen)

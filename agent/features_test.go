@@ -11,6 +11,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -126,24 +127,26 @@ func TestAFeatureLearnsWhyTheStateMayBeWrong(t *testing.T) {
 	}
 }
 
+var scarceKind = objects.Declare(objects.Spec[struct{}]{Name: "scarce", Limit: 1})
+
 // TestTheLeaderLimitsEachKindOfObject: it refuses new objects of a kind that has reached its limit, and still accepts changes of those that
 // exist. A feature can set the limit of a kind; other kinds have the usual one.
 func TestTheLeaderLimitsEachKindOfObject(t *testing.T) {
 	s := fsmtest.New(t)
-	s.Apply(fsm.PutObject{Kind: "incident", ID: "1"})
+	s.Apply(fsm.PutObject{Kind: scarceKind.Name(), ID: "1"})
 	s.Apply(fsm.PutObject{Kind: "policy", ID: "1"})
-	limits := &objectLimits{view: s.View, byKind: map[string]int{"incident": 1}}
+	limits := &objectLimits{view: s.View}
 	for op, want := range map[fsm.PutObject]bool{
-		{Kind: "incident", ID: "1"}: true,
-		{Kind: "incident", ID: "2"}: false,
-		{Kind: "policy", ID: "2"}:   true,
+		{Kind: "scarce", ID: "1"}: true,
+		{Kind: "scarce", ID: "2"}: false,
+		{Kind: "policy", ID: "2"}: true,
 	} {
 		if _, refused, err := limits.screen(op); (refused == nil) != want || err != nil {
 			t.Errorf("%+v: %v, %v", op, refused, err)
 		}
 	}
 	look := limits.problem().Look
-	if now, later := look(time.Now()), look(time.Now().Add(time.Hour)); !strings.Contains(now, "incident") || later != "" {
+	if now, later := look(time.Now()), look(time.Now().Add(time.Hour)); !strings.Contains(now, "scarce") || later != "" {
 		t.Errorf("the status says %q, and an hour later %q", now, later)
 	}
 }

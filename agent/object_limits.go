@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +15,6 @@ const refusalShown = 10 * time.Minute
 // objectLimits keeps the number of objects of each kind within its limit. It works on the leader.
 type objectLimits struct {
 	view    func() *fsm.View
-	byKind  map[string]int                // see feature.Parts.MaxObjects
 	refused atomic.Pointer[refusedObject] // the last one
 }
 
@@ -35,7 +33,7 @@ func (l *objectLimits) screen(op fsm.Op) (fsm.Op, *fsm.Error, error) {
 	if kind, declared := objects.Lookup(put.Kind); declared {
 		limit = kind.LimitIn(l.view())
 	}
-	refused := l.view().CheckRoom(put, cmp.Or(l.byKind[put.Kind], limit))
+	refused := l.view().CheckRoom(put, limit)
 	if refused != nil {
 		l.refused.Store(&refusedObject{refused.Detail, time.Now()})
 	}

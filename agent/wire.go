@@ -113,7 +113,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
 		Backups:  features.backups,
 		HandOver: features.files.HandOver,
-		Routes:   features.routes, Private: features.private, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
+		Routes:   features.routes, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
 		Past: features.past, Upstream: features.routers, Services: features.services, Customers: features.customers,
 		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies),
 		Registry: w.metrics, Logger: a.log.With("room", "api"), Version: a.version,

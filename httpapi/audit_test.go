@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/audit"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 // answered reads an answer of 200.
@@ -222,10 +223,12 @@ func TestAChangedRecordIsAProblem(t *testing.T) {
 	}
 }
 
+var _ = objects.Declare(objects.Spec[string]{Name: "secret", Access: objects.Access{Private: true}})
+
 // TestAnAuditorVerifiesWhatHeMayNotRead exports the audit with the tokens of an admin and an auditor.
 func TestAnAuditorVerifiesWhatHeMayNotRead(t *testing.T) {
 	f := newFleet(t)
-	s, err := New(api.Options{Backend: f, Private: []string{"secret"}})
+	s, err := New(api.Options{Backend: f})
 	if err != nil {
 		t.Fatal(err)
 	}

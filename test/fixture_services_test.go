@@ -54,7 +54,7 @@ func TestStuckServicesOfRelease08Recover(t *testing.T) {
 				t.Fatal(err, res.Err)
 			}
 		}
-		leader := successor.New().New(featuretest.Node(f, feature.Node{SettingKinds: func() []string { return nil }}))
+		leader := successor.New().New(featuretest.Node(f, feature.Node{}))
 		go func() { _ = leader.Leading[0].Run(t.Context()) }()
 		server, err := httpapi.New(api.Options{Backend: f})
 		if err != nil {

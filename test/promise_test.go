@@ -34,6 +34,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -244,7 +245,7 @@ func detectAndAnswer(t *testing.T) {
 	end()
 	running.Wait()
 	result := conclusion{}
-	for _, i := range feature.Objects[incident.Incident](fleet.View(), incident.Object) {
+	for _, i := range fsmtest.Objects[incident.Incident](fleet.View(), incident.Object) {
 		result.Incidents = append(result.Incidents, i.VM+" "+i.Kind)
 	}
 	for vm, from := range feature.StepsInForce(fleet.View(), "sources") {

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/inventory"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -47,7 +48,7 @@ func withHosting(t *testing.T, test func(*hosting)) {
 		defer loops.Wait()
 		defer cancel()
 		for _, f := range []feature.Feature{lifecycle.New(), successor.New()} {
-			parts := f.New(featuretest.Node(h, feature.Node{SettingKinds: func() []string { return nil }}))
+			parts := f.New(featuretest.Node(h, feature.Node{}))
 			h.checks, h.routes = append(h.checks, parts.Problems...), append(h.routes, parts.Routes...)
 			for _, l := range slices.Concat(parts.Loops, parts.Leading) {
 				loops.Go(func() { _ = l.Run(ctx) })
@@ -155,7 +156,7 @@ func (h *hosting) problems() string {
 
 // setting returns the data of a VM's object, "" if it has none.
 func (h *hosting) setting(kind, vm string) string {
-	if o, known := h.View().Object(kind, feature.OfVM+vm); known {
+	if o, known := h.View().Object(kind, objects.OfVM+vm); known {
 		return o.Data
 	}
 	return ""

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
@@ -43,7 +43,7 @@ func (p *play) observe(id string) map[string]bool {
 		got["case"] = got["case"] || c.Case != nil && c.Ended == nil
 	}
 	got["mail"] = len(view.ExemptionsOf(vm)) > 0
-	_, got["quota"] = view.Object(fsm.ObjectQuota, feature.OfVM+id)
+	_, got["quota"] = view.Object(fsm.ObjectQuota, objects.OfVM+id)
 	if home, found := view.Object("home", id); found && len(vm.NICs) > 0 {
 		mac, _ := json.Marshal(vm.NICs[0].MAC)
 		got["home"] = strings.Contains(home.Data, string(mac))

@@ -161,7 +161,7 @@ func withStoryFleet(t *testing.T, test func(*storyFleet)) {
 func (f *storyFleet) wire(dir string) *loopGroup {
 	topic, platformOwners := f.observer.PlatformOwners()
 	f.answers = map[string]fsm.Answerer{topic: platformOwners}
-	node := featuretest.Node(f, feature.Node{DataDir: dir, Secrets: plainSecrets{}, SettingKinds: func() []string { return nil }})
+	node := featuretest.Node(f, feature.Node{DataDir: dir, Secrets: plainSecrets{}})
 	options, parts := api.Options{Backend: f}, map[string]feature.Parts{}
 	homes := move.New()
 	homes.Config.(*move.Config).Mode = "off" // the leader still decides who has a home

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // play acts out one story: it is the panel, the billing system and the staff.
@@ -328,5 +328,5 @@ func (p *play) keepHome() {
 	nic := p.guest.NICs[0]
 	home := map[string]any{"vm": p.guest.ID, "macs": []fsm.MAC{nic.MAC}, "addresses": nic.Addresses,
 		"home": map[string]string{"node": "n2", "bridge": "br0"}, "away": map[string]string{"node": "n1"}}
-	p.Apply(feature.PutObject("home", p.guest.ID, map[string]any{"kept": []any{home}}, 0))
+	p.Apply(fsmtest.PutObject("home", p.guest.ID, map[string]any{"kept": []any{home}}, 0))
 }

@@ -36,7 +36,7 @@ func newConfigFleet(t *testing.T) *configFleet {
 	o := api.Options{Backend: f}
 	var parts []feature.Parts
 	for _, each := range features() {
-		p := each.New(featuretest.Node(f, feature.Node{DataDir: t.TempDir(), Secrets: f, SettingKinds: func() []string { return nil }}))
+		p := each.New(featuretest.Node(f, feature.Node{DataDir: t.TempDir(), Secrets: f}))
 		o.Routes, parts = append(o.Routes, p.Routes...), append(parts, p)
 	}
 	f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { return screenAll(parts, op) }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -22,7 +23,7 @@ func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
 		fleet, metrics := apitest.New(t), prometheus.NewRegistry()
 		monitor := reconcile.NewMonitor(metrics)
 		node := featuretest.Node(fleet, feature.Node{
-			DataDir: t.TempDir(), SettingKinds: func() []string { return nil },
+			DataDir: t.TempDir(),
 			Leaderless: func(uint64, time.Duration) iter.Seq2[time.Time, time.Time] {
 				return maps.All(map[time.Time]time.Time{})
 			},
@@ -47,7 +48,7 @@ func TestUnusedFeaturesDoNotWakeTheLeader(t *testing.T) {
 			return rounds
 		}
 		before := roundsAfter(90 * time.Minute) // each loop has one first round, some after an hour
-		fleet.Apply(feature.PutObject("unrelated", "a", struct{}{}, 0))
+		fleet.Apply(fsmtest.PutObject("unrelated", "a", struct{}{}, 0))
 		woken := roundsAfter(2 * time.Hour)
 		maps.DeleteFunc(woken, func(name string, rounds float64) bool { return rounds == before[name] })
 		alwaysInUse := []string{"sense: spread", "timeline: trouble of nodes"} // they read the nodes' reports

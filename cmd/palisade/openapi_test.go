@@ -28,7 +28,6 @@ func withFeatures(t *testing.T, o api.Options) api.Options {
 		}
 		p := f.New(node)
 		o.Routes = append(o.Routes, p.Routes...)
-		o.Private = append(o.Private, p.Private...)
 		if p.Callers != nil {
 			o.Callers = append(o.Callers, p.Callers)
 		}

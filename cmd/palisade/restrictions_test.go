@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -53,8 +54,8 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}})
 	ports := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 135, Last: 139}, {Protocol: 47}}
 	closed := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: ports}).Block.ID
-	f.Apply(feature.PutObject(fsm.ObjectException, "e1", fsm.Exception{Block: closed, VM: "venet"}, 0))
-	f.Apply(feature.PutObject(fsm.ObjectException, "e2", fsm.Exception{Block: closed, Remote: "192.0.2.0/24"}, 0))
+	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e1", fsm.Exception{Block: closed, VM: "venet"}, 0))
+	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e2", fsm.Exception{Block: closed, Remote: "192.0.2.0/24"}, 0))
 	return f.View(), nics
 }
 

@@ -53,7 +53,7 @@ func newWriteWalk(t *testing.T) *writeWalk {
 		return login.ScreenCodes(w.View(), plainSecrets{}, time.Now(), op)
 	}}
 	for _, f := range features() {
-		p := f.New(featuretest.Node(w, feature.Node{DataDir: t.TempDir(), Secrets: plainSecrets{}, SettingKinds: func() []string { return nil }}))
+		p := f.New(featuretest.Node(w, feature.Node{DataDir: t.TempDir(), Secrets: plainSecrets{}}))
 		o.Routes = append(o.Routes, p.Routes...)
 		if f.Name == "report" || f.Name == "customer" { // the answers of other features need a kernel or an outside server
 			maps.Copy(w.answers, p.Answers)

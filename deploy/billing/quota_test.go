@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
@@ -43,7 +44,7 @@ func TestBillingSellsTrafficAndExceptions(t *testing.T) {
 		f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
 	}
 	f.Apply(fsm.PutObject{Kind: "exceptions_for_sale", ID: "b2", Data: `{"allowed":true}`})
-	f.Apply(feature.PutObject(fsm.ObjectException, "b2-staff", fsm.Exception{ID: "b2-staff", Block: "b2", VM: "vm-2", Actor: "user:ann"}, 0))
+	f.Apply(fsmtest.PutObject(fsm.ObjectException, "b2-staff", fsm.Exception{ID: "b2-staff", Block: "b2", VM: "vm-2", Actor: "user:ann"}, 0))
 	type values = map[string]any
 	for _, c := range []struct {
 		method    string

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/calendar"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
@@ -21,7 +21,7 @@ func TestWHMCSBillsOverageFromTheFleetsUsage(t *testing.T) {
 	f, url := newSeller(t)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "42"})
 	f.Apply(fsm.DeclareVM{ID: "vm-2", Owner: "42"})
-	f.Apply(feature.PutObject(shared.SuccessionName, "vm-0", shared.Succession{VM: "vm-2", State: shared.Followed}, 0))
+	f.Apply(fsmtest.PutObject(shared.SuccessionName, "vm-0", shared.Succession{VM: "vm-2", State: shared.Followed}, 0))
 	row := func(vm, owner string, in, out int) map[string]any {
 		return map[string]any{"vm": vm, "owner": owner, "in": in * mb, "out": out * mb}
 	}

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -71,7 +71,7 @@ func (b *bed) reconcile() {
 func (b *bed) except(e fsm.Exception) {
 	b.t.Helper()
 	e.ID = fmt.Sprint("e", b.fleet.View().Index())
-	b.fleet.Apply(feature.PutObject(fsm.ObjectException, e.ID, e, 0))
+	b.fleet.Apply(fsmtest.PutObject(fsm.ObjectException, e.ID, e, 0))
 	b.reconcile()
 }
 

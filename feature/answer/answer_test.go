@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // fleet has a state with three VMs of the account alice, and the API's routes for policies.
@@ -84,7 +85,7 @@ func (f *fleet) incident(id, vm, kind string, ended bool) {
 	f.t.Helper()
 	current := incident.Incident{VM: vm, Kind: kind, Began: time.Now()}
 	if o, known := f.View().Object(incident.Object, id); known {
-		current, _ = feature.ReadObject[incident.Incident](o)
+		current, _ = fsmtest.ReadObject[incident.Incident](o)
 	}
 	if current.Ended = nil; ended {
 		current.Ended = new(time.Now())

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestAnAccountAboveItsTrafficIsSlowedDown: the policy limits the account as a whole until the month is over, but only if it names this
@@ -19,7 +19,7 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 		_, stop := f.lead()
 		defer stop()
 		overQuota := incident.Incident{Owner: "alice", Kind: incident.TrafficMonth, Began: time.Now(), Peak: 2001, Ceiling: 2000}
-		f.Apply(feature.PutObject(incident.Object, "i1", overQuota, 0))
+		f.Apply(fsmtest.PutObject(incident.Object, "i1", overQuota, 0))
 		want(t, "a policy for all incidents", f.state("i1"), "")
 		f.policy("quota", `{"on":["traffic_month"],"mode":"act","steps":[{"kind":"limit","rate":{"bits_per_second":10000000}},{"kind":"synproxy"}]}`)
 		want(t, "a policy that names it", f.state("i1"), stateActing)
@@ -45,7 +45,7 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 			t.Errorf("the preview has a step for single VMs: %+v", out)
 		}
 		overQuota.Ended = new(time.Now())
-		f.Apply(feature.PutObject(incident.Object, "i1", overQuota, 0))
+		f.Apply(fsmtest.PutObject(incident.Object, "i1", overQuota, 0))
 		synctest.Wait()
 		if b, _ := f.View().Block(blocks[0].ID); time.Until(b.EndsAt) > 10*time.Minute {
 			t.Errorf("after the month, the block ends at %s", b.EndsAt)

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // suggested describes the suggestion for an incident, or its refusal.
@@ -97,7 +97,7 @@ func TestWhichResponseIsSuggested(t *testing.T) {
 		f.start("i2")
 		want(t, "the fleet's policy is started", f.blocks("vm-2"), "drop active 10m")
 
-		f.Apply(feature.PutObject(incident.Object, "all", incident.Incident{Owner: "alice", Kind: "udp_flood", Began: time.Now()}, 0))
+		f.Apply(fsmtest.PutObject(incident.Object, "all", incident.Incident{Owner: "alice", Kind: "udp_flood", Began: time.Now()}, 0))
 		f.start("all")
 		want(t, "an attack on an account", f.blocks(""), "gate active 10m")
 

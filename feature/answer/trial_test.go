@@ -7,23 +7,23 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const reported = `{"on":["report_guessing"],"mode":"act","lasts":"24h","trial":true,"steps":[{"kind":"abused","after":"2h"}]}`
 
 // report writes the case c1 about vm-1.
 func (f *fleet) report(c incident.Case) {
-	f.Apply(feature.PutObject(incident.Object, "c1", incident.Incident{VM: "vm-1", Owner: "alice", Kind: "report_guessing", Case: &c}, 0))
+	f.Apply(fsmtest.PutObject(incident.Object, "c1", incident.Incident{VM: "vm-1", Owner: "alice", Kind: "report_guessing", Case: &c}, 0))
 	synctest.Wait()
 }
 
 func (f *fleet) fixed(id string) {
 	time.Sleep(time.Second)
-	f.Apply(feature.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
+	f.Apply(fsmtest.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
 	time.Sleep(time.Second)
 }
 
@@ -155,7 +155,7 @@ func TestOneTrialForOneCause(t *testing.T) {
 				f.policy("reports", reported)
 				f.policy("measured", `{"mode":"act","lasts":"24h","steps":[`+c.steps+`]}`)
 				_, stop := f.lead()
-				f.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Owner: c.owner, Kind: c.kind}, 0))
+				f.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Owner: c.owner, Kind: c.kind}, 0))
 				f.report(incident.Case{Check: incident.Confirmed})
 				f.fixed("i1") // too early to count
 				time.Sleep(3 * time.Hour)
@@ -164,7 +164,7 @@ func TestOneTrialForOneCause(t *testing.T) {
 				}
 				stop()
 				for _, id := range []string{"c1", "i1"} {
-					f.Apply(feature.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
+					f.Apply(fsmtest.PutObject(customers.KindFixed.Name(), id, customers.Fixed{Incident: id, At: time.Now()}, 0))
 				}
 				_, stop = f.lead()
 				defer stop()
@@ -191,7 +191,7 @@ func TestOnlyACaseWithATrialOnTheSameVMSharesIt(t *testing.T) {
 	} {
 		leading(t, reported, func(t *testing.T, f *fleet) {
 			f.policy("measured", `{"mode":"act","lasts":"24h","steps":[{"kind":"abused"}]}`)
-			f.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: c.vm, Owner: "alice", Kind: "guessing"}, 0))
+			f.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: c.vm, Owner: "alice", Kind: "guessing"}, 0))
 			f.report(c.report)
 			time.Sleep(3 * time.Hour)
 			f.fixed("i1")

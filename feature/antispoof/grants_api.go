@@ -50,7 +50,7 @@ type grantsOutput = feature.Output[allowedMACs]
 func grantRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: api.ScopeAdmin, Setting: kindGrants.Name(),
+			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: api.ScopeAdmin,
 			Summary: "Let a VM send from another MAC address despite anti-spoofing",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooMany, wire.CodeRevision, wire.CodeUpgrade},
 		}, allowMAC),

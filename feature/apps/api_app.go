@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagestore"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -64,7 +65,7 @@ func (s *service) upload(ctx context.Context, f api.Fleet, in *uploadInput, w ht
 		}
 		return err
 	}
-	return write(w, StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports, Volumes: config.Volumes})
+	return write(w, apitypes.StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports, Volumes: config.Volumes})
 }
 
 func errNoBase() error {
@@ -88,12 +89,12 @@ type putAppInput struct {
 	api.WriteInput
 	api.CreateInput
 	Name string `path:"name" maxLength:"255"`
-	Body AppRequest
+	Body apitypes.AppRequest
 }
 
 type putAppOutput struct {
 	api.WriteHeaders
-	Body AppStatus
+	Body apitypes.AppStatus
 }
 
 func (s *service) putApp(ctx context.Context, f api.Fleet, in *putAppInput) (*putAppOutput, error) {
@@ -178,7 +179,7 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 }
 
 // checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
-func (s *service) checkUpgrade(ctx context.Context, f api.Fleet, b *AppRequest) error {
+func (s *service) checkUpgrade(ctx context.Context, f api.Fleet, b *apitypes.AppRequest) error {
 	switch {
 	case len(b.SetFiles) > 0:
 		return requireFormat(f.View(), state.FilesFormat)
@@ -197,7 +198,7 @@ func (s *service) checkUpgrade(ctx context.Context, f api.Fleet, b *AppRequest) 
 }
 
 // needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
-func needsFinal(b *AppRequest) bool {
+func needsFinal(b *apitypes.AppRequest) bool {
 	return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 || b.Worker || b.Command != nil || len(b.Before) > 0 || b.Volume != nil
 }
 
@@ -271,7 +272,7 @@ func (s *service) storeApp(ctx context.Context, f api.Fleet, in api.WriteInput, 
 }
 
 // change applies a request to an app.
-func (s *service) change(ctx context.Context, a *state.App, b *AppRequest) error {
+func (s *service) change(ctx context.Context, a *state.App, b *apitypes.AppRequest) error {
 	switch {
 	case b.Worker && !a.Worker:
 		return api.RefuseField("body.worker", true, "is only for a new app; give the worker a name of its own")
@@ -358,7 +359,7 @@ type stopInput struct {
 type stopOutput struct{ api.WriteHeaders }
 
 // ownHostsByDefault returns App.OwnHosts for a new app whose request leaves it out.
-func ownHostsByDefault(v *fsm.View, b *AppRequest) bool {
+func ownHostsByDefault(v *fsm.View, b *apitypes.AppRequest) bool {
 	if len(b.Link) == 0 && b.Volume == nil {
 		return false
 	}

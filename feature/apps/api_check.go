@@ -15,7 +15,7 @@ import (
 
 type checkAppInput struct {
 	Name string `path:"name" maxLength:"255"`
-	Body AppRequest
+	Body apitypes.AppRequest
 }
 
 // checkApp refuses what putApp would refuse with any image. It has its own route, because an older node could ignore a parameter such as
@@ -49,7 +49,7 @@ func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) 
 }
 
 // changeImageSource records where the image of a request came from. A new image without a source clears the old one.
-func changeImageSource(v *fsm.View, a *state.App, b *AppRequest) error {
+func changeImageSource(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	if b.Image != "" {
 		a.ImageSource = b.ImageSource
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -11,7 +12,7 @@ import (
 
 // changeCommand applies the fields Command and Args of a request to an app that has its new image already. If the request results in a
 // command that skips the image's ENTRYPOINT, it returns that ENTRYPOINT.
-func (s *service) changeCommand(ctx context.Context, a *state.App, b *AppRequest) (skipped []string, _ error) {
+func (s *service) changeCommand(ctx context.Context, a *state.App, b *apitypes.AppRequest) (skipped []string, _ error) {
 	switch {
 	case b.Command != nil && len(b.Args) > 0:
 		return nil, api.RefuseField("body.args", nil, "can't be combined with command, which replaces the ENTRYPOINT as well")

@@ -20,7 +20,7 @@ type domainInput struct {
 
 type domainOutput struct {
 	api.WriteHeaders
-	Body AppDomain
+	Body apitypes.AppDomain
 }
 
 func (s *service) addDomain(ctx context.Context, f api.Fleet, in *domainInput) (*domainOutput, error) {

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 )
 
 // changeFiles applies the fields SetFiles and UnsetFiles of a request to an app. Call it after the variables and the volume are applied.
-func changeFiles(a *state.App, b *AppRequest) error {
+func changeFiles(a *state.App, b *apitypes.AppRequest) error {
 	present := a.FilePaths()
 	for _, path := range b.UnsetFiles {
 		if _, set := b.SetFiles[path]; set {
@@ -53,7 +54,7 @@ func changeFiles(a *state.App, b *AppRequest) error {
 }
 
 // checkHostOfVolume refuses files for an app that is bound by its volume to a host that is too old for them.
-func (s *service) checkHostOfVolume(ctx context.Context, view *fsm.View, a *state.App, b *AppRequest) error {
+func (s *service) checkHostOfVolume(ctx context.Context, view *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	if len(b.SetFiles) == 0 {
 		return nil
 	}

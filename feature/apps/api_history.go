@@ -75,9 +75,9 @@ func (s *service) rollBack(ctx context.Context, f api.Fleet, in *rollbackInput) 
 	return s.storeApp(ctx, f, in.WriteInput, a)
 }
 
-func versionsOf(releases []*state.Release) (all []AppVersion) {
+func versionsOf(releases []*state.Release) (all []apitypes.AppVersion) {
 	for _, r := range releases {
-		all = append(all, AppVersion{Version: r.Version, Image: r.Image.Digest, ImageSource: r.ImageSource, Since: r.At})
+		all = append(all, apitypes.AppVersion{Version: r.Version, Image: r.Image.Digest, ImageSource: r.ImageSource, Since: r.At})
 	}
 	return all
 }

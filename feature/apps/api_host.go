@@ -20,15 +20,15 @@ import (
 // tokenLife is how long a join token can be used.
 const tokenLife = time.Hour
 
-func (s *service) listHosts(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[HostList], error) {
+func (s *service) listHosts(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[apitypes.HostList], error) {
 	p, used := s.contacts.Snapshot(ctx, state.ReadAll(f.View())), metering.Read(ctx, f, metering.Query{Month: s.month()})
-	out := HostList{Items: []ListedHost{}}
+	out := apitypes.HostList{Items: []apitypes.ListedHost{}}
 	departures := askDepartures(ctx, f, p.Catalog)
 	for _, h := range p.Hosts {
-		listed := ListedHost{
+		listed := apitypes.ListedHost{
 			ID: h.ID, Name: h.Name, Role: h.Role, State: h.State, Owner: h.Owner, Address: h.Address,
 			Offer: p.Offer(h), Free: p.Left(h), Runtime: h.Runtime, Apps: []string{}, Own: h.Own,
-			Usage: sum(used, func(u *UsedThere) bool { return u.Host == h.ID }),
+			Usage: sum(used, func(u *apitypes.UsedThere) bool { return u.Host == h.ID }),
 		}
 		if heard := p.Contacts[h.ID].Heard; !heard.IsZero() {
 			listed.Heard = &heard
@@ -47,8 +47,8 @@ func (s *service) listHosts(ctx context.Context, f api.Fleet, _ *struct{}) (*fea
 		}
 		out.Items = append(out.Items, listed)
 	}
-	slices.SortFunc(out.Items, func(a, b ListedHost) int { return strings.Compare(a.ID, b.ID) })
-	return &feature.Output[HostList]{Body: out}, nil
+	slices.SortFunc(out.Items, func(a, b apitypes.ListedHost) int { return strings.Compare(a.ID, b.ID) })
+	return &feature.Output[apitypes.HostList]{Body: out}, nil
 }
 
 // askDepartures returns what the leaving hosts wait for. It is empty if the leader does not answer.
@@ -65,9 +65,9 @@ func askDepartures(ctx context.Context, f api.Fleet, c *state.Catalog) map[strin
 	return nil
 }
 
-type inviteInput struct{ Body Invitation }
+type inviteInput struct{ Body apitypes.Invitation }
 
-func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*feature.Output[Invited], error) {
+func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*feature.Output[apitypes.Invited], error) {
 	v := f.View()
 	if err := checkBuilds(v); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*fe
 	if err != nil {
 		return nil, problem(err)
 	}
-	return &feature.Output[Invited]{Body: Invited{ID: id, Token: token.Text(), Until: h.Until}}, nil
+	return &feature.Output[apitypes.Invited]{Body: apitypes.Invited{ID: id, Token: token.Text(), Until: h.Until}}, nil
 }
 
 type removeHostInput struct {

@@ -23,7 +23,7 @@ import (
 var linkName = regexp.MustCompile(`^[a-z]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
 // changeLinks applies the fields Link and Unlink of a request.
-func changeLinks(v *fsm.View, a *state.App, b *AppRequest) error {
+func changeLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	for _, name := range b.Unlink {
 		i := slices.IndexFunc(a.Links, func(l state.VMLink) bool { return l.Name == strings.ToLower(name) })
 		if i < 0 {

@@ -38,7 +38,7 @@ func workerLink(v *fsm.View, a *state.App, r apitypes.LinkRequest) (state.VMLink
 }
 
 // checkWorkerLinks refuses links to workers that the fleet can't store yet, and a second replica of a linked worker.
-func checkWorkerLinks(v *fsm.View, a *state.App, b *AppRequest) error {
+func checkWorkerLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	if a.Worker && b.Backs > 1 {
 		for o, client := range state.Apps.Each(state.Apps.OfAccount(v, a.Account)) {
 			if slices.Contains(client.LinkedWorkers(), a.ID) {

@@ -22,7 +22,7 @@ type logsInput struct {
 	Cursor string    `query:"cursor" maxLength:"128" doc:"The field next of a response, to get the lines before those of that response"`
 }
 
-func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*feature.Output[AppLines], error) {
+func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*feature.Output[apitypes.AppLines], error) {
 	limit := min(in.Limit, apitypes.MaxLines)
 	q := logstore.Query{App: in.Name, Since: in.Since, Limit: limit + 1, Place: in.Place} // one more line shows that there are earlier ones
 	a, known := state.Apps.Get(s.node.View(), in.Name)
@@ -53,7 +53,7 @@ func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*fe
 	if !known && len(all) == 0 {
 		return nil, apitypes.ErrNoApp(in.Name)
 	}
-	out := AppLines{Items: []AppLine{}}
+	out := apitypes.AppLines{Items: []apitypes.AppLine{}}
 	if f.Customer(ctx) == "" {
 		out.Silent = silent
 	}
@@ -62,7 +62,7 @@ func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*fe
 		out.Next = new(all[0].Cursor())
 	}
 	for _, l := range all {
-		out.Items = append(out.Items, AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number})
+		out.Items = append(out.Items, apitypes.AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number})
 	}
-	return &feature.Output[AppLines]{Body: out}, nil
+	return &feature.Output[apitypes.AppLines]{Body: out}, nil
 }

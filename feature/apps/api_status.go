@@ -22,19 +22,19 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 )
 
-func (s *service) listApps(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[AppList], error) {
+func (s *service) listApps(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[apitypes.AppList], error) {
 	p := s.contacts.Snapshot(ctx, callersCatalog(ctx, f))
 	leader := askLeader(ctx, f, p.Catalog)
-	out := AppList{Items: []AppStatus{}}
+	out := apitypes.AppList{Items: []apitypes.AppStatus{}}
 	for _, name := range slices.Sorted(maps.Keys(p.Apps)) {
 		if a := p.Apps[name]; mayUse(ctx, f, a.Account) {
 			out.Items = append(out.Items, s.statusFor(ctx, f, p, a, leader))
 		}
 	}
-	return &feature.Output[AppList]{Body: out}, nil
+	return &feature.Output[apitypes.AppList]{Body: out}, nil
 }
 
-func (s *service) showApp(ctx context.Context, f api.Fleet, in *appInput) (*feature.Output[AppStatus], error) {
+func (s *service) showApp(ctx context.Context, f api.Fleet, in *appInput) (*feature.Output[apitypes.AppStatus], error) {
 	v := f.View()
 	stored, _ := state.Apps.Get(v, in.Name)
 	c := state.ReadApps(v, append(stored.LinkedWorkers(), in.Name)...)
@@ -46,8 +46,8 @@ func (s *service) showApp(ctx context.Context, f api.Fleet, in *appInput) (*feat
 	out := s.statusFor(ctx, f, p, a, askLeader(ctx, f, c))
 	out.Links = s.linksOf(ctx, f, p, a)
 	used := metering.Read(ctx, f, metering.Query{Month: s.month(), App: a.ID})
-	out.Usage = sum(used, func(u *UsedThere) bool { return u.Account == a.Account })
-	return &feature.Output[AppStatus]{Body: out}, nil
+	out.Usage = sum(used, func(u *apitypes.UsedThere) bool { return u.Account == a.Account })
+	return &feature.Output[apitypes.AppStatus]{Body: out}, nil
 }
 
 // leaderAnswer has what only the leader knows.
@@ -78,10 +78,10 @@ func askLeader(ctx context.Context, f api.Fleet, c *state.Catalog) (answer leade
 	return answer
 }
 
-func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
-	out := AppStatus{
+func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) apitypes.AppStatus {
+	out := apitypes.AppStatus{
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.FrontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
-		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []AppPlace{}, Reason: leader.short[a.ID],
+		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []apitypes.AppPlace{}, Reason: leader.short[a.ID],
 		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
 		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
@@ -123,7 +123,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 	}
 	slices.Sort(out.Serving)
 	out.Serving = slices.Compact(out.Serving)
-	slices.SortFunc(out.Places, func(x, y AppPlace) int { return strings.Compare(y.Role+y.ID, x.Role+x.ID) }) // fronts first
+	slices.SortFunc(out.Places, func(x, y apitypes.AppPlace) int { return strings.Compare(y.Role+y.ID, x.Role+x.ID) }) // fronts first
 	slices.Sort(out.Addresses)
 	var secure []string
 	for _, d := range out.Domains {
@@ -149,10 +149,10 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) Ap
 	return out
 }
 
-func show(p *live.Snapshot, place *state.Place) AppPlace {
+func show(p *live.Snapshot, place *state.Place) apitypes.AppPlace {
 	_, known := p.Contacts[place.Host].Places[place.ID]
 	report := p.LastReport(place)
-	out := AppPlace{ID: place.ID, Host: place.Host, Role: state.RoleOf(place.Front), State: string(report.State),
+	out := apitypes.AppPlace{ID: place.ID, Host: place.Host, Role: state.RoleOf(place.Front), State: string(report.State),
 		Reason: report.Reason, Version: place.Version, Used: report.Used}
 	if h := p.Hosts[place.Host]; h != nil {
 		out.HostName = h.Name

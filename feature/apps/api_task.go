@@ -87,7 +87,7 @@ func (s *service) cancelTask(ctx context.Context, f api.Fleet, in *stopInput) (*
 }
 
 // addTasks adds the tasks of an app to its status, and what App.Before means for the app.
-func addTasks(p *live.Snapshot, out *AppStatus, a *state.App) {
+func addTasks(p *live.Snapshot, out *apitypes.AppStatus, a *state.App) {
 	for _, t := range p.TasksOf(a) {
 		out.Tasks = append(out.Tasks, *t)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/httpapi/api"
 )
@@ -17,7 +18,7 @@ import (
 func (s *service) month() string { return metering.MonthOf(s.node.Now()) }
 
 // sum adds up the chosen usage. It returns nil if there is none.
-func sum(all []UsedThere, chosen func(*UsedThere) bool) *hostapi.Usage {
+func sum(all []apitypes.UsedThere, chosen func(*apitypes.UsedThere) bool) *hostapi.Usage {
 	var total hostapi.Usage
 	for i := range all {
 		if chosen(&all[i]) {
@@ -37,8 +38,8 @@ type usageInput struct {
 
 var aMonth = regexp.MustCompile(`^\d{4}-(0[1-9]|1[0-2])$`)
 
-func (s *service) showUsage(ctx context.Context, f api.Fleet, in *usageInput) (*feature.Output[UsageList], error) {
-	out := UsageList{Month: cmp.Or(in.Month, s.month())}
+func (s *service) showUsage(ctx context.Context, f api.Fleet, in *usageInput) (*feature.Output[apitypes.UsageList], error) {
+	out := apitypes.UsageList{Month: cmp.Or(in.Month, s.month())}
 	if !aMonth.MatchString(out.Month) {
 		return nil, api.RefuseField("query.month", in.Month, "is not a month, such as 2026-12")
 	}
@@ -47,13 +48,13 @@ func (s *service) showUsage(ctx context.Context, f api.Fleet, in *usageInput) (*
 		return nil, err
 	}
 	out.Items = metering.Read(ctx, f, metering.Query{Month: out.Month, Account: account})
-	slices.SortFunc(out.Items, func(a, b UsedThere) int {
+	slices.SortFunc(out.Items, func(a, b apitypes.UsedThere) int {
 		return cmp.Or(strings.Compare(a.Account, b.Account), strings.Compare(a.App, b.App), strings.Compare(a.Host, b.Host))
 	})
 	if f.Customer(ctx) != "" {
 		out.Items = withoutHosts(out.Items)
 	}
-	return &feature.Output[UsageList]{Body: out}, nil
+	return &feature.Output[apitypes.UsageList]{Body: out}, nil
 }
 
 // ownUsage tells the owner of a host what ran there. It leaves out the accounts that the apps belong to: they are not the host owner's

@@ -56,7 +56,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 }
 
 // changeVolume applies a request's volume settings to an app. Call it after the request's other fields are applied.
-func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App, b *AppRequest) error {
+func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	before, asked := *a, cmp.Or(b.Volume, &state.VolumeSpec{})
 	if b.Volume != nil {
 		a.Volume.Path = cmp.Or(a.Volume.Path, asked.Path)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -25,18 +26,21 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
-	front := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
-	back := b.join(Invitation{Role: "back"})
+	front := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
+	back := b.join(apitypes.Invitation{Role: "back"})
 
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	if stored.Arch != "amd64" || !slices.Equal(stored.Ports, []uint16{8080}) || len(stored.Volumes) != 2 {
 		t.Errorf("the image is %+v", stored)
 	}
 	account := "acct-42"
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest, Account: &account,
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest, Account: &account,
 		Environment: map[string]string{"PASSWORD": "s3cret"}}, 200)
-	var status AppStatus
-	show := func() AppStatus { status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); return status }
+	var status apitypes.AppStatus
+	show := func() apitypes.AppStatus {
+		status = call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
+		return status
+	}
 	wait.Until(t, "the app runs", func() bool {
 		for _, m := range []*machine{front, back} {
 			if _, revision := splitRevision(m.want.Revision); assign.ForHost(b.catalogs.Now(), m.id).Revision != revision {
@@ -99,15 +103,15 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 // TestAnEmptyEnvironmentRemovesAllVariables, and one that is missing in the request keeps them.
 func TestAnEmptyEnvironmentRemovesAllVariables(t *testing.T) {
 	b := newBed(t)
-	b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
-	b.join(Invitation{Role: "back"})
-	request := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest}
+	b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
+	b.join(apitypes.Invitation{Role: "back"})
+	request := apitypes.AppRequest{Image: call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest}
 	for _, c := range []struct {
 		environment map[string]string
 		want        int
 	}{{map[string]string{"A": "b"}, 1}, {nil, 1}, {map[string]string{}, 0}} {
 		request.Environment = c.environment
-		call[AppStatus](b, "PUT", "/v1/apps/shop", request, 200)
+		call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", request, 200)
 		if a, _ := state.Apps.Get(b.View(), "shop"); len(a.Variables) != c.want {
 			t.Errorf("after %v: the app has the variables %q", c.environment, a.Variables)
 		}
@@ -117,7 +121,7 @@ func TestAnEmptyEnvironmentRemovesAllVariables(t *testing.T) {
 // TestAHostIsRemovedAtOnceOnlyIfAskedTo: a second "host rm" does not end apps that no other host has taken over.
 func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 	b := newBed(t)
-	id := b.join(Invitation{Role: "back"}).id
+	id := b.join(apitypes.Invitation{Role: "back"}).id
 	for range 2 {
 		call[any](b, "DELETE", "/v1/hosts/"+id, nil, 204)
 	}
@@ -133,16 +137,16 @@ func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 // TestAnAppIsShownAfterItsFrontWasRemoved: the place on that front exists until another front takes over.
 func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 	b := newBed(t)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	b.start(b.catalogs.Run)
 	b.plan1(front, back)
-	if a := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); len(a.Addresses) != 1 {
+	if a := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200); len(a.Addresses) != 1 {
 		t.Fatalf("the app is %+v", a)
 	}
 	call[any](b, "DELETE", "/v1/hosts/"+front.id+"?now=true", nil, 204)
-	if a := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200); len(a.Addresses) > 0 {
+	if a := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200); len(a.Addresses) > 0 {
 		t.Errorf("without a front, the app is %+v", a)
 	}
 }
@@ -150,20 +154,20 @@ func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 // TestNoAppTakesThePortOfHTTPS: fronts need port 443 for the host names of all apps.
 func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 	b := newBed(t)
-	app := AppRequest{Image: call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
-	call[AppStatus](b, "PUT", "/v1/apps/old", app, 200)
+	app := apitypes.AppRequest{Image: call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/old", app, 200)
 	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
 	call[any](b, "PUT", "/v1/apps/new", app, 422)
-	call[AppStatus](b, "PUT", "/v1/apps/old", AppRequest{Backs: 2}, 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/old", apitypes.AppRequest{Backs: 2}, 200)
 }
 
 // TestAHostReachesItsOwnAssignmentsAlone: whatever a host sends, it can't read or change the assignments of others.
 func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	one, two, front := b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
+	one, two, front := b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "front"})
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	if b.plan1(one, two, front); len(one.want.Backs) == 0 {
 		one, two = two, one
 	}
@@ -184,14 +188,14 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	if p := state.ReadAll(b.View()).Places[own.ID]; p.Key != one.keys[own.ID] {
 		t.Error("another host changes the key of a tunnel")
 	}
-	shown := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
-	if lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200); len(lines.Items) != 0 ||
+	shown := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
+	if lines := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200); len(lines.Items) != 0 ||
 		strings.Contains(fmt.Sprint(shown), "forged") {
 		t.Errorf("another host's words are shown: %+v, %+v", shown, lines)
 	}
 
 	// A host with the key of another host's tunnel would receive its packets.
-	call[AppStatus](b, "PUT", "/v1/apps/blog", AppRequest{Image: stored.Digest, Backs: 2}, 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: stored.Digest, Backs: 2}, 200)
 	b.plan1(one, two, front)
 	i := slices.IndexFunc(two.want.Backs, func(p hostapi.Back) bool { return p.App == "blog" })
 	if i < 0 {
@@ -213,7 +217,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	}
 
 	// A key gives access only to the routes for its role.
-	token := b.invite(Invitation{Role: "back"})
+	token := b.invite(apitypes.Invitation{Role: "back"})
 	access := hostapi.Access{Nodes: token.Nodes, Pins: []hostapi.Hash{token.Pin}, Token: token.Secret}
 	if _, err := hostapi.New(access).Assignments(t.Context(), ""); code(err) != wire.CodeUnauthorized {
 		t.Error("a join token asks for assignments:", err)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -177,9 +178,9 @@ type machine struct {
 	says   func(b hostapi.Back, p *hostapi.Place) // changes what is reported about a back; may be nil
 }
 
-func (b *bed) invite(i Invitation) hostapi.Token {
+func (b *bed) invite(i apitypes.Invitation) hostapi.Token {
 	b.t.Helper()
-	token, err := hostapi.ParseToken(call[Invited](b, "POST", "/v1/hosts", i, 200).Token)
+	token, err := hostapi.ParseToken(call[apitypes.Invited](b, "POST", "/v1/hosts", i, 200).Token)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -187,7 +188,7 @@ func (b *bed) invite(i Invitation) hostapi.Token {
 }
 
 // join makes a machine join the fleet.
-func (b *bed) join(i Invitation) *machine {
+func (b *bed) join(i apitypes.Invitation) *machine {
 	b.t.Helper()
 	token := b.invite(i)
 	private, err := hostapi.NewPrivateKey()

@@ -20,8 +20,8 @@ import (
 
 // runShop makes the app shop of the account ann, with a password and the port 9000. It returns the digest of its image.
 func (b *bed) runShop() string {
-	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(b.t, "hello"), 200).Digest
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{
+	digest := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(b.t, "hello"), 200).Digest
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{
 		Image: digest, Account: new("ann"), Listen: 9000, Environment: map[string]string{"PASSWORD": "s3cret"},
 	}, 200)
 	return digest
@@ -41,20 +41,20 @@ func TestCreatingAnAppNeverChangesAnother(t *testing.T) {
 	b := newBed(t)
 	digest := b.runShop()
 	before := b.View().Index()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest, Account: new("bob")}, 409)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest}, 412, "If-None-Match", "*")
-	call[any](b, "PUT", "/v1/apps/shpo", AppRequest{Backs: 2}, 404)
-	call[any](b, "PUT", "/v1/apps/blog", AppRequest{Image: digest, Listen: 9000}, 422)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: digest, Account: new("bob")}, 409)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: digest}, 412, "If-None-Match", "*")
+	call[any](b, "PUT", "/v1/apps/shpo", apitypes.AppRequest{Backs: 2}, 404)
+	call[any](b, "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: digest, Listen: 9000}, 422)
 	if b.View().Index() != before {
 		t.Error("a request that was refused has written something")
 	}
-	call[any](b, "PUT", "/v1/apps/blog", AppRequest{Image: digest}, 200, "If-None-Match", "*")
+	call[any](b, "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: digest}, 200, "If-None-Match", "*")
 }
 
 func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)
 	old := back.place(back.want.Backs[0].ID)
@@ -62,10 +62,10 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	if err := back.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{old}}); err != nil {
 		t.Fatal(err)
 	}
-	wait.Until(t, "the line is there", func() bool { return len(call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
+	wait.Until(t, "the line is there", func() bool { return len(call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })
 
-	status := call[AppStatus](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
-	lines := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200)
+	status := call[apitypes.AppStatus](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
+	lines := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200)
 	if status.Account != "bob" || len(b.shopVariables())+len(lines.Items) > 0 {
 		t.Errorf("the app is %+v, with %v and %v", status, b.shopVariables(), lines)
 	}
@@ -78,9 +78,9 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 func TestVariablesAreMerged(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetVariables: map[string]string{"DEBUG": "1", "TZ": "UTC"}}, 200)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{UnsetVariables: []string{"DEBUG"}}, 200)
-	for want, request := range map[string]AppRequest{
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{SetVariables: map[string]string{"DEBUG": "1", "TZ": "UTC"}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{UnsetVariables: []string{"DEBUG"}}, 200)
+	for want, request := range map[string]apitypes.AppRequest{
 		"Its variables: PASSWORD, TZ":   {UnsetVariables: []string{"PASSWORD=s3cret"}},
 		`"TZ", which is also being set`: {UnsetVariables: []string{"TZ"}, SetVariables: map[string]string{"TZ": "s3cret"}},
 	} {
@@ -115,13 +115,13 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	if b.plan1(front, back); front.want.Fronts[0].Cookie != "palisade_shop" {
 		t.Errorf("the front gets %+v", front.want.Fronts)
 	}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Sticky: new(false)}, 200)
-	if status := call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200); status.Sticky || status.Version != 1 {
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Sticky: new(false)}, 200)
+	if status := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2}, 200); status.Sticky || status.Version != 1 {
 		t.Errorf("after another change, the app is %+v", status)
 	}
 }
@@ -129,8 +129,8 @@ func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
 func TestScalingDuringARestartKeepsTheVersionsApart(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Restart: true, StopFirst: true}, 200)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2, StopTimeout: 90}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Restart: true, StopFirst: true}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2, StopTimeout: 90}, 200)
 	if a := b.shop(); a.Version != 2 || !a.StopFirst {
 		t.Errorf("the app is %+v", a)
 	}
@@ -152,7 +152,7 @@ func TestFieldsOfALaterReleaseSurviveChangesButNoTransfer(t *testing.T) {
 	if _, err := b.Propose(t.Context(), fsm.Command{Actor: "node:n2", Op: with(`"later_secret":"plain"`)}); err != nil {
 		t.Fatal(err)
 	}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2}, 200)
 	b.plan1()
 	if !strings.Contains(data(), "later_setting") || strings.Contains(data(), "later_secret") {
 		t.Errorf("after changes, the app is %s", data())

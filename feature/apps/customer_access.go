@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/placement"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -167,7 +168,7 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 const noRoom = "the fleet has too few app hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
-func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) AppStatus {
+func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) apitypes.AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
@@ -201,11 +202,11 @@ func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, 
 }
 
 // withoutHosts adds up the usage of each app. The items must be of one account, and sorted by app.
-func withoutHosts(items []UsedThere) []UsedThere {
-	sums := []UsedThere{}
+func withoutHosts(items []apitypes.UsedThere) []apitypes.UsedThere {
+	sums := []apitypes.UsedThere{}
 	for _, u := range items {
 		if len(sums) == 0 || sums[len(sums)-1].App != u.App {
-			sums = append(sums, UsedThere{App: u.App, Account: u.Account})
+			sums = append(sums, apitypes.UsedThere{App: u.App, Account: u.Account})
 		}
 		sums[len(sums)-1].Add(u.Usage)
 	}

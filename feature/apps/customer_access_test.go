@@ -52,7 +52,7 @@ func (b *bed) as(token, method, path string, body any, want int) string {
 func (b *bed) admit(account string, q state.AppQuota) string {
 	b.t.Helper()
 	call[any](b, "PUT", "/v1/accounts/"+account+"/app-quota", q, 204)
-	var stored StoredImage
+	var stored apitypes.StoredImage
 	if err := json.Unmarshal([]byte(b.as(account, "POST", "/v1/app-images", imagetest.Archive(b.t, account), 200)), &stored); err != nil {
 		b.t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func (b *bed) admit(account string, q state.AppQuota) string {
 func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
 	anns := b.runShop()
 	b.plan1(front, back)
 	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
@@ -70,14 +70,14 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	b.Apply(state.Ledgers.Put(b.month()+"."+back.id,
 		state.Ledger{Name: "m", Entries: []state.Entry{{App: "shop", Account: "ann"}}}, nil))
 	bobs := b.admit("bob", state.AppQuota{Apps: 2, CPU: 9, Memory: 9 << 30, Disk: 9 << 30})
-	b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: bobs}, 200)
+	b.as("bob", "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: bobs}, 200)
 	b.Apply(state.Execs.Put("x1", state.Exec{AppExec: state.AppExec{ID: "x1", App: "shop"}, Account: "ann"}, nil))
 	before := b.View().Index()
 	for _, q := range []struct {
 		method, path string
 		body         any
 	}{
-		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", AppRequest{Backs: 2}}, {"DELETE", "", nil},
+		{"GET", "", nil}, {"GET", "/logs", nil}, {"PUT", "", apitypes.AppRequest{Backs: 2}}, {"DELETE", "", nil},
 		{"POST", "/rollback", apitypes.AppRollback{}},
 		{"PUT", "/domains/a.example.org", nil}, {"DELETE", "/domains/www.example.org", nil},
 		{"POST", "/transfer", apitypes.AppTransfer{Account: "bob"}},
@@ -92,12 +92,12 @@ func TestACustomerReachesNothingOfAnother(t *testing.T) {
 			t.Errorf("%s %s tells ann's app from one that does not exist: %s %s", q.method, q.path, foreign, missing)
 		}
 	}
-	told := b.as("bob", "PUT", "/v1/apps/shop", AppRequest{Image: bobs}, 409) +
-		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Image: anns}, 422) +
-		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Listen: 9000}, 403) +
-		b.as("bob", "PUT", "/v1/apps/blog", AppRequest{Account: new("")}, 403)
+	told := b.as("bob", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: bobs}, 409) +
+		b.as("bob", "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: anns}, 422) +
+		b.as("bob", "PUT", "/v1/apps/blog", apitypes.AppRequest{Listen: 9000}, 403) +
+		b.as("bob", "PUT", "/v1/apps/blog", apitypes.AppRequest{Account: new("")}, 403)
 	b.as("bob", "POST", "/v1/app-images?base="+anns, imagetest.Archive(t, "bob"), 404)
-	told += b.as("bob", "POST", "/v1/apps/shop/check", AppRequest{UnsetVariables: []string{"X"}}, 409)
+	told += b.as("bob", "POST", "/v1/apps/shop/check", apitypes.AppRequest{UnsetVariables: []string{"X"}}, 409)
 	if !strings.Contains(told, "--name bob-shop") {
 		t.Errorf("the refusal suggests no name: %s", told)
 	}
@@ -124,18 +124,18 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 	b.as("ann", "POST", "/v1/app-images", imagetest.Archive(t, "ann"), 403)
 	image := b.admit("ann", state.AppQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 3 << 30})
 	const path = "/v1/apps/shop"
-	b.as("ann", "PUT", path, AppRequest{Image: image}, 200)
-	b.as("ann", "PUT", "/v1/apps/second", AppRequest{Image: image}, 409)
-	for what, r := range map[string]AppRequest{"cores": {Backs: 3}, "memory": {Memory: 2 << 30}, "disk": {Disk: 3 << 30}} {
+	b.as("ann", "PUT", path, apitypes.AppRequest{Image: image}, 200)
+	b.as("ann", "PUT", "/v1/apps/second", apitypes.AppRequest{Image: image}, 409)
+	for what, r := range map[string]apitypes.AppRequest{"cores": {Backs: 3}, "memory": {Memory: 2 << 30}, "disk": {Disk: 3 << 30}} {
 		if answer := b.as("ann", "PUT", path, r, 409); !strings.Contains(answer, what) {
 			t.Errorf("too much %s: %s", what, answer)
 		}
 	}
-	call[any](b, "PUT", path, AppRequest{Backs: 4}, 200)
-	b.as("ann", "PUT", path, AppRequest{Backs: 3}, 200) // still beyond the quota, but less so
+	call[any](b, "PUT", path, apitypes.AppRequest{Backs: 4}, 200)
+	b.as("ann", "PUT", path, apitypes.AppRequest{Backs: 3}, 200) // still beyond the quota, but less so
 	answer := ""
 	for range 100 {
-		_, answer = b.send("ann", "PUT", path, AppRequest{Backs: 1})
+		_, answer = b.send("ann", "PUT", path, apitypes.AppRequest{Backs: 1})
 	}
 	if !strings.Contains(answer, "too many changes") {
 		t.Errorf("the last of 100 changes: %s", answer)
@@ -147,12 +147,12 @@ func TestACustomerStaysWithinHisQuota(t *testing.T) {
 func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 	b := newBed(t)
 	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
 	for _, id := range []string{"p1", "p2"} {
 		b.Apply(state.Places.Put(id, state.Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, nil))
 	}
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
-	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 409)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
+	b.as("ann", "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: image}, 409)
 }
 
 func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
@@ -160,8 +160,8 @@ func TestOfTwoChangesAtATimeOnlyOneTakesWhatIsLeft(t *testing.T) {
 	quota := state.AppQuota{Apps: 9, CPU: 2.1, Memory: 9 << 30, Disk: 9 << 30}
 	b.admit("bob", quota)
 	image := b.admit("ann", quota)
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200)
-	b.as("ann", "PUT", "/v1/apps/blog", AppRequest{Image: image}, 200)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: image}, 200)
+	b.as("ann", "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: image}, 200)
 	apps := state.ReadAll(b.View()).Apps
 	apps["shop"].Backs, apps["blog"].Backs = 3, 3
 	newApp := func(account string) *state.App {

@@ -101,7 +101,7 @@ type street struct {
 	front  *webFront
 	back   *machine
 	image  string
-	status AppStatus // of the app "shop", as last shown
+	status apitypes.AppStatus // of the app "shop", as last shown
 }
 
 // newStreet starts a street. With records, the fleet can write DNS records.
@@ -119,16 +119,16 @@ func newStreet(t *testing.T, records bool) *street {
 	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
 	b.start(b.issuer.Run)
-	s := &street{bed: b, Authority: authority, back: b.join(Invitation{Role: "back"})}
-	s.front = &webFront{machine: b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), web: web.String(),
+	s := &street{bed: b, Authority: authority, back: b.join(apitypes.Invitation{Role: "back"})}
+	s.front = &webFront{machine: b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), web: web.String(),
 		secure: secure.String()}
 	t.Cleanup(func() { s.front.sites.Set(nil) })
-	s.image = call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
+	s.image = call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
 	return s
 }
 
 // work makes the hosts carry out their assignments.
-func (s *street) work(t *testing.T) AppStatus {
+func (s *street) work(t *testing.T) apitypes.AppStatus {
 	t.Helper()
 	s.issuer.Wake() // the issuer does not notice that the test has changed the clock
 	if _, revision := splitRevision(s.back.want.Revision); assign.ForHost(s.catalogs.Now(), s.back.id).Revision != revision {
@@ -136,7 +136,7 @@ func (s *street) work(t *testing.T) AppStatus {
 	}
 	s.back.tell()
 	s.front.serve(t)
-	s.status = call[AppStatus](s.bed, "GET", "/v1/apps/shop", nil, 200)
+	s.status = call[apitypes.AppStatus](s.bed, "GET", "/v1/apps/shop", nil, 200)
 	return s.status
 }
 
@@ -154,7 +154,7 @@ func (s *street) named(t *testing.T) *x509.CertPool {
 // TestSlowAnAppHasACertificateOfItsOwn: if the fleet can't write DNS records, it gets a certificate for each app instead of one for all.
 func TestSlowAnAppHasACertificateOfItsOwn(t *testing.T) {
 	s := newStreet(t, false)
-	call[AppStatus](s.bed, "PUT", "/v1/apps/shop", AppRequest{Image: s.image}, 200)
+	call[apitypes.AppStatus](s.bed, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: s.image}, 200)
 	if got, c := s.front.visit(t, "shop.apps.example.net", s.named(t)); got != "shop HTTP/2.0" || c.DNSNames[0] != "shop.apps.example.net" {
 		t.Errorf("a visitor reads %q under %v", got, c)
 	}
@@ -168,9 +168,9 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	wait.Until(t, "the first certificate is there before any app", func() bool { return len(b.catalogs.Now().Certificates) == 1 })
 	account := "acct-42"
 	for _, name := range []string{"shop", "blog"} {
-		call[AppStatus](b, "PUT", "/v1/apps/"+name, AppRequest{Image: s.image, Account: &account}, 200)
+		call[apitypes.AppStatus](b, "PUT", "/v1/apps/"+name, apitypes.AppRequest{Image: s.image, Account: &account}, 200)
 	}
-	work := func() AppStatus { return s.work(t) }
+	work := func() apitypes.AppStatus { return s.work(t) }
 	roots := s.named(t)
 	for _, name := range []string{"shop", "blog"} {
 		if got, _ := w.visit(t, name+".apps.example.net", roots); got != name+" HTTP/2.0" {
@@ -182,7 +182,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	}
 
 	// The customer's own name.
-	d := call[AppDomain](b, "PUT", "/v1/apps/shop/domains/WWW.example.org", nil, 200)
+	d := call[apitypes.AppDomain](b, "PUT", "/v1/apps/shop/domains/WWW.example.org", nil, 200)
 	if d.Record != "www.example.org. CNAME shop.apps.example.net." || d.State != "waiting" {
 		t.Errorf("the new domain is %+v", d)
 	}
@@ -208,7 +208,7 @@ func TestSlowAppsAnswerAtTheirNames(t *testing.T) {
 	}
 
 	// Other customers can't have the name, even after the app was stopped.
-	call[AppStatus](b, "POST", "/v1/apps/blog/transfer", apitypes.AppTransfer{Account: "acct-66"}, 200)
+	call[apitypes.AppStatus](b, "POST", "/v1/apps/blog/transfer", apitypes.AppTransfer{Account: "acct-66"}, 200)
 	call[any](b, "PUT", "/v1/apps/blog/domains/www.example.org", nil, 409)
 	call[any](b, "PUT", "/v1/apps/blog/domains/shop.apps.example.net", nil, 422)
 

@@ -74,7 +74,7 @@ func TestARepeatedRequestToFreeANameSparesItsNextOwner(t *testing.T) {
 func TestOnlyStaffGiveOutAReservedName(t *testing.T) {
 	b := newBed(t)
 	b.cfg.ReservedNames = []string{"www"}
-	request := AppRequest{Image: b.admit("ann", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), Account: new("ann")}
+	request := apitypes.AppRequest{Image: b.admit("ann", state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}), Account: new("ann")}
 	b.as("ann", "PUT", "/v1/apps/www", request, 409)
 	call[any](b, "PUT", "/v1/apps/www", request, 200)
 	b.as("ann", "PUT", "/v1/apps/www", request, 200)
@@ -84,7 +84,7 @@ func TestACustomerUnderALegalHoldChangesNothing(t *testing.T) {
 	b, m, _ := annsVolume(t)
 	call[any](b, "POST", "/v1/blocks", wire.BlockRequest{Target: wire.Target{Account: "ann"}, Reason: fsm.ReasonLegal}, 201)
 	for request, body := range map[string]any{
-		"PUT apps/shop": AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": apitypes.AppRollback{},
+		"PUT apps/shop": apitypes.AppRequest{Restart: true}, "DELETE apps/shop": nil, "POST apps/shop/rollback": apitypes.AppRollback{},
 		"PUT apps/shop/domains/example.org": nil, "DELETE apps/shop/domains/example.org": nil, "POST apps/shop/volume/load": nil,
 		"POST apps/shop/tasks": apitypes.TaskRequest{Command: []string{"rm"}}, "DELETE apps/shop/tasks": nil, "POST app-images": nil,
 		"DELETE app-volumes/p": nil, "POST apps/shop/volume/copy": nil, "POST apps/shop/volume/restore": apitypes.VolumeRestore{},

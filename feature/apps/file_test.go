@@ -33,7 +33,7 @@ func (b *bed) wantFiles(what string, want files, variables ...string) {
 	if err != nil || !maps.EqualFunc(got, want, bytes.Equal) || !slices.Equal(slices.Sorted(maps.Keys(environment)), variables) {
 		b.t.Errorf("%s: the files are %.40q (%v), and the variables %v", what, got, err, environment)
 	}
-	status := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
+	status := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
 	if !slices.Equal(status.Files, slices.Sorted(maps.Keys(want))) || !slices.Equal(status.Variables, variables) {
 		b.t.Errorf("%s: the API lists %q and %q", what, status.Files, status.Variables)
 	}
@@ -42,14 +42,14 @@ func (b *bed) wantFiles(what string, want files, variables ...string) {
 func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
 	front.tell()
 	back.tell()
 	b.runShop()
 	large := make([]byte, state.MaxFileBytes)
 	_, _ = rand.Read(large) // it never fails
 	first := files{"/etc/large": large, "/etc/empty": {}}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetFiles: first}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{SetFiles: first}, 200)
 	b.plan1(front, back)
 	assigned := back.want.Backs[0]
 	if _, err := back.open(assigned.ID, assigned.Environment); err == nil {
@@ -66,7 +66,7 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	b.plan1() // the version becomes the release
 
 	second := files{"/etc/large": []byte("hunter2 is the password"), "/etc/empty": {}}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{SetFiles: files{"/etc/large": second["/etc/large"]}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{SetFiles: files{"/etc/large": second["/etc/large"]}}, 200)
 	b.wantFiles("after one file was replaced", second, "PASSWORD")
 	for _, key := range b.shopVariables() {
 		for o := range b.View().Objects(state.Apps.Name()) {
@@ -81,12 +81,12 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 		}
 	}
 	b.Apply(b.rotation)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Environment: map[string]string{"TZ": "UTC"}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Environment: map[string]string{"TZ": "UTC"}}, 200)
 	b.wantFiles("after a rotation, and with other variables", second, "TZ")
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Memory: 64 << 20}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Memory: 64 << 20}, 200)
 	b.wantFiles("after another change", second, "TZ")
-	before := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Version
-	if after := call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{UnsetFiles: []string{"/etc/large"}}, 200).Version; after <= before {
+	before := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Version
+	if after := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{UnsetFiles: []string{"/etc/large"}}, 200).Version; after <= before {
 		t.Errorf("the version is still %d after a file was removed", after)
 	}
 	b.wantFiles("after a file was removed", files{"/etc/empty": {}}, "TZ")
@@ -102,19 +102,19 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 
 func TestAFileWithTheSameContentMakesNoNewVersion(t *testing.T) {
 	b := newBed(t)
-	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
+	digest := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
 	one, two := []byte("one"), []byte("two")
 	for _, c := range []struct {
 		what    string
-		request AppRequest
+		request apitypes.AppRequest
 		version int
 	}{
-		{"a new app", AppRequest{Image: digest, SetFiles: files{"/a": one, "/b": two}}, 1},
-		{"one file again", AppRequest{SetFiles: files{"/a": one}}, 1},
-		{"everything again", AppRequest{Environment: map[string]string{}, SetFiles: files{"/a": one, "/b": two}}, 1},
-		{"the content of another file", AppRequest{SetFiles: files{"/a": two, "/b": two}}, 2},
+		{"a new app", apitypes.AppRequest{Image: digest, SetFiles: files{"/a": one, "/b": two}}, 1},
+		{"one file again", apitypes.AppRequest{SetFiles: files{"/a": one}}, 1},
+		{"everything again", apitypes.AppRequest{Environment: map[string]string{}, SetFiles: files{"/a": one, "/b": two}}, 1},
+		{"the content of another file", apitypes.AppRequest{SetFiles: files{"/a": two, "/b": two}}, 2},
 	} {
-		if got := call[AppStatus](b, "PUT", "/v1/apps/shop", c.request, 200).Version; got != c.version {
+		if got := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", c.request, 200).Version; got != c.version {
 			t.Errorf("after %s, the version is %d, want %d", c.what, got, c.version)
 		}
 	}
@@ -129,7 +129,7 @@ func TestUnchangedAssignmentsHaveNoFiles(t *testing.T) {
 	var polls sync.WaitGroup
 	t.Cleanup(polls.Wait) // it runs after the server has closed, which answers a waiting host at once
 	b, m, _ := annsVolume(t)
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{SetFiles: files{"/conf": {}}}, 200)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{SetFiles: files{"/conf": {}}}, 200)
 	b.plan1(m)
 	if len(m.want.Backs[0].ConfigFiles) != 1 {
 		t.Fatalf("the host is assigned %+v", m.want.Backs)
@@ -149,13 +149,13 @@ func TestACustomerGivesANewAppAFile(t *testing.T) {
 	b := newBed(t)
 	digest := b.admit("ann", state.AppQuota{Apps: 1, CPU: 1, Memory: 1 << 30, Disk: 10 << 30})
 	want := files{"/www/index.html": []byte("mine")}
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Image: digest, SetFiles: want}, 200)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: digest, SetFiles: want}, 200)
 	b.wantFiles("a new app", want)
 }
 
 func TestAHostThatIsTooOldForFilesIsNamedAsTheCause(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	request := AppRequest{SetFiles: files{"/conf": {}}}
+	request := apitypes.AppRequest{SetFiles: files{"/conf": {}}}
 	tellLevel := func(level int) string {
 		if err := m.Report(t.Context(), hostapi.Report{Level: level, Places: []hostapi.Place{m.place(m.want.Backs[0].ID)}}); err != nil {
 			t.Fatal(err)
@@ -166,7 +166,7 @@ func TestAHostThatIsTooOldForFilesIsNamedAsTheCause(t *testing.T) {
 	if status := tellLevel(hostapi.FilesLevel - 1); strings.Contains(status, hint) {
 		t.Errorf("without files, the app is %s", status)
 	}
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Memory: 64 << 20}, 200)
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Memory: 64 << 20}, 200)
 	if answer := b.as("ann", "PUT", "/v1/apps/shop", request, 409); !strings.Contains(answer, hint) {
 		t.Errorf("the answer is %s", answer)
 	}
@@ -182,18 +182,18 @@ func TestAHostThatIsTooOldForFilesIsNamedAsTheCause(t *testing.T) {
 
 func TestWrongFilesAreRefused(t *testing.T) {
 	b := newBed(t)
-	digest := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
+	digest := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest
 	secret, many := []byte("hunter2"), files{}
 	for i := range 16 {
 		many[fmt.Sprint("/", i)] = secret
 	}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Image: digest, SetFiles: files{"/conf": secret}}, 200)
-	call[any](b, "PUT", "/v1/apps/db", AppRequest{Image: digest, Volume: &state.VolumeSpec{Path: "/var/data"}}, 200)
-	at := func(path string) AppRequest { return AppRequest{SetFiles: files{path: secret}} }
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: digest, SetFiles: files{"/conf": secret}}, 200)
+	call[any](b, "PUT", "/v1/apps/db", apitypes.AppRequest{Image: digest, Volume: &state.VolumeSpec{Path: "/var/data"}}, 200)
+	at := func(path string) apitypes.AppRequest { return apitypes.AppRequest{SetFiles: files{path: secret}} }
 	before := b.View().Index()
 	for _, c := range []struct {
 		app     string
-		request AppRequest
+		request apitypes.AppRequest
 		want    string
 	}{
 		{"shop", at("conf"), "not the full path"},
@@ -208,13 +208,13 @@ func TestWrongFilesAreRefused(t *testing.T) {
 		{"shop", at("/conf/more"), "both as a file and"},
 		{"shop", at("/www"), "a folder in the image"},
 		{"shop", at("/www/index.html/a/b"), `below "/www/index.html"`},
-		{"shop", AppRequest{SetFiles: many}, "at most 16"},
-		{"shop", AppRequest{SetFiles: files{"/more": make([]byte, state.MaxFileBytes)}}, "64 KiB"},
-		{"shop", AppRequest{UnsetFiles: []string{"/cnof"}}, `"/cnof", which is not one of the app's files. Its files: /conf`},
-		{"shop", AppRequest{UnsetFiles: []string{"/conf"}, SetFiles: files{"/conf": secret}}, `"/conf", which is also being set`},
-		{"shop", AppRequest{Volume: &state.VolumeSpec{Path: "/conf"}}, "--file"},
-		{"shop", AppRequest{Volume: &state.VolumeSpec{Path: "/www/index.html"}}, "--file"},
-		{"db", AppRequest{Volume: &state.VolumeSpec{Path: "/var/data"}, VolumeFolders: []string{"/www/index.html"}}, "--file"},
+		{"shop", apitypes.AppRequest{SetFiles: many}, "at most 16"},
+		{"shop", apitypes.AppRequest{SetFiles: files{"/more": make([]byte, state.MaxFileBytes)}}, "64 KiB"},
+		{"shop", apitypes.AppRequest{UnsetFiles: []string{"/cnof"}}, `"/cnof", which is not one of the app's files. Its files: /conf`},
+		{"shop", apitypes.AppRequest{UnsetFiles: []string{"/conf"}, SetFiles: files{"/conf": secret}}, `"/conf", which is also being set`},
+		{"shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/conf"}}, "--file"},
+		{"shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/www/index.html"}}, "--file"},
+		{"db", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/var/data"}, VolumeFolders: []string{"/www/index.html"}}, "--file"},
 		{"db", at("/var/data"), "the app's volume"},
 		{"db", at("/var"), "the app's volume"},
 	} {

@@ -6,21 +6,22 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestStaffSeeWhatALenderAccepts(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	front := b.join(Invitation{Role: state.Front})
+	front := b.join(apitypes.Invitation{Role: state.Front})
 	b.plan1(front)
-	listedWith := func(terms hostapi.Terms) ListedHost {
+	listedWith := func(terms hostapi.Terms) apitypes.ListedHost {
 		t.Helper()
 		if err := m.Report(t.Context(), hostapi.Report{Level: hostapi.Level, Terms: terms}); err != nil {
 			t.Fatal(err)
 		}
-		all := call[HostList](b, "GET", "/v1/hosts", nil, 200).Items
-		return all[slices.IndexFunc(all, func(h ListedHost) bool { return h.ID == m.id })]
+		all := call[apitypes.HostList](b, "GET", "/v1/hosts", nil, 200).Items
+		return all[slices.IndexFunc(all, func(h apitypes.ListedHost) bool { return h.ID == m.id })]
 	}
 	lowered := hostapi.Offer{CPU: 0.01, Memory: 32 << 20, Disk: 64 << 20}
 	h := listedWith(hostapi.Terms{Offer: lowered, Paused: "on\nholiday"})
@@ -47,7 +48,7 @@ func TestLenderAndStaffLearnWhyAHostCannotLeave(t *testing.T) {
 		d, err := m.Departure(t.Context())
 		return err == nil && slices.Equal(d.WaitsFor, []string{reason})
 	})
-	listed := call[HostList](b, "GET", "/v1/hosts", nil, 200).Items[0]
+	listed := call[apitypes.HostList](b, "GET", "/v1/hosts", nil, 200).Items[0]
 	if problem := b.placer.DepartureProblem(); !m.want.Leaving || listed.Reason != reason || !strings.HasSuffix(problem, reason) {
 		t.Errorf("the host is listed as %+v, and the problem is %q", listed, problem)
 	}

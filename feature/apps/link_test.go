@@ -28,7 +28,7 @@ func (b *bed) link(vm, address string, port uint16, status int) wire.Problem {
 	if address != "" {
 		r.Address = netip.MustParseAddr(address)
 	}
-	return call[wire.Problem](b, "PUT", "/v1/apps/shop", AppRequest{Link: []apitypes.LinkRequest{r}}, status)
+	return call[wire.Problem](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Link: []apitypes.LinkRequest{r}}, status)
 }
 
 func (b *bed) shop() *state.App {

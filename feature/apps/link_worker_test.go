@@ -17,7 +17,7 @@ func TestOnlyAnOwnWorkerWithOneReplicaCanBeLinked(t *testing.T) {
 	b := newBed(t)
 	image := b.runShop()
 	missing := b.link("bobs", "", 3306, 422)
-	for name, r := range map[string]AppRequest{
+	for name, r := range map[string]apitypes.AppRequest{
 		"bobs": {Account: new("bob"), Worker: true}, "db": {Account: new("ann"), Worker: true},
 		"site": {Account: new("ann")}, "two": {Account: new("ann"), Worker: true, Backs: 2},
 	} {
@@ -35,23 +35,23 @@ func TestOnlyAnOwnWorkerWithOneReplicaCanBeLinked(t *testing.T) {
 	if l := b.shop().Links[0]; l.VM != "v1" {
 		t.Errorf("the name of a VM and a worker leads to %+v", l)
 	}
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Unlink: []string{"db"}}, 200)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Unlink: []string{"db"}}, 200)
 	b.link("worker/db", "", 3306, 200)
 	b.link("db", "", 3307, 200)
 	if l := b.shop().Links[0]; l.Name != "db" || l.Worker != "db" || len(l.Ports) != 2 {
 		t.Errorf("the link is %+v", l)
 	}
-	call[any](b, "PUT", "/v1/apps/db", AppRequest{Backs: 2}, 422)
+	call[any](b, "PUT", "/v1/apps/db", apitypes.AppRequest{Backs: 2}, 422)
 }
 
 // linkWorker runs the app shop with a link to two ports of the worker db. routes returns what the entry host is to pass on.
 func (b *bed) linkWorker() (hosts []*machine, routes func() []hostapi.WorkerRoute) {
 	b.start(b.catalogs.Run)
-	hosts = []*machine{b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})}
+	hosts = []*machine{b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})}
 	for _, m := range hosts {
 		m.follow()
 	}
-	call[any](b, "PUT", "/v1/apps/db", AppRequest{Image: b.runShop(), Account: new("ann"), Worker: true}, 200)
+	call[any](b, "PUT", "/v1/apps/db", apitypes.AppRequest{Image: b.runShop(), Account: new("ann"), Worker: true}, 200)
 	b.link("db", "", 3306, 200)
 	b.link("db", "", 3307, 200)
 	b.plan1(hosts...)
@@ -66,12 +66,12 @@ func (b *bed) linkWorker() (hosts []*machine, routes func() []hostapi.WorkerRout
 func TestALinkNeverLeadsToTheWorkerOfAnotherAccount(t *testing.T) {
 	b := newBed(t)
 	hosts, routes := b.linkWorker()
-	if l := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "ready" || len(routes()) != 1 {
+	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "ready" || len(routes()) != 1 {
 		t.Fatalf("the link is %+v, with the routes %v", l, routes())
 	}
 	call[any](b, "POST", "/v1/apps/db/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
 	b.plan1(hosts...)
-	if l := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "waiting" || l.From.IsValid() || routes() != nil {
+	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "waiting" || l.From.IsValid() || routes() != nil {
 		t.Errorf("after the transfer, the link is %+v, with the routes %v", l, routes())
 	}
 }
@@ -91,7 +91,7 @@ func TestBlocksOnTheAccountApplyToALinkedWorker(t *testing.T) {
 		t.Errorf("with a limit and a closed port, the routes are %v", r)
 	}
 	block(fsm.AddBlock{Direction: fsm.Out})
-	if l := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "blocked" || routes() != nil {
+	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "blocked" || routes() != nil {
 		t.Errorf("the link of a blocked account is %+v, with the routes %v", l, routes())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 )
 
 // TestTheLastTenMegabytesAreKept lets one copy write 15 MB, while its clock is set back again and again. Page by page, the API must return
@@ -37,9 +38,9 @@ func TestTheLastTenMegabytesAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var all []AppLine
+	var all []apitypes.AppLine
 	for cursor := ""; ; {
-		page := call[AppLines](b, "GET", "/v1/apps/shop/logs?limit=900"+cursor, nil, 200)
+		page := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs?limit=900"+cursor, nil, 200)
 		all = append(page.Items, all...)
 		if page.Next == nil {
 			break
@@ -67,7 +68,7 @@ func TestOnlyStaffLearnWhichNodesLinesAreMissing(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
 	b.Admit("n2")
-	if silent := call[AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Silent; len(silent) != 1 || silent[0].Node != "n2" {
+	if silent := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Silent; len(silent) != 1 || silent[0].Node != "n2" {
 		t.Errorf("the silent nodes are %v, want n2", silent)
 	}
 	if answer := b.as("ann", "GET", "/v1/apps/shop/logs", nil, 200); strings.Contains(answer, "n2") {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -19,10 +20,10 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
 	b.start(b.placer.Run)
-	hosts := []*machine{b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
-		b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "back"})}
-	good := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
-	bad := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "broken"), 200)
+	hosts := []*machine{b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "back"})}
+	good := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	bad := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "broken"), 200)
 	for _, m := range hosts {
 		m.says = func(b hostapi.Back, p *hostapi.Place) { // containers of the bad image end at once
 			if b.Image.Digest == bad.Digest {
@@ -31,8 +32,8 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 			}
 		}
 	}
-	var status AppStatus
-	work := func() AppStatus {
+	var status apitypes.AppStatus
+	work := func() apitypes.AppStatus {
 		t.Helper()
 		for _, m := range hosts {
 			if _, revision := splitRevision(m.want.Revision); assign.ForHost(b.catalogs.Now(), m.id).Revision != revision {
@@ -40,12 +41,12 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 			}
 			m.tell()
 		}
-		status = call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
+		status = call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200)
 		return status
 	}
 	put := func(image string, version int) {
 		t.Helper()
-		if got := call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: image}, 200); got.Version != version {
+		if got := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: image}, 200); got.Version != version {
 			t.Errorf("the version is %d, want %d", got.Version, version)
 		}
 	}
@@ -60,7 +61,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 		status.Reason != "version 2 does not start, so version 1 keeps running: the app ended (exit code 1)" {
 		t.Errorf("the app is %+v", status)
 	}
-	lines := call[AppLines](b, "GET", "/v1/apps/shop/logs?place="+status.Failed.Place, nil, 200)
+	lines := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs?place="+status.Failed.Place, nil, 200)
 	if len(lines.Items) != 1 || !strings.Contains(lines.Items[0].Text, "no such database") {
 		t.Errorf("the failed copy has written %+v", lines)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/domain"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -33,7 +34,7 @@ func newSecrets(t testing.TB, f *apitest.Fleet) (*sealed.Secrets, fsm.Op) {
 func TestSlowARotationReplacesTheACMEKeys(t *testing.T) {
 	const name = "shop.apps.example.net"
 	s := newStreet(t, false)
-	call[AppStatus](s.bed, "PUT", "/v1/apps/shop", AppRequest{Image: s.image}, 200)
+	call[apitypes.AppStatus](s.bed, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: s.image}, 200)
 	roots := s.named(t)
 	_, first := s.front.visit(t, name, roots)
 	text, _ := s.node.Secrets.Open("app authority account", state.WebID, s.catalogs.Now().Web.Sealed)

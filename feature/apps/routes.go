@@ -146,7 +146,7 @@ func (s *service) customerRoutes() []api.Route {
 			Request: api.Body{
 				Description: "An archive of docker or podman, also compressed with gzip or zstd", Types: map[string]any{"application/x-tar": nil},
 			},
-			Response:    api.Body{Types: map[string]any{"application/json": StoredImage{}}},
+			Response:    api.Body{Types: map[string]any{"application/json": apitypes.StoredImage{}}},
 			ReadTimeout: time.Hour, WriteTimeout: time.Hour + 10*time.Minute,
 		}, s.upload),
 	}

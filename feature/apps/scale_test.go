@@ -68,8 +68,10 @@ func withApps(t testing.TB, n int) *bed {
 
 // requestsAboutOne each read or change one app or quota. Changes differ with i, so that each one is written.
 var requestsAboutOne = map[string]func(b *bed, i int){
-	"read app":   func(b *bed, _ int) { call[any](b, "GET", "/v1/apps/shop", nil, 200) },
-	"change app": func(b *bed, i int) { call[any](b, "PUT", "/v1/apps/shop", AppRequest{Listen: uint16(7000 + i%2)}, 200) },
+	"read app": func(b *bed, _ int) { call[any](b, "GET", "/v1/apps/shop", nil, 200) },
+	"change app": func(b *bed, i int) {
+		call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Listen: uint16(7000 + i%2)}, 200)
+	},
 	"read quota": func(b *bed, _ int) { call[any](b, "GET", "/v1/app-quota?account=ann", nil, 200) },
 	"change quota": func(b *bed, i int) {
 		call[any](b, "PUT", "/v1/accounts/ann/app-quota", state.AppQuota{Apps: 1 + i}, 204)
@@ -103,7 +105,7 @@ func TestRequestsAboutOneAppDoNotGrowWithTheFleet(t *testing.T) {
 	for _, path := range []string{"/v1/apps", "/v1/app-usage", apitypes.KeptPath} {
 		requests["customer lists "+path] = func(b *bed, _ int) { b.as("ann", "GET", path, nil, 200) }
 	}
-	requests["customer changes app"] = func(b *bed, i int) { b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Timeout: 1 + i}, 200) }
+	requests["customer changes app"] = func(b *bed, i int) { b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Timeout: 1 + i}, 200) }
 	small, large := withApps(t, 25), withApps(t, 1000)
 	for name, request := range requests {
 		allocations := func(b *bed) float64 {
@@ -119,10 +121,10 @@ func TestRequestsAboutOneAppDoNotGrowWithTheFleet(t *testing.T) {
 
 func TestOneAppIsShownAsInTheListOfAll(t *testing.T) {
 	b := withApps(t, 30)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Backs: 2}, 200) // no host has room, so the leader has a reason
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2}, 200) // no host has room, so the leader has a reason
 	b.plan1()
-	for _, listed := range call[AppList](b, "GET", "/v1/apps", nil, 200).Items {
-		shown := call[AppStatus](b, "GET", "/v1/apps/"+listed.Name, nil, 200)
+	for _, listed := range call[apitypes.AppList](b, "GET", "/v1/apps", nil, 200).Items {
+		shown := call[apitypes.AppStatus](b, "GET", "/v1/apps/"+listed.Name, nil, 200)
 		shown.Usage = nil // lists leave it out
 		if !reflect.DeepEqual(shown, listed) || shown.State != "running" || (shown.Reason != "") != (shown.Name == "shop") {
 			t.Errorf("the app is %+v, but is listed as %+v", shown, listed)

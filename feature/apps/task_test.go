@@ -26,7 +26,7 @@ func TestARetryGetsTheTaskThatHasStarted(t *testing.T) {
 func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	for i, r := range []AppRequest{{Before: []string{"migrate"}}, {Backs: 2}, {Memory: 1 << 30}, {Before: []string{"migrate"}}} {
+	for i, r := range []apitypes.AppRequest{{Before: []string{"migrate"}}, {Backs: 2}, {Memory: 1 << 30}, {Before: []string{"migrate"}}} {
 		call[any](b, "PUT", "/v1/apps/shop", r, 200)
 		if a := b.shop(); a.Before == nil || a.Version != []int{2, 2, 3, 4}[i] {
 			t.Errorf("after %+v, version %d has %v", r, a.Version, a.Before)
@@ -37,7 +37,7 @@ func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)
 	const path = "/v1/apps/shop/tasks"

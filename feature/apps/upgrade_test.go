@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
@@ -37,16 +38,16 @@ func TestOnlyNewSettingsWaitForTheUpgrade(t *testing.T) {
 	f := upgradingFleet(t, state.LifecycleFormat-1)
 	for _, c := range []struct {
 		name    string
-		request AppRequest
+		request apitypes.AppRequest
 		refused bool
 	}{
-		{"no setting", AppRequest{}, false},
-		{"a copy that stops the app", AppRequest{StopForCopy: new(true)}, false},
-		{"a copy that freezes the volume", AppRequest{StopForCopy: new(false)}, true},
-		{"no daily copy", AppRequest{DailyCopy: new(false)}, false},
-		{"a daily copy", AppRequest{DailyCopy: new(true)}, true},
-		{"any host", AppRequest{OwnHosts: new(false)}, false},
-		{"only the hoster's own hosts", AppRequest{OwnHosts: new(true)}, true},
+		{"no setting", apitypes.AppRequest{}, false},
+		{"a copy that stops the app", apitypes.AppRequest{StopForCopy: new(true)}, false},
+		{"a copy that freezes the volume", apitypes.AppRequest{StopForCopy: new(false)}, true},
+		{"no daily copy", apitypes.AppRequest{DailyCopy: new(false)}, false},
+		{"a daily copy", apitypes.AppRequest{DailyCopy: new(true)}, true},
+		{"any host", apitypes.AppRequest{OwnHosts: new(false)}, false},
+		{"only the hoster's own hosts", apitypes.AppRequest{OwnHosts: new(true)}, true},
 	} {
 		if err := new(service).checkUpgrade(t.Context(), f, &c.request); (err != nil) != c.refused {
 			t.Errorf("%s: the error is %v, want refused: %t", c.name, err, c.refused)

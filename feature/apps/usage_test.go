@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/internal/testutil/calendar"
 )
@@ -16,10 +17,10 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	b := newBed(t)
 	b.skipToNextMonth()
 	b.start(b.catalogs.Run)
-	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	back, front := b.join(apitypes.Invitation{Role: "back", Owner: "ann"}), b.join(apitypes.Invitation{Role: "front"})
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	account := "acct-42"
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest, Account: &account, CPU: 2, Memory: 1 << 30}, 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest, Account: &account, CPU: 2, Memory: 1 << 30}, 200)
 	b.plan1(back, front)
 	pass := func(d time.Duration, sent uint64) {
 		b.later(d)
@@ -37,12 +38,12 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	}
 	pass(0, 0)
 	pass(30*time.Minute, 5000)
-	check("before it is written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
+	check("before it is written", call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_ = b.counter.Write(ctx) // nobody knows whether this is written
 	b.writeUsage()
-	check("written", call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
+	check("written", call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Usage, 0.5, 5000)
 
 	b.later(15 * time.Minute)
 	b.counter.Begin() // another node leads
@@ -61,7 +62,7 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 
 	call[any](b, "DELETE", "/v1/apps/shop", nil, 204)
 	call[any](b, "DELETE", "/v1/hosts/"+back.id+"?now=true", nil, 204)
-	all := call[UsageList](b, "GET", "/v1/app-usage?account=acct-42", nil, 200)
+	all := call[apitypes.UsageList](b, "GET", "/v1/app-usage?account=acct-42", nil, 200)
 	if len(all.Items) != 1 || all.Items[0].Owner != "ann" || all.Items[0].App != "shop" {
 		t.Fatalf("the bill has %+v", all)
 	}
@@ -74,9 +75,9 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b := newBed(t)
 	b.skipToNextMonth()
 	b.start(b.catalogs.Run)
-	back, front := b.join(Invitation{Role: "back", Owner: "ann"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
+	back, front := b.join(apitypes.Invitation{Role: "back", Owner: "ann"}), b.join(apitypes.Invitation{Role: "front"})
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	b.plan1(back, front)
 	b.later(30 * time.Minute)
 	front.tell()
@@ -84,7 +85,7 @@ func TestAnOwnerIsPaidForAHostThatWasRemovedSoon(t *testing.T) {
 	b.counter.Count(b.snapshot())
 	call[any](b, "DELETE", "/v1/hosts/"+back.id+"?now=true", nil, 204)
 	for _, when := range []string{"before", "after"} {
-		if all := call[UsageList](b, "GET", "/v1/app-usage", nil, 200).Items; len(all) != 1 || all[0].Owner != "ann" || all[0].HostName != "m" {
+		if all := call[apitypes.UsageList](b, "GET", "/v1/app-usage", nil, 200).Items; len(all) != 1 || all[0].Owner != "ann" || all[0].HostName != "m" {
 			t.Errorf("%s it is written, the usage is %+v", when, all)
 		}
 		b.writeUsage()
@@ -96,9 +97,9 @@ func TestUsageStartsAnewEachMonth(t *testing.T) {
 	b.skipToNextMonth()
 	b.later(calendar.NextMonth(b.now()).Sub(b.now()) - 45*time.Minute)
 	b.start(b.catalogs.Run)
-	back, front := b.join(Invitation{Role: "back"}), b.join(Invitation{Role: "front"})
-	stored := call[StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
-	call[AppStatus](b, "PUT", "/v1/apps/shop", AppRequest{Image: stored.Digest}, 200)
+	back, front := b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "front"})
+	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	b.plan1(back, front)
 	firstMonth := b.month()
 	for _, sent := range []uint64{0, 5000, 700} { // 45 and 15 minutes before midnight, and 15 minutes after it
@@ -110,7 +111,7 @@ func TestUsageStartsAnewEachMonth(t *testing.T) {
 	}
 	b.writeUsage()
 	for month, sent := range map[string]uint64{firstMonth: 5000, b.month(): 700} {
-		if all := call[UsageList](b, "GET", "/v1/app-usage?month="+month, nil, 200).Items; len(all) != 1 || all[0].Sent != sent {
+		if all := call[apitypes.UsageList](b, "GET", "/v1/app-usage?month="+month, nil, 200).Items; len(all) != 1 || all[0].Sent != sent {
 			t.Errorf("%s has %+v, want %d bytes", month, all, sent)
 		}
 	}

@@ -24,9 +24,9 @@ import (
 func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 	b := newBed(t)
 	b.runShop()
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: "/proc/x"}}, 422)
-	call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: "/data"}}, 200)
-	for _, r := range []AppRequest{{Backs: 2}, {Volume: &state.VolumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/proc/x"}}, 422)
+	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/data"}}, 200)
+	for _, r := range []apitypes.AppRequest{{Backs: 2}, {Volume: &state.VolumeSpec{Path: "/other"}}, {Before: []string{"migrate"}}} {
 		call[any](b, "PUT", "/v1/apps/shop", r, 422)
 	}
 	call[any](b, "POST", "/v1/apps/shop/transfer", apitypes.AppTransfer{Account: "bob"}, 409)
@@ -34,13 +34,13 @@ func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 }
 
 // annsVolume returns a fleet in which the customer ann runs shop with a volume, the host of that volume, and her request.
-func annsVolume(t *testing.T) (*bed, *machine, AppRequest) {
+func annsVolume(t *testing.T) (*bed, *machine, apitypes.AppRequest) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	m := b.join(Invitation{Role: state.Back})
+	m := b.join(apitypes.Invitation{Role: state.Back})
 	m.tell()
 	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 1 << 30, Disk: 2 << 30})
-	request := AppRequest{Image: image, Disk: 1 << 20, Volume: &state.VolumeSpec{Path: "/data"}}
+	request := apitypes.AppRequest{Image: image, Disk: 1 << 20, Volume: &state.VolumeSpec{Path: "/data"}}
 	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
 	b.plan1(m)
 	return b, m, request
@@ -69,14 +69,14 @@ func TestAVolumeOnlyGainsFoldersAndSize(t *testing.T) {
 	b, m, request := annsVolume(t)
 	put := func(status int, size int64, first string, more ...string) {
 		t.Helper()
-		call[any](b, "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Path: first, Size: size}, VolumeFolders: more}, status)
+		call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Path: first, Size: size}, VolumeFolders: more}, status)
 	}
 	put(200, 0, "/logs", "/data")
 	put(422, 0, "/data")
 	put(422, 0, "/data", "/logs", "/data/inner")
 	put(422, 1<<29, "")
-	b.as("ann", "PUT", "/v1/apps/shop", AppRequest{Volume: &state.VolumeSpec{Size: 3 << 30}}, 409) // her quota
-	put(409, 11<<30, "")                                                                           // the host's offer
+	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Volume: &state.VolumeSpec{Size: 3 << 30}}, 409) // her quota
+	put(409, 11<<30, "")                                                                                    // the host's offer
 	put(200, 3<<29, "")
 	b.plan1(m)
 	back := m.want.Backs[0]
@@ -87,7 +87,7 @@ func TestAVolumeOnlyGainsFoldersAndSize(t *testing.T) {
 	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)
 	request.Volume, request.VolumeFolders = &state.VolumeSpec{Path: "/logs", Size: 3 << 29}, []string{"/data"}
 	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
-	if v := call[AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Volume; !v.Reused || v.Path != "/data" {
+	if v := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Volume; !v.Reused || v.Path != "/data" {
 		t.Errorf("with its folders in another order, the app has the volume %+v", v)
 	}
 }
@@ -164,18 +164,18 @@ func TestACancelledRestoreLeavesTheAppItsData(t *testing.T) {
 func TestOnlyNewAppsAreFrozenUnasked(t *testing.T) {
 	b, m, _ := annsVolume(t)
 	version := b.shop().Version
-	freezes := func(r AppRequest, want bool) {
+	freezes := func(r apitypes.AppRequest, want bool) {
 		t.Helper()
-		shown := call[AppStatus](b, "PUT", "/v1/apps/shop", r, 200)
+		shown := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", r, 200)
 		assigned := assign.ForHost(state.ReadAll(b.View()), m.id).Backs[0].Volume
 		if assigned.Freeze != want || shown.Volume.LiveCopy != want || shown.Version != version {
 			t.Errorf("version %d has the volume %+v, and its host is assigned %+v", shown.Version, shown.Volume, assigned)
 		}
 	}
-	freezes(AppRequest{DailyCopy: new(true)}, true)
-	freezes(AppRequest{StopForCopy: new(true)}, false) // now it is stored like an app of an earlier release
-	freezes(AppRequest{DailyCopy: new(true)}, false)
-	freezes(AppRequest{DailyCopy: new(false), StopForCopy: new(false)}, true)
+	freezes(apitypes.AppRequest{DailyCopy: new(true)}, true)
+	freezes(apitypes.AppRequest{StopForCopy: new(true)}, false) // now it is stored like an app of an earlier release
+	freezes(apitypes.AppRequest{DailyCopy: new(true)}, false)
+	freezes(apitypes.AppRequest{DailyCopy: new(false), StopForCopy: new(false)}, true)
 }
 
 func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
@@ -232,7 +232,7 @@ func TestAJobTakesOneUploadAtATime(t *testing.T) {
 
 func TestTheOriginalRequestFindsAGrownVolume(t *testing.T) {
 	b, m, original := annsVolume(t)
-	grown := AppRequest{Volume: &state.VolumeSpec{Path: "/data", Size: 3 << 29}, VolumeFolders: []string{"/a"}}
+	grown := apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/data", Size: 3 << 29}, VolumeFolders: []string{"/a"}}
 	b.as("ann", "PUT", "/v1/apps/shop", grown, 200)
 	b.plan1(m)
 	b.as("ann", "DELETE", "/v1/apps/shop", nil, 204)

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // bed is a fleet with VMs of some accounts, and a token of the scope billing.
@@ -114,7 +114,7 @@ func TestAStolenTokenDoesNotGatherVMs(t *testing.T) {
 	for i := range 9 {
 		owners = append(owners, tenancy.Change{VM: fmt.Sprint("vm", i), At: time.Now().Add(-2 * time.Hour), Owner: fmt.Sprint("acct-", i)})
 	}
-	b.f.Apply(feature.PutObject(tenancy.Object, "1", owners, 0))
+	b.f.Apply(fsmtest.PutObject(tenancy.Object, "1", owners, 0))
 	b.want(200, "", "PUT", path, apitest.Tokens()["root"], `{"accounts_per_hour":3}`)
 	give := func(status int, vm, account string) {
 		t.Helper()

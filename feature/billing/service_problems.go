@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/text"
@@ -75,7 +76,7 @@ func findUnbound(view *fsm.View, now time.Time) string {
 // boundVM returns the existing VM to which a service is bound, or that VM's confirmed successor. It returns nil if there is none.
 func boundVM(view *fsm.View, s *syncstate.Service) *fsm.VM {
 	if own, known := view.VM(s.VM); known && s.WasBoundTo(own) {
-		if own, known = view.VM(feature.Successor(view, own.ID)); known && own.State != fsm.VMGone {
+		if own, known = view.VM(shared.LastReplacement(view, own.ID)); known && own.State != fsm.VMGone {
 			return own
 		}
 	}

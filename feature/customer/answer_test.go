@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func (b *bed) read(path string, out any) {
@@ -38,7 +39,7 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	forAll := b.Apply(mail).Block.ID
 	expect("online/restricted 1 1 0", "shop is online.", "Rules for all customers", "TCP 25")
-	b.Apply(feature.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
+	b.Apply(fsmtest.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))
 	expect("online/online 1 0 0", "shop is online.", "!TCP 25")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, StartsAt: time.Now().Add(time.Hour)})
 	expect("planned/online 1 0 1", "A restriction is planned.", `!<h1 class="good"`)
@@ -83,12 +84,12 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	expect("")
 	expect("?all=true", nil)
 
-	click := feature.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
+	click := fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
 	b.Apply(click)
 	returned := []string{b.Apply(abuse).Block.ID}
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Blocks: returned}, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Blocks: returned}, 0))
 	expect("")
-	b.Apply(feature.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
+	b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
 	expect("", returned)
 	b.Apply(fsm.LiftBlock{ID: returned[0]})
 
@@ -96,9 +97,9 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	byHand := b.Apply(abuse).Block
 	b.Apply(fsm.AddBlock{Target: abuse.Target, Reason: "unpaid"})
 	for id, began := range map[string]time.Time{"spam": byHand.CreatedAt, "later": byHand.CreatedAt.Add(time.Second)} {
-		b.Apply(feature.PutObject(incident.Object, id, incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: began}, 0))
+		b.Apply(fsmtest.PutObject(incident.Object, id, incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: began}, 0))
 	}
-	b.Apply(feature.PutObject(customers.KindFixed.Name(), "later", customers.Fixed{Account: "alice", VM: "web", Incident: "later"}, 0))
+	b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), "later", customers.Fixed{Account: "alice", VM: "web", Incident: "later"}, 0))
 	expect("")
 	for _, button := range []string{"spam", byHand.ID} {
 		b.visit(b.link("alice"), "fixed="+button)

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
@@ -38,7 +38,7 @@ type quotaDetail struct {
 func (v *visit) addQuotas(ctx context.Context) {
 	var vms []*fsm.VM
 	for i, vm := range v.vms { // every VM's document also has the account's quota, so the first VM is always included
-		if _, own := shared.Quotas.Object(v.view, feature.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
+		if _, own := shared.Quotas.Object(v.view, objects.OfVM+vm.ID); (own || i == 0) && len(vms) < maxQuotas {
 			vms = append(vms, vm)
 		}
 	}

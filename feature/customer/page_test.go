@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // plainSecrets seals nothing.
@@ -84,7 +85,7 @@ func (b *bed) give(vm, owner, address string) {
 	c := tenancy.Of(known)
 	c.At, c.Index = b.View().Time(), b.View().Index()
 	b.history = append(b.history, c)
-	b.Apply(feature.PutObject(tenancy.Object, "1", b.history, 0))
+	b.Apply(fsmtest.PutObject(tenancy.Object, "1", b.history, 0))
 }
 
 func (b *bed) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {
@@ -177,7 +178,7 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 func TestTheHeadlineHasTheToneOfTheWorstNews(t *testing.T) {
 	b := newBed(t)
 	b.shows("bob", `<h1 class="good"`)
-	b.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "shop", Owner: "bob", Kind: "mail", Began: time.Now()}, 0))
+	b.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "shop", Owner: "bob", Kind: "mail", Began: time.Now()}, 0))
 	b.shows("bob", `<h1 class="warn"`, "shop is online.", "<button")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "shop"}})
 	b.shows("bob", `<h1 class="bad"`, "<button")
@@ -192,7 +193,7 @@ func TestThePageKeepsTheSecretsOfOthers(t *testing.T) {
 		"forged":   {VM: "db", Owner: "alice", Kind: "report_scan", Case: &incident.Case{Check: incident.NotSeen}},
 		"police":   {VM: "db", Owner: "alice", Kind: "report_child_abuse", Case: &incident.Case{ConfirmedBy: "user:ann"}},
 	} {
-		b.Apply(feature.PutObject(incident.Object, id, i, 0))
+		b.Apply(fsmtest.PutObject(incident.Object, id, i, 0))
 	}
 	b.shows("alice", "ALICE owes", "ALICE is sued", "4711", "!scan", "!child", "!complaint")
 	b.give("twin", "carol", "192.0.2.1")
@@ -216,7 +217,7 @@ func TestIHaveFixedIt(t *testing.T) {
 			t.Errorf("%d %s", status, page)
 		}
 	}
-	fixed, _ := feature.GetObject[customers.Fixed](b.View(), customers.KindFixed.Name(), abuse)
+	fixed, _ := fsmtest.GetObject[customers.Fixed](b.View(), customers.KindFixed.Name(), abuse)
 	if n := len(b.Proposals()) - before; n != 1 || fixed.Account != "alice" || fixed.VM != "web" {
 		t.Errorf("%d entries in the log, and %+v", n, fixed)
 	}
@@ -230,16 +231,16 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	blocks := map[string][]string{}
 	answer := func(id string, trialFrom time.Time) {
 		a := shared.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
-		b.Apply(feature.PutObject(feature.ObjectAnswer, id, a, 0))
+		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, id, a, 0))
 	}
 	for kind, c := range map[string]*incident.Case{"mail": nil, "report_mail": {Check: incident.Confirmed, To: now}} {
 		i := incident.Incident{VM: "web", Owner: "alice", Kind: kind, Case: c, Began: now, Peak: 240}
-		b.Apply(feature.PutObject(incident.Object, kind, i, 0))
+		b.Apply(fsmtest.PutObject(incident.Object, kind, i, 0))
 		closed.Note = kind
 		blocks[kind] = []string{b.Apply(closed).Block.ID}
 		answer(kind, now)
 	}
-	b.Apply(feature.PutObject(customers.KindPages.Name(), "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
+	b.Apply(fsmtest.PutObject(customers.KindPages.Name(), "report_mail", customers.Pages{URLs: []string{"https://shop.example/form"}}, 0))
 	_, page := b.visit(b.link("alice"), "")
 	for _, once := range []string{"<article", "<button", "Outgoing mail is blocked", "because it sent spam", "lifts the restriction",
 		"hxxps[:]//shop[.]example/form", `href="mailto:help@example.net"`} {
@@ -271,15 +272,15 @@ func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
 	const lifts, watches, tells = "lifts the restriction for a trial", "We will watch the VM", "This tells our staff."
 	b := newBed(t)
 	now := time.Now().UTC().Truncate(time.Second)
-	b.Apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
+	b.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
 	for state, hint := range map[string]string{"acting": watches, "over": watches, "stopped": tells} {
-		b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", shared.Answer{State: state, OnTrial: true}, 0))
+		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{State: state, OnTrial: true}, 0))
 		b.shows("alice", hint)
 	}
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", EndsAt: now.Add(time.Hour)}).Block
 	for state, hint := range map[string]string{"acting": lifts, "over": lifts, "stopped": tells} {
 		a := shared.Answer{State: state, Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: now}
-		b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", a, 0))
+		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", a, 0))
 		b.shows("alice", hint)
 	}
 }
@@ -287,9 +288,9 @@ func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
 func TestAVagueReportShowsItsPeriod(t *testing.T) {
 	b, now := newBed(t), time.Now().UTC()
 	c := &incident.Case{ConfirmedBy: "root", From: now.AddDate(0, 0, -7), To: now}
-	b.Apply(feature.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
+	b.Apply(fsmtest.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
 	b.shows("alice", stamp(c.From)+" – "+stamp(c.To))
 	c.From, c.To = now, now.Add(4*time.Minute)
-	b.Apply(feature.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
+	b.Apply(fsmtest.PutObject(incident.Object, "c", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: c, Began: now}, 0))
 	b.shows("alice", "Reported for</dt><dd>"+stamp(now))
 }

@@ -105,7 +105,7 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 			reached := victim.CountSYN(t, 443)
 
 			stop := b.Outside.FloodSYN(t, to, 443)
-			b.apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: vm, Kind: "syn_flood"}, 0))
+			b.apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: vm, Kind: "syn_flood"}, 0))
 			b.reconcile() // the VM's connections are learned from now on
 			testnet.Transfers(t, "before the gate", busy)
 			block := b.apply(fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Gate, Rate: fsm.Rate{Packets: 50}}).Block
@@ -156,7 +156,7 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 func TestUDPClientsOfAGate(t *testing.T) {
 	b := newBed(t)
 	client, answer, flood := b.Flow(b.Outside, b.Blocked, false), b.Flow(b.Blocked, b.Outside, false), b.Flow(b.Innocent, b.Blocked, false)
-	b.apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Kind: "udp_flood"}, 0))
+	b.apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Kind: "udp_flood"}, 0))
 	b.reconcile()
 	client.Send(1)
 	answer.Send(1)

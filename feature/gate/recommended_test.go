@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -56,7 +56,7 @@ func TestTheRecommendedResponseKeepsAVictimWorking(t *testing.T) {
 			reached := victim.CountForged(t)
 			defer b.Outside.FloodAs(t, kind.ID, victim.V4)()
 			wait.Until(t, "the flood reaches the victim", func() bool { return reached() > 0 })
-			b.apply(feature.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Kind: kind.ID}, 0))
+			b.apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "vm-1", Kind: kind.ID}, 0))
 			b.reconcile()
 			old := client.Connects(t, victim.V4, 443)
 			testnet.Transfers(t, "before the response", old)

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestObjections(t *testing.T) {
@@ -54,7 +55,7 @@ func TestObjections(t *testing.T) {
 
 func TestAWatchingNodeMakesNoFirstLinkForARoutedVM(t *testing.T) {
 	f := apitest.New(t, "b")
-	f.Apply(feature.PutObject(fsm.ObjectPassive, fsm.PassiveNode("b"), fsm.Passive{}, 0))
+	f.Apply(fsmtest.PutObject(fsm.ObjectPassive, fsm.PassiveNode("b"), fsm.Passive{}, 0))
 	m := &mover{node: featuretest.Node(f, feature.Node{ID: "b"})}
 	for _, c := range []struct{ first, wanted, objects bool }{{true, false, true}, {true, true, false}, {false, false, false}} {
 		l := &state.StoredLink{Link: state.Link{Gateway: &state.Gateway{}, Wanted: c.wanted}, First: c.first}

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // accountBed has a VM of alice and one of bob, and a webhook whose rule selects everything.
@@ -33,7 +33,7 @@ func newAccountBed(t *testing.T, account string) *accountBed {
 		b.Apply(fsm.DeclareVM{ID: vm[0], Owner: vm[1]})
 		history = append(history, tenancy.Change{VM: vm[0], At: b.now.Add(-time.Hour), Index: 1, Owner: vm[1]})
 	}
-	b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
+	b.Apply(fsmtest.PutObject(tenancy.Object, "1", history, 0))
 	b.assign(account)
 	b.set("rules/all", Rule{Events: append(customerEventTypes(), decision, problem, hourly, daily), Recipients: []string{"hook"}})
 	b.term = b.leader()
@@ -75,7 +75,7 @@ func TestAnAccountsRecipientGetsOnlyItsOwnEvents(t *testing.T) {
 	b := newAccountBed(t, "bob")
 	for vm, owner := range map[string]string{"a1": "alice", "b1": "bob"} {
 		b.block(fsm.Target{VM: vm}, "abuse")
-		b.Apply(feature.PutObject(incident.Object, vm, incident.Incident{VM: vm, Owner: owner, Kind: "mail", Began: b.now}, 0))
+		b.Apply(fsmtest.PutObject(incident.Object, vm, incident.Incident{VM: vm, Owner: owner, Kind: "mail", Began: b.now}, 0))
 		b.propose(vm, vm, "for the staff")
 	}
 	b.arrives("block_set b1 abuse", "incident b1 mail")

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestBadInputIsExplained(t *testing.T) {
@@ -91,7 +92,7 @@ func TestAddressesAreTakenAsTheyAreCopied(t *testing.T) {
 		{gateway.Email, "ann@bücher.example", "ann@bücher.example"},
 	} {
 		b.set("recipients/ann", Recipient{Channel: c[0], Address: c[1]})
-		if to, _ := feature.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann"); to.Address != c[2] {
+		if to, _ := fsmtest.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann"); to.Address != c[2] {
 			t.Errorf("%q became %q, want %q", c[1], to.Address, c[2])
 		}
 	}
@@ -131,10 +132,10 @@ func TestARefusalRepeatsNoSecret(t *testing.T) {
 func TestOldSecretsAreNotShown(t *testing.T) {
 	b := newBed(t)
 	const body = "password=canary&to={to}&text={text}"
-	b.Apply(feature.PutObject(kindGateway.Name(), "sms", Gateway{URL: "https://sms.example.com/canary0123456789/send", Body: body}, 0))
-	b.Apply(feature.PutObject(kindGateway.Name(), "smpp", Gateway{URL: "smpp://smsc.example.com"}, 0))
+	b.Apply(fsmtest.PutObject(kindGateway.Name(), "sms", Gateway{URL: "https://sms.example.com/canary0123456789/send", Body: body}, 0))
+	b.Apply(fsmtest.PutObject(kindGateway.Name(), "smpp", Gateway{URL: "smpp://smsc.example.com"}, 0))
 	chat := Recipient{Channel: gateway.Webhook, Address: "https://chat.example.com/hooks/canary0123456789"}
-	b.Apply(feature.PutObject(kindRecipient.Name(), "chat", chat, 0))
+	b.Apply(fsmtest.PutObject(kindRecipient.Name(), "chat", chat, 0))
 	_, text := b.call(http.MethodGet, "/v1/notify", nil)
 	if strings.Contains(text, "canary") || !strings.Contains(text, "https://chat.example.com/hooks/xxxxx") {
 		t.Error(text)
@@ -149,7 +150,7 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 			}
 		}
 	}
-	g, _ := feature.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
 	u, err := parse(b.node.Secrets, "sms", &g)
 	whole, _ := g.body(b.node.Secrets, "sms")
 	if err != nil || u.String() != "https://sms.example.com/canary0123456789/send" || whole != body {
@@ -161,7 +162,7 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 	b.set("gateways/new", Gateway{URL: "smpp://smsc.example.com"})
 	b.set("gateways/plain", Gateway{URL: "smpp://smsc.example.com", Plain: true})
 	for id, want := range map[string]bool{"smpp": true, "new": false, "plain": true} {
-		if g, _ := feature.GetObject[sealedGateway](b.View(), kindGateway.Name(), id); g.plain() != want {
+		if g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), id); g.plain() != want {
 			t.Errorf("%s may be called over foreign networks without encryption: %v", id, g.plain())
 		}
 	}
@@ -195,8 +196,8 @@ func TestSecretsAreSealed(t *testing.T) {
 	// An object that is written back as the API shows it keeps its secrets.
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Expect: "OK"})
 	b.set("recipients/billing", Recipient{Channel: gateway.Webhook, Address: "https://x:xxxxx@example.com/?xxxxx", Language: "ru"})
-	g, _ := feature.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
-	r, _ := feature.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "billing")
+	g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	r, _ := fsmtest.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "billing")
 	if u, err := feature.OpenURL(b.node.Secrets, sealGateway, "sms", g.url()); u != whole || err != nil || g.Expect != "OK" {
 		t.Errorf("the gateway is %q, %v, %+v", u, err, g)
 	}
@@ -211,7 +212,7 @@ func TestSecretsAreSealed(t *testing.T) {
 	// The same is true of a body, which the API hides as a whole.
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Body: `{"login":"canary5","to":"{to}","text":"{text}"}`})
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Body: "xxxxx", Expect: "OK"})
-	g, _ = feature.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	g, _ = fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
 	body, err := g.body(b.node.Secrets, "sms")
 	if !strings.Contains(body, "canary5") || err != nil || g.Body != feature.Hidden || g.Expect != "OK" {
 		t.Errorf("the body is %q, %v, %+v", body, err, g)

@@ -21,6 +21,7 @@ import (
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // bed is a fleet whose leader screens commands as an agent does.
@@ -129,11 +130,11 @@ func (b *bed) attack(from, count int) {
 func (b *bed) propose(incident, vm, why string) {
 	b.t.Helper()
 	p := shared.Answer{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
-	b.Apply(feature.PutObject(feature.ObjectAnswer, incident, p, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, incident, p, 0))
 }
 
 func (b *bed) incident(i int, peak float64, ended *time.Time) fsm.PutObject {
-	return feature.PutObject(incident.Object, fmt.Sprintf("20261221-120000-%08x", i),
+	return fsmtest.PutObject(incident.Object, fmt.Sprintf("20261221-120000-%08x", i),
 		incident.Incident{VM: fmt.Sprint("vm", i), Node: "n1", Kind: "mail", Began: b.now.UTC(), Ended: ended, Peak: peak}, 0)
 }
 
@@ -158,7 +159,7 @@ func (l *leader) run(d time.Duration) {
 }
 
 func (b *bed) messages() (out []stored) {
-	for o, m := range feature.Objects[Message](b.View(), kindMessage.Name()) {
+	for o, m := range fsmtest.Objects[Message](b.View(), kindMessage.Name()) {
 		out = append(out, stored{o, m})
 	}
 	return out

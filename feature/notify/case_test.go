@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestACustomerHearsOfAReportOnceItIsConfirmed(t *testing.T) {
@@ -36,13 +37,13 @@ func TestACustomerHearsOfAReportOnceItIsConfirmed(t *testing.T) {
 		}
 	}
 	report := func(c incident.Case) fsm.Op {
-		return feature.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: &c}, 0)
+		return fsmtest.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_mail", Case: &c}, 0)
 	}
 	after(report(incident.Case{Check: incident.NotSeen}), 0, 1)
 	after(report(incident.Case{Check: incident.NotMeasurable}), 0, 1)
 	after(report(incident.Case{Check: incident.Confirmed}), 1, 2)
 	after(report(incident.Case{Check: incident.Confirmed, LastReport: time.Now()}), 1, 2)
-	after(feature.PutObject(customers.KindFixed.Name(), "c1", customers.Fixed{Account: "alice", VM: "web", Incident: "c1"}, 0), 1, 3)
+	after(fsmtest.PutObject(customers.KindFixed.Name(), "c1", customers.Fixed{Account: "alice", VM: "web", Incident: "c1"}, 0), 1, 3)
 }
 
 func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
@@ -51,10 +52,10 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 	b.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Direction: fsm.In, Reason: "abuse",
 		Ports: []fsm.PortRange{{Protocol: 6, First: 443, Last: 443}}}).Block
-	b.Apply(feature.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_phishing",
+	b.Apply(fsmtest.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_phishing",
 		Case: &incident.Case{ConfirmedBy: "user:ann"}}, 0))
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "c1", shared.Answer{Blocks: []string{block.ID}}, 0))
-	b.Apply(feature.PutObject(customers.KindPages.Name(), "c1", customers.Pages{URLs: []string{"https://shop.example/a.(b)\n<c>"}}, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "c1", shared.Answer{Blocks: []string{block.ID}}, 0))
+	b.Apply(fsmtest.PutObject(customers.KindPages.Name(), "c1", customers.Pages{URLs: []string{"https://shop.example/a.(b)\n<c>"}}, 0))
 	end := time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	for want, event := range map[string]Occurrence{
 		"hxxps[:]//shop[.]example/a[.]%28b%29%0A%3Cc%3E": {Type: incidentBegun, Kind: "report_phishing", Incident: "c1"},

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // mattermost simulates a Mattermost server with one webhook.
@@ -102,7 +103,7 @@ func TestTokensOfChatsAreSealed(t *testing.T) {
 		t.Error(text)
 	}
 	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:xxxxx@-100456", Language: "ru"})
-	r, _ := feature.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "bot")
+	r, _ := fsmtest.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "bot")
 	if u, err := feature.OpenAddress(b.node.Secrets, sealAddress, "bot", r.url()); u != bot || r.Language != "ru" || err != nil {
 		t.Errorf("the address is %q, %v", u, err)
 	}
@@ -143,7 +144,7 @@ func TestATokenIsHiddenInAPath(t *testing.T) {
 	b := newBed(t)
 	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:canary-Abc_def@@noc"})
 	o, _ := b.View().Object(kindRecipient.Name(), "bot")
-	to, _ := feature.ReadObject[sealedRecipient](o)
+	to, _ := fsmtest.ReadObject[sealedRecipient](o)
 	public := func(context.Context, string) (bool, error) { return false, nil } // in place of the DNS
 	if _, err := b.node.Inner(t.Context(), named(b.node, o, "api.telegram.org"), public); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestAPolicyThatWaitsTellsWhoDecides: the people who can decide get one message, which says how. Customers can't decide, and get none.
@@ -56,7 +57,7 @@ func TestAMessageSaysWhatAPolicyHasDone(t *testing.T) {
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
 	mail := fsm.AddBlock{Target: fsm.Target{VM: "101"}, Kind: fsm.Ports, Direction: fsm.Out,
 		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
 	e := &Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Incident: "i1"}
 	e.setAnswer(b.View())
 	e.Link = "https://192.0.2.1:8440/incidents/i1"

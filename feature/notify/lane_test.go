@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // picky is a program that refuses webhooks about one VM.
@@ -44,7 +44,7 @@ func newPicky(t *testing.T, status int, vm string) *picky {
 func (b *bed) wait(to string, created time.Time, ids ...string) {
 	for _, id := range ids {
 		_, vm, _ := strings.Cut(id, "-")
-		b.Apply(feature.PutObject(kindMessage.Name(), id, Message{
+		b.Apply(fsmtest.PutObject(kindMessage.Name(), id, Message{
 			Recipient: to, State: waiting, Topic: incidentBegun, Created: created, Count: 1, Events: []Occurrence{{Type: incidentBegun, VM: vm}},
 		}, 0))
 	}

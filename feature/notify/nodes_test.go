@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/util/series"
 )
 
@@ -205,7 +206,7 @@ func TestAProblemOrAnIncidentMakesTheStateAbnormal(t *testing.T) {
 func TestAReportAtMidnightHasTheDayBefore(t *testing.T) {
 	b := newBed(t)
 	b.set("recipients/ann", Recipient{Channel: gateway.Email, Address: "ann@example.com", TimeZone: "Asia/Kolkata"})
-	to, _ := feature.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann")
+	to, _ := fsmtest.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann")
 	end := midnight(time.Now().In(to.zone())).AddDate(0, 0, 2) // after the rules are made
 	traffic := make([]Bytes, quarters)
 	for i := range traffic {

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestABlockedNetworkIsToldToAllItsCustomers: each customer with VMs in the network gets a message, without the note, which is for the
@@ -67,13 +67,13 @@ func TestABuyerIsNotToldOfTheSellersAbuse(t *testing.T) {
 	l := b.leader()
 	l.run(time.Second)
 	spam := incident.Incident{VM: "101", Name: "web", Owner: "seller", Node: "n1", Kind: "mail", Began: b.now.UTC(), Peak: 200}
-	write := func() { b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", spam, 0)) }
+	write := func() { b.Apply(fsmtest.PutObject(incident.Object, "20261221-120000-1", spam, 0)) }
 	write()
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}, Reason: "abuse", Note: "spam"}).Block
 	l.run(3 * time.Second)
 
 	now := time.Now()
-	b.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{
+	b.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{
 		{VM: "101", At: now.Add(-time.Hour), Index: 1, Name: "web", Owner: "seller"},
 		{VM: "101", At: now.Add(time.Second), Index: 2, Name: "web", Owner: "buyer"},
 	}, 0))
@@ -133,7 +133,7 @@ func TestASellerIsToldOfTheOtherVMs(t *testing.T) {
 	}
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.0/24")}, Reason: "abuse"}).Block
 	network := []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32")}
-	b.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{
+	b.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{
 		{VM: "101", At: time.Now().Add(-time.Hour), Index: 1, Name: "101", Owner: "seller", Addresses: network},
 		{VM: "101", At: time.Now().Add(time.Second), Index: 2, Name: "101", Owner: "buyer", Addresses: network},
 	}, 0))

@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestAnAccountAboveItsTrafficIsTold: the staff and the customer are told when an account exceeds its monthly traffic. Messages about the
@@ -18,8 +19,8 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	b.set("rules/customer", Rule{Events: []string{"incident"}, Recipients: []string{"customer"}, Owners: []string{"acct"}})
 	b.leader().run(time.Second)
 	overQuota := incident.Incident{Owner: "acct", Kind: incident.TrafficMonth, Began: b.now.UTC(), Peak: 2001, Ceiling: 2000}
-	b.Apply(feature.PutObject(incident.Object, "20261221-120000-1", overQuota, 0))
-	b.Apply(feature.PutObject(feature.ObjectAnswer, "20261221-120000-1", map[string]any{"account": "acct", "kind": overQuota.Kind,
+	b.Apply(fsmtest.PutObject(incident.Object, "20261221-120000-1", overQuota, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "20261221-120000-1", map[string]any{"account": "acct", "kind": overQuota.Kind,
 		"policy": "quota", "state": proposed, "since": b.now.UTC()}, 0))
 	b.leader().run(3 * time.Second)
 	got := map[string]bool{}

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/url"
 
@@ -40,7 +41,9 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 		}
 	}
 	// Fields that this build does not know are dropped, because they could be secrets that it would fail to seal.
-	return feature.PutObject(p.Kind, p.ID, sealed, p.IfRevision), nil, nil
+	data, err := json.Marshal(sealed)
+	p.Data = string(data)
+	return p, nil, err
 }
 
 func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused string, err error) {

@@ -20,6 +20,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
 	"github.com/palisade/palisade/feature/notify/gateway/webhook"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // receiver is a program that gets webhooks.
@@ -270,7 +271,7 @@ func TestWhatCantBeSentIsListed(t *testing.T) {
 	b.hook("billing", r.URL, "incident")
 	r.answer(http.StatusServiceUnavailable)
 	now := time.Now()
-	b.Apply(feature.PutObject(kindMessage.Name(), "m1", Message{Recipient: "billing", State: waiting, Topic: incidentBegun,
+	b.Apply(fsmtest.PutObject(kindMessage.Name(), "m1", Message{Recipient: "billing", State: waiting, Topic: incidentBegun,
 		Created: now.Add(-giveUp - time.Minute), Count: 1}, 0))
 	s := b.sender("n1")
 	s.round(t, now)
@@ -506,7 +507,7 @@ func TestATestSMSThatMayHaveBeenBilledCounts(t *testing.T) {
 func TestADeletionAndAWriteChangeTheVersion(t *testing.T) {
 	b := newBed(t)
 	put := func(id, event string) fsm.PutObject {
-		return feature.PutObject(kindRule.Name(), id, Rule{Events: []string{event}}, 0)
+		return fsmtest.PutObject(kindRule.Name(), id, Rule{Events: []string{event}}, 0)
 	}
 	sum := b.Apply(put("deleted", "incident")).Index + b.Apply(put("written", "incident")).Index
 	before := versionOf(b.View(), kindRule.Name())
@@ -530,7 +531,7 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 	<-r.entered
 	m := b.messages()[0].Message
 	m.Count, m.Events = 2, append(m.Events, Occurrence{Type: incidentBegun, VM: "web"})
-	b.Apply(feature.PutObject(kindMessage.Name(), "1-shop", m, 0))
+	b.Apply(fsmtest.PutObject(kindMessage.Name(), "1-shop", m, 0))
 	close(r.gate)
 	s.work.Wait()
 	s.round(t, time.Now())
@@ -541,7 +542,7 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b := newBed(t)
 	unreadable := sealedGateway{Gateway: Gateway{URL: "smtp://a:xxxxx@mail.example.com"}, Sealed: []byte("?")}
-	b.Apply(feature.PutObject(kindGateway.Name(), "mail", unreadable, 0))
+	b.Apply(fsmtest.PutObject(kindGateway.Name(), "mail", unreadable, 0))
 	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
 	b.set("recipients/bob", Recipient{Channel: gateway.Email, Address: "bob@example.com"})
 	s := newSender(b.node, gatewaytest.Loopback())

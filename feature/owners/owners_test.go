@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/tenancy"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // bed is a fleet whose nodes write the history when the test lets them lead.
@@ -226,7 +227,7 @@ func TestABlockWarnsIfItsTargetChangedHands(t *testing.T) {
 		for i := range changes {
 			changes[i].At = changes[i].At.Add(-8 * 24 * time.Hour)
 		}
-		b.Apply(feature.PutObject(tenancy.Object, o.ID, changes, 0))
+		b.Apply(fsmtest.PutObject(tenancy.Object, o.ID, changes, 0))
 	}
 	if got := warned(`"vm":"101"`); got != "" {
 		t.Errorf("eight days later: %q", got)
@@ -315,7 +316,7 @@ func TestTheHistoryStaysSmall(t *testing.T) {
 		}
 	}
 	put := func(c tenancy.Change) {
-		b.Apply(feature.PutObject(tenancy.Object, fmt.Sprintf("%s-%06d", c.VM, c.Index), []tenancy.Change{c}, 0))
+		b.Apply(fsmtest.PutObject(tenancy.Object, fmt.Sprintf("%s-%06d", c.VM, c.Index), []tenancy.Change{c}, 0))
 	}
 	for i := range 3 * keepOfVM {
 		put(change("busy", i, time.Hour-time.Duration(i)*time.Second))
@@ -357,7 +358,7 @@ func TestTheHistoryMakesRoomForItself(t *testing.T) {
 		vm, _ := b.View().VM("101")
 		change := tenancy.Of(vm)
 		change.At, change.Index = time.Now(), b.View().Index()
-		b.Apply(feature.PutObject(tenancy.Object, objectID(change.Index, 0), []tenancy.Change{change}, 0))
+		b.Apply(fsmtest.PutObject(tenancy.Object, objectID(change.Index, 0), []tenancy.Change{change}, 0))
 	}
 	b.sell("101", "buyer")
 	b.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) {

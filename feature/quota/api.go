@@ -16,6 +16,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
@@ -104,7 +106,7 @@ func (a *handlers) list(ctx context.Context, f api.Fleet, in *listInput) (*featu
 		if view.IsArchived(q.VM) {
 			continue
 		}
-		if p := q.PeriodAt(now); feature.Successor(view, q.VM) == q.VM && (in.Account == "" || q.Owner == in.Account) {
+		if p := q.PeriodAt(now); shared.LastReplacement(view, q.VM) == q.VM && (in.Account == "" || q.Owner == in.Account) {
 			out.Items = append(out.Items, showQuota(q, f.Caller(ctx), quotaPeriod{
 				Start: p.Start, End: p.End, Used: usedOf(q, sums, now), Allowed: q.Allowed(p), Incomplete: []string{},
 			}))
@@ -129,13 +131,13 @@ type idInput struct {
 func (in requestID) find(f api.Fleet, view *fsm.View) (*state.Quota, error) {
 	var id string
 	account, isAccount := strings.CutPrefix(string(in), state.OfAccount)
-	switch name, isVM := strings.CutPrefix(string(in), feature.OfVM); {
+	switch name, isVM := strings.CutPrefix(string(in), objects.OfVM); {
 	case isVM:
 		vm, err := f.ResolveVM("id", name)
 		if err != nil {
 			return nil, err
 		}
-		id, account = feature.OfVM+vm.ID, ""
+		id, account = objects.OfVM+vm.ID, ""
 	case isAccount && account != "":
 		id = state.AccountID(account)
 	default:

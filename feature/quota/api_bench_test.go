@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -54,7 +55,7 @@ func serveQuotas(b *testing.B, count int) http.Handler {
 	for i := range count {
 		vm := fmt.Sprint("vm", i)
 		f.RunVM(vm, vm, "n1")
-		f.Apply(state.KindQuota.Put(feature.OfVM+vm, state.Quota{QuotaTerms: state.QuotaTerms{Bytes: 1}, VMs: []string{vm}}, nil))
+		f.Apply(state.KindQuota.Put(objects.OfVM+vm, state.Quota{QuotaTerms: state.QuotaTerms{Bytes: 1}, VMs: []string{vm}}, nil))
 	}
 	parts := New().New(featuretest.Node(f, feature.Node{DataDir: b.TempDir()}))
 	f.answers = parts.Answers

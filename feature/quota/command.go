@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -49,7 +49,7 @@ func (w *whose) path() string {
 	if w.Account {
 		return path + "/" + url.PathEscape(state.OfAccount+w.Target)
 	}
-	return path + "/" + url.PathEscape(feature.OfVM+w.Target)
+	return path + "/" + url.PathEscape(objects.OfVM+w.Target)
 }
 
 type setCmd struct {

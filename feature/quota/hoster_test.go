@@ -29,6 +29,8 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
@@ -268,7 +270,7 @@ func (h *hoster) destroy(vm string) {
 // forget does what "vm rm" and the agent's lifecycle loop do.
 func (h *hoster) forget(vm string) {
 	h.Apply(fsm.ForgetVM{ID: vm})
-	if q, known := state.Load(h.View(), feature.OfVM+vm); known {
+	if q, known := state.Load(h.View(), objects.OfVM+vm); known {
 		h.Apply(state.KindQuota.Delete(q.ID, 0))
 	}
 }
@@ -276,11 +278,11 @@ func (h *hoster) forget(vm string) {
 // replace does what feature/successor does once a reinstallation is accepted.
 func (h *hoster) replace(old, heir string) {
 	h.sell(heir, h.ownerOf(old))
-	_, hasOwn := state.Load(h.View(), feature.OfVM+heir)
-	if q, known := state.Load(h.View(), feature.OfVM+old); known && !hasOwn {
-		h.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: feature.OfVM + heir, Data: q.Stored.Data})
+	_, hasOwn := state.Load(h.View(), objects.OfVM+heir)
+	if q, known := state.Load(h.View(), objects.OfVM+old); known && !hasOwn {
+		h.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: objects.OfVM + heir, Data: q.Stored.Data})
 	}
-	h.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: old, Data: `{"state":"followed","vm":"` + heir + `"}`})
+	h.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: old, Data: `{"state":"followed","vm":"` + heir + `"}`})
 	h.enforce()
 }
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
@@ -17,7 +16,9 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // write changes a node's ledger, and saves it.
@@ -133,7 +134,7 @@ func TestUsageGoesToTheFirstOwnerOnly(t *testing.T) {
 	b := usedUp(t, "")
 	b.fleet.Apply(fsm.DeclareVM{ID: "web", Owner: "ann"})
 	b.wantBlocks("with the first owner", 1)
-	b.fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "web", Owner: "ann", At: b.now}}, 0))
+	b.fleet.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "web", Owner: "ann", At: b.now}}, 0))
 	b.fleet.Apply(fsm.DeclareVM{ID: "web", Owner: "bob"})
 	b.wantBlocks("after a sale", 0)
 }
@@ -147,7 +148,7 @@ func TestAReinstalledVMWithItsOwnQuotaKeepsItsUsage(t *testing.T) {
 	b.change("vm:web2", func(q *state.Quota) {
 		q.QuotaTerms = state.QuotaTerms{Bytes: 100, Counts: state.CountOut, Day: 15, Then: state.ThenBlock}
 	})
-	b.fleet.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "web", Data: `{"state":"followed","vm":"web2"}`})
+	b.fleet.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "web", Data: `{"state":"followed","vm":"web2"}`})
 	b.wantBlocks("after the reinstallation", 1)
 	if p := b.periods("vm:web2")[0]; p.Used != 150 || p.Allowed != 120 {
 		t.Errorf("it has used %d of %d", p.Used, p.Allowed)

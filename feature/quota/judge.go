@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/follow"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -43,7 +44,7 @@ func (j *judge) Run(ctx context.Context) error {
 		return reconcile.Idle, err
 	}
 	return reconcile.Loop{
-		Node: &j.node, Kinds: []string{fsm.ObjectQuota, feature.ObjectSuccessor}, Wake: j.node.Reports.Arrivals(string(ledger.AskUsed)),
+		Node: &j.node, Kinds: []string{fsm.ObjectQuota, shared.SuccessionName}, Wake: j.node.Reports.Arrivals(string(ledger.AskUsed)),
 		Every: judgeEvery, While: state.AnyQuota, Pause: judgePause, Reconcile: round,
 	}.Run(ctx)
 }
@@ -79,7 +80,7 @@ func (j *judge) round(ctx context.Context) (count int, failed error) {
 		switch {
 		case q.VM != "" && !known: // the quota ends with its VM
 			continue
-		case known && feature.Successor(view, vm.ID) != vm.ID:
+		case known && shared.LastReplacement(view, vm.ID) != vm.ID:
 			continue
 		case known && vm.State == fsm.VMGone: // its block stays for a VM that replaces it
 		case known && r.restartForNewOrder(q, vm):

@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 )
 
 var modelSeeds = flag.Uint64("billing-seeds", 1, "how many seeds TestSlowFourteenMonthsOfBills runs")
@@ -126,7 +126,7 @@ func (m *model) hasQuota(id string) bool { _, known := state.Load(m.View(), id);
 // onQuota returns an action on the quota of a VM or its account, which must exist or not.
 func (m *model) onQuota(exists bool, do func(id string)) func(string) bool {
 	return func(vm string) bool {
-		id, stored := feature.OfVM+vm, feature.OfVM+vm
+		id, stored := objects.OfVM+vm, objects.OfVM+vm
 		if owner := m.ownerOf(vm); owner == "pool" || owner == "both" && m.IntN(2) == 0 {
 			id, stored = state.OfAccount+owner, state.AccountID(owner)
 		}
@@ -154,7 +154,7 @@ func (m *model) changes() []action {
 		{"quota rm and set", m.onQuota(true, func(id string) { m.removeQuota(id); set(id) })},
 		{"sale", func(vm string) bool {
 			buyer := pick(m, modelAccounts)
-			if buyer == "pool" && m.hasQuota(feature.OfVM+vm) {
+			if buyer == "pool" && m.hasQuota(objects.OfVM+vm) {
 				return false
 			}
 			m.sell(vm, buyer)
@@ -165,7 +165,7 @@ func (m *model) changes() []action {
 			heir := m.newVM(pick(m, []string{"", m.ownerOf(vm)}))
 			m.vms = append(m.vms, heir)
 			if m.ownerOf(vm) != "pool" && m.IntN(3) == 0 {
-				set(feature.OfVM + heir)
+				set(objects.OfVM + heir)
 			}
 			m.traffic(pick(m, m.nodes))
 			m.replace(vm, heir)

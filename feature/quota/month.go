@@ -15,6 +15,8 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 type monthInput struct {
@@ -56,7 +58,7 @@ func (a *handlers) monthUsage(ctx context.Context, f api.Fleet, in *monthInput) 
 func addSuccessors(items []trafficOfVM, view *fsm.View) {
 	heirs := state.HeirsOf(view)
 	for i, item := range items {
-		if present := feature.Successor(view, cmp.Or(heirs[item.VM], item.VM)); present != item.VM {
+		if present := shared.LastReplacement(view, cmp.Or(heirs[item.VM], item.VM)); present != item.VM {
 			items[i].Successor = present
 		}
 	}
@@ -71,7 +73,7 @@ func addPurchases(items []trafficOfVM, js *state.Journals, month bill.Period) {
 			continue
 		}
 		done[present] = true
-		for _, bought := range js.UpToDate(feature.OfVM + present.VM).Purchases {
+		for _, bought := range js.UpToDate(objects.OfVM + present.VM).Purchases {
 			if bought.Owner == item.Account && month.Has(bought.At) {
 				items[i].Added += bought.Bytes
 			}

@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/metering"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
@@ -50,7 +51,7 @@ func TestAMonthInFastTime(t *testing.T) {
 			b.visit(b.Innocent, guest.V6)
 		case 4: // an incident by itself waives nothing
 			attack := incident.Incident{VM: "web", Kind: "flood_in", Began: b.now}
-			b.fleet.Apply(feature.PutObject(incident.Object, "attack", attack, 0))
+			b.fleet.Apply(fsmtest.PutObject(incident.Object, "attack", attack, 0))
 			own = own.Plus(b.during(guest, func() { b.visit(b.Outside, guest.V4) }))
 		case 6:
 			b.nodes["n1"].Meter = nil
@@ -64,7 +65,7 @@ func TestAMonthInFastTime(t *testing.T) {
 			old, _ := b.fleet.View().Object(fsm.ObjectQuota, id)
 			id = "vm:web2"
 			b.fleet.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: id, Data: old.Data})
-			b.fleet.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "web", Data: `{"state":"followed","vm":"web2"}`})
+			b.fleet.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "web", Data: `{"state":"followed","vm":"web2"}`})
 			b.fleet.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 2})
 			b.run("web2", "n2", "ann", bridged())
 		case 15: // killed before it has saved what it has booked
@@ -100,7 +101,7 @@ func TestAMonthInFastTime(t *testing.T) {
 		t.Errorf("it is incomplete because %q", got)
 	}
 	var told []string
-	for _, i := range feature.Objects[incident.Incident](b.fleet.View(), incident.Object) {
+	for _, i := range fsmtest.Objects[incident.Incident](b.fleet.View(), incident.Object) {
 		if incident.IsQuota(i.Kind) && i.Ended != nil {
 			told = append(told, strings.TrimPrefix(i.Kind, "quota_"))
 		}

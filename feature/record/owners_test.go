@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestSlowASoldVMIsBilledToWhoeverHadIt upgrades a database of the first version, sells a VM, and gives its id to another VM.
@@ -39,10 +40,10 @@ func TestSlowASoldVMIsBilledToWhoeverHadIt(t *testing.T) {
 	change := func(index uint64, at time.Time, owner string) tenancy.Change {
 		return tenancy.Change{VM: "vm1", Index: index, At: at, Name: "web", Owner: owner, Gone: owner == ""}
 	}
-	f.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{change(1, at(0, 30), "seller")}, 0))
+	f.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{change(1, at(0, 30), "seller")}, 0))
 	a := run(t, f, s.config(), "n1", t.TempDir(), true)
 	s.has("seller|NULL", "SELECT owner, ended FROM owners")
-	f.Apply(feature.PutObject(tenancy.Object, "2", []tenancy.Change{
+	f.Apply(fsmtest.PutObject(tenancy.Object, "2", []tenancy.Change{
 		change(2, at(2, 30), "buyer"), change(3, at(4, 10), ""), change(4, at(5, 20), "third"),
 	}, 0))
 	for i := range 7 {
@@ -56,9 +57,9 @@ func TestSlowASoldVMIsBilledToWhoeverHadIt(t *testing.T) {
 	s.has("buyer|2\nseller|3\nthird|2", "SELECT owner, SUM(bytes_out) FROM owner_traffic GROUP BY owner ORDER BY owner")
 
 	mail := incident.Incident{VM: "vm1", Node: "n1", Kind: "mail", Began: at(1, 0)} // older builds write incidents without a name and an owner
-	f.Apply(feature.PutObject(incident.Object, "i1", mail, 0))
+	f.Apply(fsmtest.PutObject(incident.Object, "i1", mail, 0))
 	mail.Name, mail.Owner, mail.Began = "web", "buyer", at(3, 0)
-	f.Apply(feature.PutObject(incident.Object, "i2", mail, 0))
+	f.Apply(fsmtest.PutObject(incident.Object, "i2", mail, 0))
 	s.has("i1|seller\ni2|buyer", "SELECT id, owner FROM incidents ORDER BY id")
 	s.has(block.ID+"|third", "SELECT block, owner FROM owner_blocks")
 

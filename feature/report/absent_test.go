@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func (b *bed) shelve(vm string) {
 	b.connects(vm, time.Now(), 0)
 	b.Apply(fsm.ObserveVM{ID: vm, Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
-	b.Apply(feature.PutObject(tenancy.Object, "2", []tenancy.Change{{VM: vm, Gone: true, At: time.Now(), Index: b.View().Index()}}, 0))
+	b.Apply(fsmtest.PutObject(tenancy.Object, "2", []tenancy.Change{{VM: vm, Gone: true, At: time.Now(), Index: b.View().Index()}}, 0))
 }
 
 func TestACaseWaitsForAnAbsentVM(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // registryOfThree has had vm-N at 192.0.2.N for a month, but vm-3 was sold five hours ago.
@@ -28,8 +28,8 @@ func registryOfThree(t *testing.T, now time.Time) *registry {
 	}
 	sale := history[2]
 	sale.Owner, sale.At, sale.Index = "buyer", now.Add(-5*time.Hour), 3
-	fleet.Apply(feature.PutObject(tenancy.Object, "1", append(history, sale), 0))
-	fleet.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: since}, 0))
+	fleet.Apply(fsmtest.PutObject(tenancy.Object, "1", append(history, sale), 0))
+	fleet.Apply(fsmtest.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: since}, 0))
 	return &registry{view: fleet.View(), history: new(tenancy.Reader).Read(fleet.View()), now: now}
 }
 
@@ -118,7 +118,7 @@ func TestReadings(t *testing.T) {
 func TestTheIndexAgreesWithTheHistory(t *testing.T) {
 	fleet := apitest.New(t)
 	addresses := []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32"), netip.MustParsePrefix("2001:db8::/64")}
-	fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "a", Addresses: addresses}}, 0))
+	fleet.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{{VM: "a", Addresses: addresses}}, 0))
 	r := &registry{view: fsm.NewStore().View(), history: new(tenancy.Reader).Read(fleet.View())}
 	for written := range strings.FieldsSeq("192.0.2.7/32 192.0.2.0/24 192.0.2.8/29 2001:db8::7/128 2001::/16 2001:db9::/64") {
 		p := netip.MustParsePrefix(written)
@@ -133,7 +133,7 @@ func TestOnlyStaffAssignAReportFromBeforeTheHistory(t *testing.T) {
 	address := netip.MustParseAddr("192.0.2.7")
 	fleet.RunVM("a", "a", "n1", address.String())
 	first := tenancy.Change{VM: "a", At: now.Add(-time.Hour), Earlier: true, Addresses: []netip.Prefix{single(address)}}
-	fleet.Apply(feature.PutObject(tenancy.Object, "1", []tenancy.Change{first}, 0))
+	fleet.Apply(fsmtest.PutObject(tenancy.Object, "1", []tenancy.Change{first}, 0))
 	r := &registry{view: fleet.View(), history: new(tenancy.Reader).Read(fleet.View()), now: now}
 	before := claim{address: address, first: now.Add(-2 * time.Hour), last: now.Add(-2 * time.Hour)}
 	if f, _ := r.holder(before, clockError); f.Result != record.Unclear || !strings.Contains(f.Why, "does not reach back") {

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // hasPast sets the peaks of the last days, beginning with yesterday. They repeat.
@@ -86,7 +87,7 @@ func TestWhatConfirmsAReport(t *testing.T) {
 				b.connects("vm-3", time.Time{}, c.rate)
 				b.connects("vm-9", time.Time{}, c.rate)
 				c.had.VM, c.had.Owner = "vm-9", "alice"
-				b.Apply(feature.PutObject(incident.Object, "earlier", c.had, 0))
+				b.Apply(fsmtest.PutObject(incident.Object, "earlier", c.had, 0))
 				r := b.accuse("mail", examination{claim: c.claim})
 				time.Sleep(window)
 				i := b.caseOf(r)
@@ -161,13 +162,13 @@ func TestACleanServerGetsItsCaseClosed(t *testing.T) {
 			r := b.accuse("mail", examination{})
 			if i := b.caseOf(r); c.older {
 				i.Case = &incident.Case{Check: incident.Confirmed}
-				b.Apply(feature.PutObject(incident.Object, r.Case, i, 0))
+				b.Apply(fsmtest.PutObject(incident.Object, r.Case, i, 0))
 			}
 			b.connects("vm-9", time.Now(), c.rate)
 			if c.blocked {
-				b.Apply(feature.PutObject(feature.ObjectAnswer, r.Case, shared.Answer{Blocks: []string{"b1"}}, 0))
+				b.Apply(fsmtest.PutObject(feature.ObjectAnswer, r.Case, shared.Answer{Blocks: []string{"b1"}}, 0))
 			} else {
-				b.Apply(feature.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
+				b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
 			}
 			time.Sleep(65 * time.Minute)
 			if i := b.caseOf(r); (i.Ended != nil) != c.clean || i.Case.Returned.IsZero() != (c.clean || c.blocked) {
@@ -198,7 +199,7 @@ func TestACaseHasItsPages(t *testing.T) {
 		b.accuse("child_abuse", examination{pages: []string{"a"}})
 		b.accuse("phishing", examination{pages: []string{"a", strings.Repeat("x", maxPageBytes+1), "b"}})
 		r := b.accuse("phishing", examination{pages: strings.Fields("b c d e f")})
-		if pages, _ := feature.GetObject[customers.Pages](b.View(), customers.KindPages.Name(), r.Case); strings.Join(pages.URLs, "") != "abcde" {
+		if pages, _ := fsmtest.GetObject[customers.Pages](b.View(), customers.KindPages.Name(), r.Case); strings.Join(pages.URLs, "") != "abcde" {
 			t.Errorf("the pages are %q", pages.URLs)
 		}
 		b.Apply(fsm.DeleteObject{Kind: incident.Object, ID: r.Case})

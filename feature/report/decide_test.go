@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const asNotice = `{"address":"192.0.2.1","at":"1999-12-31T23:00:00Z","kind":"child_abuse"}`
@@ -53,7 +53,7 @@ func TestADecisionWithdrawsPages(t *testing.T) {
 		} {
 			r := b.add(text + c.page)
 			b.call(http.MethodPost, "/v1/reports/"+r.ID+c.action, c.body, nil)
-			pages, _ := feature.GetObject[customers.Pages](b.View(), customers.KindPages.Name(), r.Case)
+			pages, _ := fsmtest.GetObject[customers.Pages](b.View(), customers.KindPages.Name(), r.Case)
 			if strings.Join(pages.URLs, " ") != "http://a.example/kept" {
 				t.Errorf("%+v leaves %q", c, pages.URLs)
 			}
@@ -76,8 +76,8 @@ func TestAnAssignedNoticeConcealsItsWholeMail(t *testing.T) {
 
 func TestACustomerDoesNotAccuseHimself(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
-		b.Apply(feature.PutObject(shared.NotifyRules.Name(), "r", map[string][]string{"owners": {"alice"}, "recipients": {"a"}}, 0))
-		b.Apply(feature.PutObject(shared.Recipients.Name(), "a", map[string]string{"channel": "email", "address": "alice@example.net"}, 0))
+		b.Apply(fsmtest.PutObject(shared.NotifyRules.Name(), "r", map[string][]string{"owners": {"alice"}, "recipients": {"a"}}, 0))
+		b.Apply(fsmtest.PutObject(shared.Recipients.Name(), "a", map[string]string{"channel": "email", "address": "alice@example.net"}, 0))
 		for address, want := range map[string]string{"192.0.2.1": "unclear", "192.0.2.3": "not_measurable"} {
 			if r := b.add("From: alice@example.net\n\n" + logLine(address, time.Minute)); r.Result != want {
 				t.Errorf("%+v, want %s", r, want)

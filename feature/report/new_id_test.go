@@ -5,9 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestACaseFollowsANewIDAndAReinstallation(t *testing.T) {
@@ -16,10 +17,10 @@ func TestACaseFollowsANewIDAndAReinstallation(t *testing.T) {
 			b.connects("vm-1", time.Time{}, 1000)
 			b.add(logLine("192.0.2.1", 10*time.Minute))
 			b.Apply(fsm.ObserveVM{ID: "vm-1", Node: "n1", Phase: source, Epoch: 1})
-			b.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "vm-1", Data: `{"state":"followed","vm":"vm-2"}`})
+			b.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "vm-1", Data: `{"state":"followed","vm":"vm-2"}`})
 			time.Sleep(time.Minute)
 			var open []string
-			for _, i := range feature.Objects[incident.Incident](b.View(), incident.Object) {
+			for _, i := range fsmtest.Objects[incident.Incident](b.View(), incident.Object) {
 				if i.Ended == nil && i.Founded() {
 					open = append(open, i.VM)
 				}

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func (b *bed) expect(address string, ago time.Duration, want string) {
@@ -85,7 +85,7 @@ func TestOurAddressesWithoutAVMGoToAPerson(t *testing.T) {
 		change := router.Change()
 		change.At = time.Now().Add(-24 * time.Hour)
 		b.Apply(shared.AccountAddresses.Put("alice", router, nil))
-		b.Apply(feature.PutObject(tenancy.Object, "2", []tenancy.Change{change}, 0))
+		b.Apply(fsmtest.PutObject(tenancy.Object, "2", []tenancy.Change{change}, 0))
 		b.expect("203.0.113.1", time.Hour, "unclear alice: the account alice had the address, but no single VM, as with NAT; candidates: VM vm-4")
 	})
 }

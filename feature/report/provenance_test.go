@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/record"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // assign has a source give a VM its addresses.
@@ -31,7 +31,7 @@ func (b *bed) record(id string, ago time.Duration, changes ...func(*tenancy.Chan
 	for _, change := range changes {
 		change(&c)
 	}
-	b.Apply(feature.PutObject(tenancy.Object, fmt.Sprint("h", c.Index), []tenancy.Change{c}, 0))
+	b.Apply(fsmtest.PutObject(tenancy.Object, fmt.Sprint("h", c.Index), []tenancy.Change{c}, 0))
 }
 
 func TestACaseSaysThatItsAddressCameFromBilling(t *testing.T) {

@@ -31,6 +31,7 @@ import (
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -72,8 +73,8 @@ func inBedOfSize(t *testing.T, maxBytes int64, test func(t *testing.T, b *bed)) 
 		change(4, "alice", "10.0.0.4", 24*time.Hour)
 		b.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
 		b.Apply(ownNetwork().Put())
-		b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
-		b.Apply(feature.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: time.Now().AddDate(0, 0, -7)}, 0))
+		b.Apply(fsmtest.PutObject(tenancy.Object, "1", history, 0))
+		b.Apply(fsmtest.PutObject(tenancy.ProgressObject, tenancy.ProgressID, tenancy.Progress{Since: time.Now().AddDate(0, 0, -7)}, 0))
 
 		reports := newFeature(parseSmallInProcess)
 		reports.Config.(*config).MaxBytes = maxBytes
@@ -162,7 +163,7 @@ func (b *bed) add(text string) record.AbuseReport {
 
 func (b *bed) caseOf(r record.AbuseReport) incident.Incident {
 	synctest.Wait()
-	i, _ := feature.GetObject[incident.Incident](b.View(), incident.Object, r.Case)
+	i, _ := fsmtest.GetObject[incident.Incident](b.View(), incident.Object, r.Case)
 	return i
 }
 
@@ -255,7 +256,7 @@ func TestACaseIsClosedWhenItIsQuiet(t *testing.T) {
 			t.Errorf("the report that its case confirms is %s", r.Result)
 		}
 		b.connects("vm-1", time.Now(), 0)
-		b.Apply(feature.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
+		b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
 		time.Sleep(30 * time.Minute)
 		if i := b.caseOf(r); !i.Case.Returned.IsZero() {
 			t.Error("the abuse from before the trial counts against it")

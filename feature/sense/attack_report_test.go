@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestOnlyTheSecondsOfAnAttackAreReported(t *testing.T) {
@@ -50,6 +51,6 @@ func TestOnlyTheSecondsOfAnAttackAreReported(t *testing.T) {
 	clear(d.open)
 	small := []uint64{0, 500, 501, 0, 1, 2}
 	check(small)
-	fleet.Apply(feature.PutObject(incident.Object, "spread", incident.Incident{Network: "192.0.2.0/24", Kind: incident.Spread}, 0))
+	fleet.Apply(fsmtest.PutObject(incident.Object, "spread", incident.Incident{Network: "192.0.2.0/24", Kind: incident.Spread}, 0))
 	check(small, 500, 501)
 }

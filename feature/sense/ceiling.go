@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -22,7 +21,7 @@ const (
 	ofFleet   = "fleet"
 	ofAccount = objects.OfAccount // in front of its name
 	ofPrefix  = "prefix:"         // in front of the prefix, with _ instead of /, which ids can't have
-	ofVM      = feature.OfVM      // in front of a VM's id
+	ofVM      = objects.OfVM      // in front of a VM's id
 )
 
 // kindsWithCeilings returns the kinds of incidents that a ceiling causes. Those of quotas have none: the quota says when they begin.

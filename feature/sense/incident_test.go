@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // watched is a test node with a detector that writes into the state of a simulated fleet.
@@ -355,7 +356,7 @@ func TestTheHomeNodeDiscardsToo(t *testing.T) {
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
 		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
 		link := feature.Link{VM: "vm-1", Home: feature.LinkEnd{Node: "home"}, Away: feature.LinkEnd{Node: "n1"}}
-		fleet.Apply(feature.PutObject(feature.ObjectLink, "7", link, 0))
+		fleet.Apply(fsmtest.PutObject(feature.ObjectLink, "7", link, 0))
 		node := func(id string, rate float64) *detector {
 			return newDetector(featuretest.Node(fleet, feature.Node{ID: id,
 				Discarded: func(context.Context, string) ([]feature.Discarded, error) {

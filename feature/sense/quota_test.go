@@ -18,7 +18,9 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // ledger is a fleet with two nodes. Both add up the traffic of VMs, and the leader compares the sums with the ceilings.
@@ -72,7 +74,7 @@ func (l *ledger) use(node, vm string, in float64) {
 
 func (l *ledger) ceiling(of string, set Ceilings) {
 	l.t.Helper()
-	l.Apply(feature.PutObject(kindCeilings.Name(), of, set, 0))
+	l.Apply(fsmtest.PutObject(kindCeilings.Name(), of, set, 0))
 }
 
 // want lets the leader check the ceilings, and then compares all incidents with the wanted ones.
@@ -88,7 +90,7 @@ func (l *ledger) want(when string, want ...string) {
 		}
 	}
 	var got []string
-	for _, i := range feature.Objects[incident.Incident](l.View(), incident.Object) {
+	for _, i := range fsmtest.Objects[incident.Incident](l.View(), incident.Object) {
 		text := fmt.Sprintf("%s of %s: %.0f", i.Kind, i.Whom(), i.Peak)
 		if i.Ended != nil {
 			text += " over"
@@ -209,10 +211,10 @@ func TestAReinstallationKeepsTheSum(t *testing.T) {
 	l.use("n1", "web", 6)
 	l.use("n2", "db", 5)
 	l.want("before")
-	l.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "web", Data: `{"state":"followed","vm":"db"}`})
-	l.Apply(fsm.PutObject{Kind: feature.ObjectSuccessor, ID: "shop", Data: `{"state":"asked","vm":"db"}`})
+	l.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "web", Data: `{"state":"followed","vm":"db"}`})
+	l.Apply(fsm.PutObject{Kind: shared.SuccessionName, ID: "shop", Data: `{"state":"asked","vm":"db"}`})
 	l.want("db has replaced web", "traffic_month of db: 11")
-	l.Apply(fsm.DeleteObject{Kind: feature.ObjectSuccessor, ID: "web"})
+	l.Apply(fsm.DeleteObject{Kind: shared.SuccessionName, ID: "web"})
 	l.restart("n1")
 	l.use("n2", "db", 2)
 	l.want("the old VM is forgotten", "traffic_month of db: 13")
@@ -220,10 +222,10 @@ func TestAReinstallationKeepsTheSum(t *testing.T) {
 
 func TestNotesPushOutNoIncident(t *testing.T) {
 	l := newLedger(t)
-	l.Apply(feature.PutObject(incident.Object, "0", incident.Incident{VM: "web", Name: `"kind":"quota_used"`, Kind: "mail"}, 0))
+	l.Apply(fsmtest.PutObject(incident.Object, "0", incident.Incident{VM: "web", Name: `"kind":"quota_used"`, Kind: "mail"}, 0))
 	for n := range maxIncidents + 1 {
-		l.Apply(feature.PutObject(incident.Object, fmt.Sprint("open", n), incident.Incident{Kind: incident.QuotaNear, Began: l.now}, 0))
-		l.Apply(feature.PutObject(incident.Object, fmt.Sprint("over", n), incident.Incident{Kind: incident.TrafficDay, Ended: &l.now}, 0))
+		l.Apply(fsmtest.PutObject(incident.Object, fmt.Sprint("open", n), incident.Incident{Kind: incident.QuotaNear, Began: l.now}, 0))
+		l.Apply(fsmtest.PutObject(incident.Object, fmt.Sprint("over", n), incident.Incident{Kind: incident.TrafficDay, Ended: &l.now}, 0))
 	}
 	if ops := untidy(l.View(), time.Now()); len(ops) != 1 || ops[0] != (fsm.DeleteObject{Kind: incident.Object, ID: "over0"}) {
 		t.Errorf("the leader tidies up %v", ops)

@@ -13,13 +13,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const (
@@ -111,7 +112,7 @@ func (f *fleet) addGuest(n *node, g *guest) {
 	n.guests, n.nics[g.id] = append(n.guests, g), []fsm.NIC{g.nic}
 	f.state.Apply(fsm.ObserveVM{ID: g.id, Name: g.id, Node: n.id, NICs: n.nics[g.id], Phase: fsm.PhaseRunning, Epoch: 1})
 	f.state.Apply(fsm.DeclareVM{ID: g.id, Owner: g.owner})
-	f.state.Apply(feature.PutObject(fsm.ObjectQuota, feature.OfVM+g.id, map[string]any{
+	f.state.Apply(fsmtest.PutObject(fsm.ObjectQuota, objects.OfVM+g.id, map[string]any{
 		"bytes": quotaBytes, "counts": "both", "day": 1, "zone": "UTC", "then": "block", "vms": []string{g.id},
 	}, 0))
 	if !g.guessing {
@@ -124,7 +125,7 @@ func (f *fleet) addGuest(n *node, g *guest) {
 	}
 	vm, _ := f.state.View().VM(g.id)
 	reported.SetVM(vm)
-	f.state.Apply(feature.PutObject(incident.Object, incident.CaseID(now, g.id, reported.Kind), reported, 0))
+	f.state.Apply(fsmtest.PutObject(incident.Object, incident.CaseID(now, g.id, reported.Kind), reported, 0))
 }
 
 // configure closes mail for all VMs, and sets up messages and policies.

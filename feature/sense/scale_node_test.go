@@ -93,7 +93,6 @@ func (n *node) wire(log *slog.Logger) {
 		Leaderless: func(uint64, time.Duration) iter.Seq2[time.Time, time.Time] {
 			return maps.All(map[time.Time]time.Time{})
 		},
-		SettingKinds: func() []string { return nil },
 	})
 	var restrictions []restrict.Any
 	for _, f := range n.features() {

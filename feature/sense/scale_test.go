@@ -16,9 +16,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/cputime"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const (
@@ -125,7 +125,7 @@ func (f *fleet) measureFloods(got *figures) {
 				n.guests[i].flood.Store(flood)
 			}
 			time.Sleep(interval)
-			for _, found := range feature.Objects[incident.Incident](f.state.View(), incident.Object) {
+			for _, found := range fsmtest.Objects[incident.Incident](f.state.View(), incident.Object) {
 				if found.Network == wideNetwork(i).String() {
 					got.floodSeen = append(got.floodSeen, found.Began.Sub(flood.began).Round(100*time.Millisecond))
 				}
@@ -138,7 +138,7 @@ func (f *fleet) measureFloods(got *figures) {
 // checkNoFalseAlarm checks that ordinary traffic has caused no incident, that no message is due, and that all cases are open.
 func (f *fleet) checkNoFalseAlarm() {
 	open := 0
-	for _, found := range feature.Objects[incident.Incident](f.state.View(), incident.Object) {
+	for _, found := range fsmtest.Objects[incident.Incident](f.state.View(), incident.Object) {
 		switch {
 		case found.Case != nil && found.Ended == nil:
 			open++

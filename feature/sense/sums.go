@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // sumsFile has the sums of a node.
@@ -89,7 +90,7 @@ func (s *sums) inherit(view *fsm.View) {
 	for _, total := range s.of {
 		for _, vms := range total.Bytes {
 			for _, vm := range slices.Collect(maps.Keys(vms)) {
-				if heir := feature.Successor(view, vm); heir != vm {
+				if heir := shared.LastReplacement(view, vm); heir != vm {
 					vms[heir] += vms[vm]
 					delete(vms, vm)
 				}

@@ -103,7 +103,7 @@ func (s *Successor) urgency() int {
 type output = feature.Output[Successors]
 
 func (w *worker) show(view *fsm.View) *output {
-	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(w.belongings(view), w.node.Now())}}
+	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(&belongings{view}, w.node.Now())}}
 }
 
 func (w *worker) routes() []api.Route {
@@ -154,7 +154,7 @@ func (w *worker) decision(verb, state, summary string) api.Route {
 		if reused {
 			ops = append(ops, decideReuse(vm, state))
 		}
-		for _, s := range successors(w.belongings(f.View()), w.node.Now()) {
+		for _, s := range successors(&belongings{f.View()}, w.node.Now()) {
 			if reused || s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}

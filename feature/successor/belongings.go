@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -15,36 +14,14 @@ import (
 )
 
 // belongings finds what belongs to the VMs of a state.
-type belongings struct {
-	view *fsm.View
-	// undeclared has the settings of features outside of this module, by VM. feature.Node.SettingKinds says how they are found.
-	undeclared map[string][]*fsm.Object
-}
-
-func newBelongings(view *fsm.View, kinds []string) *belongings {
-	type setting struct {
-		VM string `json:"vm"`
-	}
-	b := &belongings{view: view, undeclared: map[string][]*fsm.Object{}}
-	for _, kind := range kinds {
-		if _, declared := objects.Lookup(kind); declared {
-			continue
-		}
-		for o := range view.Objects(kind) {
-			s, _ := feature.ReadObject[setting](o)
-			vm := cmp.Or(objects.OwnerInID(o.ID, &s).VM, s.VM)
-			b.undeclared[vm] = append(b.undeclared[vm], o)
-		}
-	}
-	return b
-}
+type belongings struct{ view *fsm.View }
 
 // settings returns the objects of features that people have set for a VM.
 func (b *belongings) settings(vm *fsm.VM) []*fsm.Object {
-	all := append(objects.SettingsOf(b.view, vm.ID), b.undeclared[vm.ID]...)
+	all := objects.SettingsOf(b.view, vm.ID)
 	for _, kept := range vm.Settings {
 		_, exists := b.view.Object(kept.Kind, kept.ID)
-		if nameTaken := exists && !strings.HasPrefix(kept.ID, feature.OfVM); isSetting(kept.Kind) && !nameTaken {
+		if nameTaken := exists && !strings.HasPrefix(kept.ID, objects.OfVM); isSetting(kept.Kind) && !nameTaken {
 			kept.Revision = 0
 			all = append(all, &kept)
 		}
@@ -81,7 +58,7 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 	for _, o := range b.settings(gone) {
 		if name, op, ok := b.transfer(o, heir.ID); ok {
 			l.settings, l.ops = append(l.settings, name), append(l.ops, op)
-		} else if o.Kind == fsm.ObjectQuota && gone.OriginalID == "" && feature.Successor(b.view, gone.ID) == gone.ID {
+		} else if o.Kind == fsm.ObjectQuota && gone.OriginalID == "" && shared.LastReplacement(b.view, gone.ID) == gone.ID {
 			l.settings = append(l.settings, "used traffic") // feature/quota adds it to the quota that the new VM has already
 		}
 	}
@@ -132,14 +109,15 @@ func (b *belongings) declare(l *lack, gone, heir *fsm.VM) {
 // transfer returns the op that gives a feature's setting to another VM. An object with the id of a VM is copied, unless the other VM has
 // one. An object with a name of its own is changed to name the other VM.
 func (b *belongings) transfer(o *fsm.Object, heir string) (name string, op fsm.Op, ok bool) {
-	if strings.HasPrefix(o.ID, feature.OfVM) {
-		_, has := b.view.Object(o.Kind, feature.OfVM+heir)
-		return o.Kind, fsm.PutObject{Kind: o.Kind, ID: feature.OfVM + heir, Data: o.Data}, !has
+	if strings.HasPrefix(o.ID, objects.OfVM) {
+		_, has := b.view.Object(o.Kind, objects.OfVM+heir)
+		return o.Kind, fsm.PutObject{Kind: o.Kind, ID: objects.OfVM + heir, Data: o.Data}, !has
 	}
-	fields, ok := feature.ReadObject[map[string]json.RawMessage](o) // keeps the fields that only a later build knows
-	if !ok {
+	var fields map[string]json.RawMessage // keeps the fields that only a later build knows
+	if json.Unmarshal([]byte(o.Data), &fields) != nil {
 		return "", nil, false
 	}
 	fields["vm"], _ = json.Marshal(heir) // a string can always be encoded
-	return o.Kind + " " + o.ID, feature.PutObject(o.Kind, o.ID, fields, o.Revision), true
+	data, _ := json.Marshal(fields)      // and so can what was just decoded
+	return o.Kind + " " + o.ID, fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: string(data), IfRevision: o.Revision}, true
 }

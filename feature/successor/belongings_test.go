@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
@@ -80,7 +79,7 @@ func TestSettingsOfFeaturesFollow(t *testing.T) {
 				t.Errorf("%s %s is %s, want %s", o[0], o[1], got, o[2])
 			}
 		}
-		if note, heir := b.View().GuardedVMs()["new"], feature.Successor(b.View(), "142"); note != "resolver" || heir != "new" {
+		if note, heir := b.View().GuardedVMs()["new"], shared.LastReplacement(b.View(), "142"); note != "resolver" || heir != "new" {
 			t.Errorf("the successor is %q, and its protection %q", heir, note)
 		}
 	})
@@ -146,7 +145,7 @@ func TestOnlySettingsWithAFreeNameReturnFromTheArchive(t *testing.T) {
 		{Kind: "ceilings", ID: "vm:pve-100"}, {Kind: "policy", ID: "taken"}, {Kind: "policy", ID: "free"}, {Kind: shared.LinkName, ID: "tunnel"},
 	}}
 	var got []string
-	for _, o := range newBelongings(state.View(), nil).settings(archived) {
+	for _, o := range (&belongings{state.View()}).settings(archived) {
 		got = append(got, o.Kind+" "+o.ID)
 	}
 	if want := []string{"ceilings vm:pve-100", "policy free"}; !slices.Equal(got, want) {

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // report reports a VM on a node of its own. All have the same name and MAC address.
@@ -32,8 +32,8 @@ func withBlockedSource(t *testing.T, test func(b *bed)) {
 func TestABlockPrecedesALiveMigrationToAnotherID(t *testing.T) {
 	withBlockedSource(t, func(b *bed) {
 		b.report("new", "f1", fsm.PhaseIncoming)
-		if b.blocked("new") != "abuse by token:staff" || feature.Successor(b.View(), "old") != "old" {
-			t.Errorf("during the migration, %q blocks the target, and %s has the settings", b.blocked("new"), feature.Successor(b.View(), "old"))
+		if b.blocked("new") != "abuse by token:staff" || shared.LastReplacement(b.View(), "old") != "old" {
+			t.Errorf("during the migration, %q blocks the target, and %s has the settings", b.blocked("new"), shared.LastReplacement(b.View(), "old"))
 		}
 		b.lead()
 		b.report("new", "f1", fsm.PhaseRunning)
@@ -50,7 +50,7 @@ func TestALiftOutlastsARestartOfTheSource(t *testing.T) {
 		b.report("new", "f1", fsm.PhaseStopped)
 		b.Apply(fsm.LiftBlock{ID: "b2"})
 		b.report("old", "f1", fsm.PhaseRunning)
-		if heir := feature.Successor(b.View(), "old"); heir != "old" {
+		if heir := shared.LastReplacement(b.View(), "old"); heir != "old" {
 			t.Errorf("the traffic of the running source counts for %s", heir)
 		}
 		time.Sleep(2 * remembered)

@@ -42,8 +42,7 @@ func run(t *testing.T, test func(b *bed)) {
 // lead ends the present leader, and starts another one without its memory.
 func (b *bed) lead() {
 	b.end()
-	n := featuretest.Node(b, feature.Node{
-		SettingKinds: func() []string { return []string{"ceilings", "policy"} }})
+	n := featuretest.Node(b, feature.Node{})
 	b.work = &worker{node: n, memory: newMemory()}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	ended := make(chan error)
@@ -316,7 +315,7 @@ func TestTheOldestAreForgotten(t *testing.T) {
 	for _, more := range []int{maxFormers + 2, 3} {
 		remove(more)
 		rounds := 0
-		next := func() []step { return plan(newBelongings(b.View(), nil), nil, departed, time.Now()) }
+		next := func() []step { return plan((&belongings{b.View()}), nil, departed, time.Now()) }
 		for steps := next(); len(steps) > 0; steps = next() {
 			if rounds++; rounds > 2 {
 				t.Fatalf("after 2 rounds, there are %d more steps", len(steps))

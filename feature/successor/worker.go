@@ -38,10 +38,6 @@ type worker struct {
 	seen      uint64      // the log index at the last check
 }
 
-func (w *worker) belongings(view *fsm.View) *belongings {
-	return newBelongings(view, w.node.SettingKinds())
-}
-
 func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	defer w.sold.Store("")
@@ -64,7 +60,7 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 		return reconcile.Again, err
 	}
 	view := w.node.View()
-	all := successors(w.belongings(view), now)
+	all := successors(&belongings{view}, now)
 	w.open.Store(problem(all, now))
 	sold, moved := soldWhileBlocked(view), movedWithService(view)
 	w.moved.Store(moved)
@@ -110,7 +106,7 @@ func (w *worker) round(ctx context.Context) (changed bool, err error) {
 		return false, nil //nolint:nilerr // nodes with an older build can't read objects
 	}
 	arrived, departed := w.memory.recall()
-	for _, s := range plan(w.belongings(view), arrived, departed, w.node.Now()) {
+	for _, s := range plan(&belongings{view}, arrived, departed, w.node.Now()) {
 		_, failed := w.node.Commit(ctx, cmp.Or(s.actor, "node:"+w.node.ID), s.ops...)
 		refused, ok := errors.AsType[*fsm.Error](failed)
 		if ok && s.instead != nil && refused.Code != fsm.CodeRevision && refused.Code != fsm.CodeConflict {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestMarksLapseAndAreBounded(t *testing.T) {
@@ -26,7 +26,7 @@ func TestMarksLapseAndAreBounded(t *testing.T) {
 	}
 	store := func(key string, age time.Duration) {
 		at := time.Now().Add(-age)
-		b.Apply(feature.PutObject(kindSeen.Name(), seenID(key), seenMark{Key: key, At: at, Until: at.Add(seenFor)}, 0))
+		b.Apply(fsmtest.PutObject(kindSeen.Name(), seenID(key), seenMark{Key: key, At: at, Until: at.Add(seenFor)}, 0))
 	}
 	store("yesterday", seenFor)
 	if list := call(http.MethodGet, "", "", http.StatusOK); strings.Contains(list, "yesterday") {

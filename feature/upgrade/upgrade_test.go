@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // TestFinish: an upgrade can't be finished while a node has an older version. To finish it a second time changes nothing.
@@ -92,7 +93,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := apitest.NewUpgraded(t, c.from)
 			if c.timer != "" {
-				f.Apply(feature.PutObject(api.ObjectUpgrade, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
+				f.Apply(fsmtest.PutObject(api.ObjectUpgrade, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
 			n := featuretest.Node(f, feature.Node{})
 			work := &finisher{node: n}

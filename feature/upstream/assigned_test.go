@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestAFloatingAddressIsAnnouncedForAnAttackButNotForItsVM(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAFloatingAddressIsAnnouncedForAnAttackButNotForItsVM(t *testing.T) {
 	f.RunVM("web", "web", "n1", "192.168.0.10")
 	f.Apply(fsm.AssignAddresses{ID: "web", Source: "neutron", Assignments: []fsm.Assignment{{Prefix: floating, Use: fsm.UseTranslated}}})
 	seen := incident.Summary{Destinations: []incident.Share{{Of: "192.168.0.10", Percent: 100}}}
-	f.Apply(feature.PutObject(incident.Object, "i1", map[string]any{"vm": "web", "seen": seen}, 0))
+	f.Apply(fsmtest.PutObject(incident.Object, "i1", map[string]any{"vm": "web", "seen": seen}, 0))
 	if got := attacked(f.View(), "i1", "web"); !slices.Equal(got, []netip.Addr{floating.Addr()}) || !isOurs(f.View(), floating) {
 		t.Errorf("the attacked addresses are %v", got)
 	}
@@ -37,7 +37,7 @@ func TestNothingIsAnnouncedOnBillingsWord(t *testing.T) {
 	reported := netip.MustParsePrefix("198.51.100.50/32")
 	f.Apply(fsm.DeclareVM{ID: "web"})
 	f.Apply(fsm.AssignAddresses{ID: "web", Source: fsm.SourceBilling, Assignments: []fsm.Assignment{{Prefix: reported, Use: fsm.UseOnNIC}}})
-	f.Apply(feature.PutObject(incident.Object, "i1", map[string]any{"vm": "web"}, 0))
+	f.Apply(fsmtest.PutObject(incident.Object, "i1", map[string]any{"vm": "web"}, 0))
 	if got := attacked(f.View(), "i1", "web"); len(got) > 0 || isOurs(f.View(), reported) {
 		t.Errorf("the attacked addresses are %v; staff may announce it: %t", got, isOurs(f.View(), reported))
 	}

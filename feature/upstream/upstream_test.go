@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -230,7 +231,7 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := apitest.New(t)
 		b := f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: single("203.0.113.7")}}).Block
-		f.Apply(feature.PutObject(kindMark.Name(), b.ID, struct{}{}, 0))
+		f.Apply(fsmtest.PutObject(kindMark.Name(), b.ID, struct{}{}, 0))
 		var doubt atomic.Value
 		doubt.Store("its state is behind the leader's")
 		k := &announcer{cfg: defaults(), node: featuretest.Node(f, feature.Node{
@@ -271,14 +272,14 @@ func TestRoutesGoWhenTheStateCantBeTrusted(t *testing.T) {
 func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	f := newFleet(t, defaults())
 	put := func(id, kind, vm string, seen *incident.Summary) {
-		f.Apply(feature.PutObject(incident.Object, id, struct {
+		f.Apply(fsmtest.PutObject(incident.Object, id, struct {
 			incident.Incident
 			Seen *incident.Summary `json:"seen,omitempty"`
 		}{incident.Incident{VM: vm, Kind: kind}, seen}, 0))
 	}
 	inForce := func(id, vm, parameter string) {
 		steps := []feature.StepInForce{{Kind: stepKind, Parameter: parameter}}
-		f.Apply(feature.PutObject(feature.ObjectAnswer, id, map[string]any{"vm": vm, "in_force": steps}, 0))
+		f.Apply(fsmtest.PutObject(feature.ObjectAnswer, id, map[string]any{"vm": vm, "in_force": steps}, 0))
 	}
 	want := func(what, want string) {
 		t.Helper()
@@ -305,7 +306,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	want("another VM has a single address", "203.0.113.8/32, 203.0.113.9/32 udp")
 	put("i2", "udp_flood", "vm-2", &incident.Summary{})
 	want("its node could not look at the packets", "203.0.113.8/32, 203.0.113.9/32 udp")
-	f.Apply(feature.PutObject(feature.ObjectAnswer, "i1", map[string]any{"vm": "vm-1"}, 0))
+	f.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", map[string]any{"vm": "vm-1"}, 0))
 	want("after the end of the first", "203.0.113.9/32 udp")
 
 	k := &announcer{node: f.node}
@@ -316,7 +317,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 			t.Errorf("%s: %v, want %q", id, err, why)
 		}
 	}
-	f.Apply(feature.PutObject(kindLimit.Name(), ofFleet, UpstreamLimit{MaxRoutes: 1}, 0))
+	f.Apply(fsmtest.PutObject(kindLimit.Name(), ofFleet, UpstreamLimit{MaxRoutes: 1}, 0))
 	for parameter, why := range map[string]string{"udp": errNoSpeaker.Error(), "tcp": "which is the limit"} { // the route for udp is announced
 		if err := k.take(t.Context(), "i2", "vm-2", parameter); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s at the limit: %v, want %q", parameter, err, why)

@@ -67,7 +67,7 @@ func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fl
 			body.Warn(f.View())
 		}
 		return out, err
-	}, StoresSetting(kind))
+	})
 }
 
 // Streaming describes a route that reads or writes a large body piece by piece.

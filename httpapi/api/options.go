@@ -50,8 +50,6 @@ type Options struct {
 	Callers   []*Callers           // of features
 	Customers *Customers           // the listener for customers' pages, from a feature; may be nil
 	VMDetails map[string]*VMDetail // of features, by their names
-	// Private has the kinds of objects whose content auditors must not see when they read the audit.
-	Private []string
 	// Services are the kinds of things that accounts have besides VMs.
 	Services []*Services
 	// NeededBy returns, by node, the VMs of other nodes whose packets pass that node. If the function is nil, there are no such VMs.

@@ -24,8 +24,6 @@ type Operation struct {
 	Secret       bool  // the request may have a secret, so problems never repeat its values
 	Billing      bool  // the scope billing may use it as well
 	Customers    bool  // customers may use it as well, at their own listener; see Fleet.Customer
-	// Setting is the kind of the objects that the route stores, if they follow a VM through a reinstallation.
-	Setting string
 	// NoSideEffects declares that a write changes nothing except by commands, and often has none to commit. Such a request then leaves no
 	// audit record. Without this, the router records every successful write that has committed nothing.
 	NoSideEffects bool
@@ -65,9 +63,6 @@ type Route struct {
 	interceptor routeInterceptor // may be nil
 }
 
-// SettingKind returns the kind of the objects that the route stores. Put sets it; other routes set it in Operation.Setting.
-func (rt Route) SettingKind() string { return rt.o.Setting }
-
 // WithSecrets returns the route as one whose requests may have secrets: problems then never repeat a value of the request.
 func (rt Route) WithSecrets() Route {
 	rt.o.Secret = true
@@ -101,9 +96,6 @@ func LongAnswer(rt *Route) { rt.stream = true }
 
 // EmptyParameters is for routes whose parameters are not filters. For these, an empty parameter is the same as none.
 func EmptyParameters(rt *Route) { rt.mayLack = true }
-
-// StoresSetting names the kind of the objects that a route stores, see Route.SettingKind.
-func StoresSetting(kind string) RouteOption { return func(rt *Route) { rt.o.Setting = kind } }
 
 // Documented lets a route complete its operation before that is registered. Servers share their operations (see catalog), so complete
 // runs only for the first server, and must change nothing but its arguments.

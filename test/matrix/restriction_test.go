@@ -24,6 +24,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/cards"
@@ -115,11 +116,11 @@ func (n *restrictingNode) impose(pairs cards.Pairs) {
 	for _, p := range pairs {
 		vm, rate, remote := p.Victim.ID, fsm.Rate{Packets: cards.Rate}, cards.RemoteAddresses()
 		op, known := map[string]fsm.Op{
-			cards.ClosedPort:   feature.PutObject(fsm.ObjectException, vm, fsm.Exception{Block: closed, VM: p.Bystander.ID}, 0),
+			cards.ClosedPort:   fsmtest.PutObject(fsm.ObjectException, vm, fsm.Exception{Block: closed, VM: p.Bystander.ID}, 0),
 			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Limit, Rate: rate, PublicOnly: true},
 			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Gate, Rate: rate},
 			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
-			cards.Attackers: feature.PutObject(feature.ObjectAnswer, vm, answer.Answer{VM: vm, InForce: []feature.StepInForce{
+			cards.Attackers: fsmtest.PutObject(feature.ObjectAnswer, vm, answer.Answer{VM: vm, InForce: []feature.StepInForce{
 				{Kind: "sources", Parameter: remote[0].String()}, {Kind: "sources", Parameter: remote[1].String()},
 			}}, 0),
 		}[p.Name]

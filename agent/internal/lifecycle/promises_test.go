@@ -136,7 +136,7 @@ func (h *hoster) elect() {
 	ctx, cancel := context.WithCancel(h.t.Context())
 	var loops sync.WaitGroup
 	for _, f := range []feature.Feature{New(), answer.New(), successor.New()} {
-		parts := f.New(featuretest.Node(h, feature.Node{SettingKinds: func() []string { return nil }}))
+		parts := f.New(featuretest.Node(h, feature.Node{}))
 		if f.Name == "successor" { // it also watches VMs on every node
 			parts.Leading = append(parts.Leading, parts.Loops...)
 		}

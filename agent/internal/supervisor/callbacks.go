@@ -56,7 +56,7 @@ func (f *Feature) perform(ctx context.Context, c callback, do func(context.Conte
 func (f *Feature) Parts() feature.Parts {
 	p := feature.Parts{
 		Stores: f.stores, Blobs: f.blobs(), Answers: f.answers(), Reported: f.reported(), Problems: f.checks(), Steps: f.steps(),
-		Screen: f.screen(), Listen: f.shape.Listen, Private: f.shape.Private, MaxObjects: f.shape.MaxObjects,
+		Screen: f.screen(), Listen: f.shape.Listen,
 	}
 	f.addHTTP(&p)
 	f.addLookups(&p)

@@ -33,7 +33,7 @@ func (f *Feature) screen() func(fsm.Op) (fsm.Op, *fsm.Error, error) {
 		} else if own[kind] {
 			_, unavailable = f.available(false)
 		}
-		if unavailable != nil && (own[kind] || isUndeclared(op)) {
+		if unavailable != nil && own[kind] {
 			// An error instead of a refusal would fail all commands that are appended together with this one, including blocks.
 			return nil, &fsm.Error{Code: fsm.CodeConflict, Detail: "the leader can't accept this now: " + unavailable.Error()}, nil
 		}
@@ -59,13 +59,6 @@ func writtenKind(op fsm.Op) string {
 		}
 	}
 	return ""
-}
-
-// isUndeclared reports whether an op writes an object of a feature outside this module, which can't declare its kinds.
-func isUndeclared(op fsm.Op) bool {
-	put, isPut := op.(fsm.PutObject)
-	_, declared := objects.Lookup(put.Kind)
-	return isPut && !declared
 }
 
 // ownKinds returns the kinds that the feature screens, and those whose types are in its folder. Shared kinds and settings of VMs are not

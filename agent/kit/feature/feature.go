@@ -127,10 +127,6 @@ type Node struct {
 	Backups api.Backups
 	// Steps returns the kinds of steps that the features of this build add to policies. It must not be called before the agent has started.
 	Steps func() []Step
-	// SettingKinds returns the kinds of objects that the features of this build store by routes of api.Put. Such an object is a setting of
-	// a VM if its id is OfVM and the VM's id, or if its field "vm" has that id. It then follows the VM through a reinstallation. SettingKinds
-	// must not be called before the agent has started.
-	SettingKinds func() []string
 }
 
 // Commit changes the replicated state by several ops at once, or by none of them if one is refused. The result has an item for each.
@@ -208,11 +204,6 @@ type Parts struct {
 	// Screened limits Screen to the ops that put objects of these kinds; see also ScreenedFeeds. While the feature is unavailable on the
 	// leader, these ops are refused. If it is empty, Screen gets all ops, and so delays blocks.
 	Screened []string
-	// Private lists the kinds of the feature's objects whose content auditors must not see. The audit, which they read, has each version of
-	// every object.
-	Private []string
-	// MaxObjects has the largest number of objects by kind, where it is not fsm.MaxObjectsOfKind. The leader refuses more.
-	MaxObjects map[string]int
 }
 
 // ScreenedFeeds stands in Parts.Screened for the ops that set the feed of a list.

@@ -84,7 +84,7 @@ func (f *fixture) apply(op fsm.Op) {
 	}
 }
 
-func (f *fixture) put(kind string) { f.apply(feature.PutObject(kind, "a", f.store.View().Index(), 0)) }
+func (f *fixture) put(kind string) { f.apply(fsmtest.PutObject(kind, "a", f.store.View().Index(), 0)) }
 
 func (f *fixture) expect(when string, span time.Duration, want int) {
 	f.Helper()

@@ -208,13 +208,11 @@ func (l *auditList) window(ctx context.Context, a api.Audit, begin, end uint64) 
 func (s *Resource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
 	if !api.Allows(scope, api.ScopeOperator) {
-		kinds := slices.Clone(s.Opts.Private)
 		for kind := range objects.Kinds() {
 			if kind.Access.Private {
-				kinds = append(kinds, kind.Name())
+				private = append(private, []byte(`"object":"`+kind.Name()+`/`))
 			}
 		}
-		private = api.Each(kinds, func(kind string) []byte { return []byte(`"object":"` + kind + `/`) })
 	}
 	return func(line []byte) ([]byte, error) {
 		if slices.ContainsFunc(private, func(object []byte) bool { return bytes.Contains(line, object) }) {

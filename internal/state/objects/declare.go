@@ -30,7 +30,7 @@ func Extend[T, Base any](base *Kind[Base]) *Kind[T] {
 // Kinds iterates over the declared kinds.
 func Kinds() iter.Seq[*Info] { return slices.Values(declared) }
 
-// Lookup returns a declared kind. The state can also have others: those of later releases, and of features outside this module.
+// Lookup returns a declared kind. The state can also have those of a later release.
 func Lookup(name string) (*Info, bool) {
 	for _, k := range declared {
 		if k.name == name {

@@ -36,7 +36,7 @@ func inherit(view *fsm.View, l *state.Link) (inherited state.Link, found bool) {
 
 // successorOf returns the running VM that has taken over the settings of a link's VM, with its cards that belong to the link's segment.
 func successorOf(view *fsm.View, l *state.Link) (*fsm.VM, []fsm.MAC) {
-	heir, known := view.VM(feature.Successor(view, l.VM))
+	heir, known := view.VM(shared.LastReplacement(view, l.VM))
 	if !known || !state.Runs(heir) {
 		return nil, nil
 	}

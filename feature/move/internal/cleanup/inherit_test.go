@@ -22,7 +22,7 @@ import (
 func withSuccessions(t *testing.T, test func(f *apitest.Fleet, apply func(fsm.Op))) {
 	synctest.Test(t, func(t *testing.T) {
 		f := apitest.New(t)
-		parts := successor.New().New(featuretest.Node(f, feature.Node{SettingKinds: func() []string { return nil }}))
+		parts := successor.New().New(featuretest.Node(f, feature.Node{}))
 		for _, l := range slices.Concat(parts.Loops, parts.Leading) {
 			go func() { _ = l.Run(t.Context()) }()
 		}

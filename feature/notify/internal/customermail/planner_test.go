@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -15,6 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 const childAbuse = "report_child_abuse"
@@ -37,7 +37,7 @@ func newBed(t *testing.T) *bed {
 		b.Apply(fsm.DeclareVM{ID: vm[0], Owner: vm[1]})
 		history = append(history, tenancy.Change{VM: vm[0], At: b.now.Add(-time.Hour), Index: 1, Owner: vm[1]})
 	}
-	b.Apply(feature.PutObject(tenancy.Object, "1", history, 0))
+	b.Apply(fsmtest.PutObject(tenancy.Object, "1", history, 0))
 	b.turnOn(false)
 	return b
 }

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/filestore"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // AskUsed asks a node what it has counted for each quota in the present period, and AskRows for its rows of one quota.
@@ -85,7 +85,7 @@ func (rd *Reader) Used(dir *filestore.Dir, _ struct{}) *UsedAnswer {
 			if state.IsGone(view, vm) {
 				vm = cmp.Or(heirs()[vm], vm)
 			}
-			for _, q := range state.QuotasOf(view, feature.Successor(view, vm), r.Owner) {
+			for _, q := range state.QuotasOf(view, shared.LastReplacement(view, vm), r.Owner) {
 				if q.OwnerOf(r.RowKey, r.FirstOwner) == q.Owner {
 					of = append(of, present{q.ID, q.KeyAt(now)})
 				}

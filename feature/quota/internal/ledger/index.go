@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // pagesPerReport limits how many pages are read for one report, so that a year of pages does not delay the first one.
@@ -112,7 +112,7 @@ func (c *ledgerContents) add(dir *filestore.Dir, name string) error {
 
 func (c *ledgerContents) appendKeys(keys []nodereport.Key, view *fsm.View) []nodereport.Key {
 	for vm := range c.vms {
-		keys = append(keys, nodereport.VMKey(vm), nodereport.VMKey(feature.Successor(view, vm)))
+		keys = append(keys, nodereport.VMKey(vm), nodereport.VMKey(shared.LastReplacement(view, vm)))
 	}
 	for account := range c.accounts {
 		keys = append(keys, nodereport.AccountKey(account))

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // This file answers the questions of other features.
@@ -28,7 +28,7 @@ func (rd *Reader) Totals(dir *filestore.Dir, _ struct{}) *usage.Totals {
 			if r.Start().Before(sum.Begin) {
 				continue
 			}
-			vm := feature.Successor(view, r.VM)
+			vm := shared.LastReplacement(view, r.VM)
 			sum.Add(r.Owner, vm, r.In+r.Out)
 			if r.FirstOwner != "" {
 				out.FirstOwners[vm] = r.FirstOwner

@@ -9,7 +9,6 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/internal/usage"
@@ -17,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 // countingBed counts all traffic, and has no VM yet.
@@ -177,7 +177,7 @@ func TestTrafficBeforeTheCountersIsAGap(t *testing.T) {
 func TestWatchOnlyTimeIsAGap(t *testing.T) {
 	b := countingBed(t)
 	b.run("web", "n1", "ann", bridged())
-	b.fleet.Apply(feature.PutObject(fsm.ObjectPassive, fsm.PassiveNode("n1"), fsm.Passive{}, 0))
+	b.fleet.Apply(fsmtest.PutObject(fsm.ObjectPassive, fsm.PassiveNode("n1"), fsm.Passive{}, 0))
 	b.pass(time.Hour)
 	if gaps := b.nodes["n1"].ledger.Open.Gaps; len(gaps) != 1 || gaps[0].Until.Sub(gaps[0].From).Round(time.Second) != time.Hour {
 		t.Errorf("after an hour with dormant tables, the gaps are %+v", gaps)

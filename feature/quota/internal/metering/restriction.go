@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -94,7 +95,7 @@ func (m *Meter) reads(s *restrict.State, o *fsm.Object) bool {
 		return o.Kind == shared.Ceilings.Name() || o.Kind == shared.CountingSetting.Name() || o.Kind == shared.CountingBegun.Name()
 	}
 	for id := range s.Local.NICs.All() {
-		if vm, known := s.View.VM(id); known && (changed == feature.OfVM+id || changed == state.AccountID(vm.Owner)) {
+		if vm, known := s.View.VM(id); known && (changed == objects.OfVM+id || changed == state.AccountID(vm.Owner)) {
 			return true
 		}
 	}

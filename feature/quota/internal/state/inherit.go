@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -22,7 +22,7 @@ func SuccessionsOf(view *fsm.View) Successions {
 		if next.State == shared.Following {
 			s.UnderWay[next.VM] = true
 		}
-		if present := feature.Successor(view, o.ID); present != o.ID {
+		if present := shared.LastReplacement(view, o.ID); present != o.ID {
 			s.Replaced[present] = append(s.Replaced[present], o.ID)
 		}
 	}
@@ -56,7 +56,7 @@ func inheritedQuotas(view *fsm.View) (all []*Quota) {
 // IsGone reports whether a VM was deleted or replaced.
 func IsGone(view *fsm.View, id string) bool {
 	vm, known := view.VM(id)
-	return !known || vm.State == fsm.VMGone || feature.Successor(view, id) != id
+	return !known || vm.State == fsm.VMGone || shared.LastReplacement(view, id) != id
 }
 
 // Inherit adds to a VM's quota what the VMs before it have used and bought. That is needed if the VM got a quota of its own before it was
@@ -68,7 +68,7 @@ func (q *Quota) Inherit(view *fsm.View, replaced []string, now time.Time) {
 			continue
 		}
 		q.Inherited = true
-		old, known := Load(view, feature.OfVM+vm)
+		old, known := Load(view, objects.OfVM+vm)
 		if !known {
 			old = &Quota{VMs: []string{vm}}
 		} else if len(own) == 1 && q.inFirstPeriod(now) {
@@ -89,7 +89,7 @@ func (q *Quota) inFirstPeriod(now time.Time) bool {
 }
 
 // replaced reports whether the quota's VM has been reinstalled. Its successor's quota then counts instead.
-func (q *Quota) replaced(view *fsm.View) bool { return feature.Successor(view, q.VM) != q.VM }
+func (q *Quota) replaced(view *fsm.View) bool { return shared.LastReplacement(view, q.VM) != q.VM }
 
 func (a Addition) same(b Addition) bool {
 	return a.Reference == b.Reference && (a.Reference != "" || a.At.Equal(b.At))

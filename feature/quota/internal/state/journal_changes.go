@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -23,7 +23,7 @@ const (
 // follow appends what a journal lacks to describe a quota as it is at a time.
 func (js *Journals) follow(q *Quota, at time.Time) {
 	j := js.Recorded(q.ID)
-	hasHistory := func(vm string) bool { return len(js.Recorded(feature.OfVM+vm).Entries) > 0 }
+	hasHistory := func(vm string) bool { return len(js.Recorded(objects.OfVM+vm).Entries) > 0 }
 	switch {
 	case j.current() != nil:
 		js.followOwner(j, q.Owner, at)
@@ -48,8 +48,8 @@ func (js *Journals) follow(q *Quota, at time.Time) {
 		if vm == q.VM {
 			continue
 		}
-		old := js.Recorded(feature.OfVM + vm)
-		replacedAgain := old.current() != nil && feature.Successor(js.View, vm) == q.VM // hypervisors reuse ids
+		old := js.Recorded(objects.OfVM + vm)
+		replacedAgain := old.current() != nil && shared.LastReplacement(js.View, vm) == q.VM // hypervisors reuse ids
 		if replacedAgain || !slices.Contains(j.Inherited, vm) {
 			js.inherit(q, old, at)
 		}
@@ -76,7 +76,7 @@ func (js *Journals) followOwner(j *Journal, owner string, at time.Time) {
 // followQuestion records the time in which a VM's traffic is booked without an owner, because it may be another customer's VM. If it was
 // the same customer after all, the contract takes that traffic on.
 func (js *Journals) followQuestion(vm *fsm.VM, at time.Time) {
-	j := js.Recorded(feature.OfVM + vm.ID)
+	j := js.Recorded(objects.OfVM + vm.ID)
 	c, open := j.current(), vm.ConfirmedOwner() != vm.Owner
 	switch {
 	case c == nil:
@@ -93,7 +93,7 @@ func (js *Journals) followPurchases(j *Journal, q *Quota, at time.Time) {
 	for _, a := range q.Additions {
 		same := shared.Addition(a).Equal
 		billedBefore := func(vm string) bool {
-			return a.At.Before(j.current().StartAt(at)) && slices.ContainsFunc(js.Recorded(feature.OfVM+vm).Purchases, same) && vm != q.VM
+			return a.At.Before(j.current().StartAt(at)) && slices.ContainsFunc(js.Recorded(objects.OfVM+vm).Purchases, same) && vm != q.VM
 		}
 		if i := slices.IndexFunc(unmatched, same); i >= 0 {
 			unmatched = slices.Delete(unmatched, i, i+1)
@@ -177,7 +177,7 @@ func (js *Journals) ReusedAt(id string) time.Time {
 // isFirstOwner reports whether a VM's traffic without an owner, from a time on, counts for an account.
 func (js *Journals) isFirstOwner(vm, account string, from time.Time) bool {
 	ofAnother := func(c *Contract) bool { return c.Owner != "" && (c.Owner != account || !c.Until.IsZero()) }
-	return account != "" && js.firstOwner(vm, from) == account && !slices.ContainsFunc(js.Recorded(feature.OfVM+vm).Contracts, ofAnother)
+	return account != "" && js.firstOwner(vm, from) == account && !slices.ContainsFunc(js.Recorded(objects.OfVM+vm).Contracts, ofAnother)
 }
 
 func (js *Journals) firstOwner(vm string, from time.Time) string {
@@ -187,7 +187,7 @@ func (js *Journals) firstOwner(vm string, from time.Time) string {
 // unbilled returns sources for the traffic of a VM that an entry's account has had since the entry's Since. The account's own is first.
 func (js *Journals) unbilled(vm string, e *JournalEntry) []TrafficSource {
 	from := func(owner string) time.Time {
-		return bill.Later(e.Since, js.UnbilledSince(js.Recorded(feature.OfVM+vm), owner, e.At)).UTC()
+		return bill.Later(e.Since, js.UnbilledSince(js.Recorded(objects.OfVM+vm), owner, e.At)).UTC()
 	}
 	sources := []TrafficSource{{VM: vm, Owner: e.Account, From: from(e.Account)}}
 	if js.isFirstOwner(vm, e.Account, e.Since) {
@@ -294,7 +294,7 @@ func (js *Journals) adopt(j *Journal, q *Quota, at time.Time) {
 	since, first := j.current().Since, ""
 	var sources []TrafficSource
 	for i, vm := range q.VMs {
-		if vm != q.VM && !IsGone(js.View, vm) && js.UpToDate(feature.OfVM+vm).latestOf(q.Owner) != nil {
+		if vm != q.VM && !IsGone(js.View, vm) && js.UpToDate(objects.OfVM+vm).latestOf(q.Owner) != nil {
 			continue // its id belongs to another VM of the same owner by now
 		}
 		sources = append(sources, TrafficSource{VM: vm, Owner: q.Owner})

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
@@ -28,7 +28,7 @@ func partID(quota string, number int) string {
 
 // VMOf returns the VM of a quota's id, "" for an account's quota.
 func VMOf(id string) string {
-	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
+	if vm, ofVM := strings.CutPrefix(id, objects.OfVM); ofVM {
 		return vm
 	}
 	return ""
@@ -129,14 +129,14 @@ func (js *Journals) presentHeirs(vm string) []string {
 	if vm == "" {
 		return nil
 	}
-	return slices.Collect(quotasByOrigin.IDs(js.View, feature.OfVM+vm))
+	return slices.Collect(quotasByOrigin.IDs(js.View, objects.OfVM+vm))
 }
 
 // OfVM returns the journals that can have a source for a VM's traffic, its own first.
 func (js *Journals) OfVM(vm string) []*Journal {
-	all := []*Journal{js.UpToDate(feature.OfVM + vm)}
+	all := []*Journal{js.UpToDate(objects.OfVM + vm)}
 	ids := js.presentHeirs(vm)
-	for _, part := range KindJournal.Each(journalsBySubject.Objects(js.View, feature.OfVM+vm)) {
+	for _, part := range KindJournal.Each(journalsBySubject.Objects(js.View, objects.OfVM+vm)) {
 		ids = append(ids, part.Quota)
 	}
 	slices.Sort(ids)
@@ -156,7 +156,7 @@ func (js *Journals) IDs(account string) []string {
 	} else {
 		ids[AccountID(account)], parts = true, journalsBySubject.Objects(js.View, OfAccount+account)
 		for vm := range js.View.VMsOf(account) {
-			ids[feature.OfVM+vm.ID] = true
+			ids[objects.OfVM+vm.ID] = true
 		}
 	}
 	for _, part := range KindJournal.Each(parts) {

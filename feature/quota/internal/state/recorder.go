@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
@@ -50,7 +51,7 @@ type Recorder struct {
 func (r *Recorder) Run(ctx context.Context) error {
 	r.read.Store(0)
 	kinds := []string{
-		fsm.ObjectQuota, feature.ObjectSuccessor, KindProgress.Name(), shared.Ceilings.Name(), shared.CountingSetting.Name(),
+		fsm.ObjectQuota, shared.SuccessionName, KindProgress.Name(), shared.Ceilings.Name(), shared.CountingSetting.Name(),
 		shared.CountingBegun.Name(),
 	}
 	return reconcile.Loop{Node: &r.Node, Kinds: kinds, Events: r.concerns, Pause: 100 * time.Millisecond, Reconcile: r.round}.Run(ctx)
@@ -63,7 +64,7 @@ func (r *Recorder) concerns(e *fsm.Event) bool {
 	if e.VM == nil {
 		return false
 	}
-	_, hasQuota := KindQuota.Object(r.Node.View(), feature.OfVM+e.VM.ID)
+	_, hasQuota := KindQuota.Object(r.Node.View(), objects.OfVM+e.VM.ID)
 	return hasQuota
 }
 
@@ -125,17 +126,17 @@ func (js *Journals) replay(events []*fsm.Event) {
 		js.follow(&q, at)
 	}
 	followVM := func(vm string, e *fsm.Event, at time.Time) {
-		o, _ := KindQuota.Object(js.View, feature.OfVM+vm)
+		o, _ := KindQuota.Object(js.View, objects.OfVM+vm)
 		follow(o, e, at)
 	}
 	for _, e := range events {
 		at := bill.Earlier(e.Time, js.now).Truncate(time.Millisecond) // the log's time stays ahead after a wrong clock was corrected
 		switch {
 		case e.Type == fsm.EventVMForgotten:
-			js.Recorded(feature.OfVM+e.VM.ID).end(JournalEntry{At: at, Event: EventRemoved, Since: at}, e.VM)
+			js.Recorded(objects.OfVM+e.VM.ID).end(JournalEntry{At: at, Event: EventRemoved, Since: at}, e.VM)
 		case e.VM != nil:
 			owners[e.VM.ID] = e.VM.Owner
-			js.followOwner(js.Recorded(feature.OfVM+e.VM.ID), e.VM.Owner, at)
+			js.followOwner(js.Recorded(objects.OfVM+e.VM.ID), e.VM.Owner, at)
 			followVM(e.VM.ID, e, at)
 			js.followQuestion(e.VM, at)
 		case KindQuota.ChangedBy(e) && e.Type == fsm.EventObjectRemoved:
@@ -143,7 +144,7 @@ func (js *Journals) replay(events []*fsm.Event) {
 		case KindQuota.ChangedBy(e):
 			follow(e.Object, e, at)
 		case shared.Successions.ChangedBy(e):
-			followVM(feature.Successor(js.View, e.Object.ID), e, at)
+			followVM(shared.LastReplacement(js.View, e.Object.ID), e, at)
 		}
 	}
 }
@@ -154,7 +155,7 @@ func (js *Journals) ownerAt(id string, e *fsm.Event) (owner string) {
 	if known && vm.Revision <= e.Index {
 		return vm.Owner
 	}
-	if c := js.Recorded(feature.OfVM + id).current(); c != nil {
+	if c := js.Recorded(objects.OfVM + id).current(); c != nil {
 		return c.Owner
 	}
 	if p, found := js.Tenancy.Read(js.View).Then(id, e.Time); found || !known {

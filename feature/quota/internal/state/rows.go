@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/nodereport"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
@@ -44,7 +44,7 @@ func RowOf(view *fsm.View, id string, now time.Time) RowKey {
 		year, month, day := now.In(q.Location()).Date()
 		from = bill.Later(from, bill.Later(midnight(year, month, day, q.Location()), q.PeriodAt(now).Start))
 	}
-	for _, quotaID := range []string{feature.OfVM + id, AccountID(key.Owner)} {
+	for _, quotaID := range []string{objects.OfVM + id, AccountID(key.Owner)} {
 		from = bill.Later(from, ReadJournal(view, quotaID).lastEnd(now))
 	}
 	key.From = from.UnixMilli()

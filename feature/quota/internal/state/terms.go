@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -56,7 +56,7 @@ type pastTerms struct {
 	Until time.Time `json:"until"`
 }
 
-// Quota is an object of the kind fsm.ObjectQuota. The id of a VM's quota is feature.OfVM and the VM's id, so a reinstalled VM gets a copy.
+// Quota is an object of the kind fsm.ObjectQuota. The id of a VM's quota is objects.OfVM and the VM's id, so a reinstalled VM gets a copy.
 type Quota struct {
 	QuotaTerms
 	Account string `json:"account,omitempty"`
@@ -116,7 +116,7 @@ func Load(view *fsm.View, id string) (*Quota, bool) {
 // Identify sets the fields that are not stored.
 func (q *Quota) Identify(view *fsm.View, id string, stored *fsm.Object) {
 	q.ID, q.Stored, q.Owner, q.Upgrading = id, stored, q.Account, view.Format() < HistoryFormat
-	if vm, ofVM := strings.CutPrefix(id, feature.OfVM); ofVM {
+	if vm, ofVM := strings.CutPrefix(id, objects.OfVM); ofVM {
 		if q.VM = vm; !slices.Contains(q.VMs, vm) {
 			q.VMs, q.Inherited = append(q.VMs, vm), true
 		}
@@ -137,7 +137,7 @@ func LoadAll(view *fsm.View) (all []*Quota) {
 
 // QuotasOf returns the quotas that a VM's traffic counts for: its own, and that of its account.
 func QuotasOf(view *fsm.View, vm, owner string) (all []*Quota) {
-	for _, id := range []string{feature.OfVM + vm, AccountID(owner)} {
+	for _, id := range []string{objects.OfVM + vm, AccountID(owner)} {
 		if q, known := Load(view, id); known {
 			all = append(all, q)
 		}

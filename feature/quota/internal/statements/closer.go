@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/fanout"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
@@ -190,7 +191,7 @@ func writeDraft(w *archive.Writer[Batch], index *LineIndex, statements []storedS
 		s.Number, s.ClosedAt = w.Next()+uint64(i), index.Now
 		ids := []string{s.Line().QuotaID()}
 		for _, vm := range index.Recorded(ids[0]).Inherited {
-			ids = append(ids, feature.OfVM+vm)
+			ids = append(ids, objects.OfVM+vm)
 		}
 		for _, id := range ids {
 			if j := index.Recorded(id); j.Stored > 0 {

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
@@ -37,7 +37,7 @@ func (k LineKey) Hash() string {
 // QuotaID returns the id that the line's quota has, or would have.
 func (k LineKey) QuotaID() string {
 	if k.VM != "" {
-		return feature.OfVM + k.VM
+		return objects.OfVM + k.VM
 	}
 	return state.AccountID(k.Account)
 }

@@ -1,4 +1,4 @@
-package feature
+package fsmtest
 
 import (
 	"encoding/json"
@@ -7,9 +7,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// These functions are for features outside of this module. Ours declare their kinds with internal/state/objects.
+// These functions let a test read and write objects of kinds that another package declares.
 
-// ReadObject decodes an object of the replicated state; ok is false for one that this build can't read.
+// ReadObject decodes an object of the replicated state; ok is false if its data does not fit T.
 func ReadObject[T any](o *fsm.Object) (v T, ok bool) {
 	if json.Unmarshal([]byte(o.Data), &v) != nil {
 		return *new(T), false
@@ -26,7 +26,7 @@ func GetObject[T any](view *fsm.View, kind, id string) (v T, ok bool) {
 	return ReadObject[T](o)
 }
 
-// Objects iterates over the objects of a kind that this build can read, by their ids.
+// Objects iterates over the objects of a kind whose data fits T, by their ids.
 func Objects[T any](view *fsm.View, kind string) iter.Seq2[*fsm.Object, T] {
 	return func(yield func(*fsm.Object, T) bool) {
 		for o := range view.Objects(kind) {
