@@ -80,3 +80,18 @@ func TestWhoMayReadAndWriteKinds(t *testing.T) {
 		}
 	}
 }
+
+// A misspelled name would let a kind be written while its feature can't check it.
+func TestAKindOfAFeatureNamesThatFeature(t *testing.T) {
+	names := map[string]bool{}
+	for _, f := range features() {
+		names[f.Name] = true
+	}
+	for kind := range objects.Kinds() {
+		_, folder, _ := strings.Cut(kind.Types[0].PkgPath(), "palisade/feature/")
+		ofOneFeature := folder != "" && !strings.HasPrefix(folder, "internal/") && !kind.Lifecycle.FollowsReinstall
+		if ofOneFeature != names[kind.Feature] {
+			t.Errorf("the kind %s, whose type is in %s, names the feature %q", kind.Name(), kind.Types[0].PkgPath(), kind.Feature)
+		}
+	}
+}

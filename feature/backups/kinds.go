@@ -16,4 +16,4 @@ type result struct {
 }
 
 // results has an object with the id of each voter, and of former voters that are down.
-var results = objects.Declare(objects.Spec[result]{Name: "backup-result", Limit: 100})
+var results = objects.Declare(objects.Spec[result]{Name: "backup-result", Feature: "backups", Limit: 100})

@@ -17,7 +17,7 @@ type connection struct {
 }
 
 var connections = objects.Declare(objects.Spec[connection]{
-	Name: "neutron-connection", Limit: 1,
+	Name: "neutron-connection", Feature: "neutron", Limit: 1,
 	Formats: []objects.Format[connection]{{Since: shared.AssignmentsFormat}},
 	Access:  objects.Access{Private: true},
 })

@@ -9,7 +9,7 @@ import (
 var private = objects.Access{Private: true}
 
 var (
-	kindGateway   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Access: private})
+	kindGateway   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Feature: "notify", Access: private})
 	kindRecipient = objects.Extend[Recipient](shared.Recipients)
 	kindRule      = objects.Extend[Rule](shared.NotifyRules)
 	kindMessage   = objects.Extend[Message](shared.Notifications)
@@ -21,11 +21,11 @@ var (
 	kindSealedRecipient = objects.Extend[sealedRecipient](kindRecipient)
 
 	// kindProgress has one object, which says how far the leader has decided.
-	kindProgress = objects.Declare(objects.Spec[progress]{Name: "notify-progress", Access: private})
+	kindProgress = objects.Declare(objects.Spec[progress]{Name: "notify-progress", Feature: "notify", Access: private})
 	// kindPause has the ids of recipients.
-	kindPause = objects.Declare(objects.Spec[storedPause]{Name: "notify-pause", Access: private})
+	kindPause = objects.Declare(objects.Spec[storedPause]{Name: "notify-pause", Feature: "notify", Access: private})
 	// kindPace has the ids of channels.
-	kindPace = objects.Declare(objects.Spec[storedPace]{Name: "notify-pace", Access: private})
+	kindPace = objects.Declare(objects.Spec[storedPace]{Name: "notify-pace", Feature: "notify", Access: private})
 	// kindProblems has the ids of nodes.
-	kindProblems = objects.Declare(objects.Spec[announcedProblems]{Name: "notify-problems", Access: private})
+	kindProblems = objects.Declare(objects.Spec[announcedProblems]{Name: "notify-problems", Feature: "notify", Access: private})
 )

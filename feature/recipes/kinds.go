@@ -3,7 +3,7 @@ package recipes
 import "github.com/palisade/palisade/internal/state/objects"
 
 var kindRecipe = objects.Declare(objects.Spec[Recipe]{
-	Name:  "recipe",
+	Name: "recipe", Feature: "recipes",
 	Limit: 50, // more do not help in a dialog
 	Formats: []objects.Format[Recipe]{
 		{Since: 6, Lost: "recipes"},

@@ -7,5 +7,5 @@ import (
 
 var (
 	kindFormer = objects.Extend[former](shared.Successions)
-	kindFollow = objects.Declare(objects.Spec[Follow]{Name: "successor_follow"})
+	kindFollow = objects.Declare(objects.Spec[Follow]{Name: "successor_follow", Feature: "successor"})
 )

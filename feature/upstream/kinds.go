@@ -9,4 +9,4 @@ var kindMark = objects.Declare(objects.Spec[struct{}]{
 	Formats: []objects.Format[struct{}]{{Since: 6, Lost: "routes for blocks"}},
 })
 
-var kindLimit = objects.Declare(objects.Spec[UpstreamLimit]{Name: "upstream_limit"})
+var kindLimit = objects.Declare(objects.Spec[UpstreamLimit]{Name: "upstream_limit", Feature: "upstream"})

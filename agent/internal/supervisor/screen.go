@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
@@ -61,15 +60,14 @@ func writtenKind(op fsm.Op) string {
 	return ""
 }
 
-// ownKinds returns the kinds that the feature screens, and those whose types are in its folder. Shared kinds and settings of VMs are not
-// among them, because others write these in one batch with a block or an unblock.
+// ownKinds returns the kinds that the feature screens, and those that name it as their only writer.
 func (f *Feature) ownKinds() map[string]bool {
 	own := map[string]bool{}
 	for _, kind := range f.shape.Screened {
 		own[kind] = true
 	}
 	for kind := range objects.Kinds() {
-		if strings.Contains(kind.Types[0].PkgPath()+"/", "/feature/"+f.def.Name+"/") && !kind.Lifecycle.FollowsReinstall {
+		if kind.Feature == f.def.Name {
 			own[kind.Name()] = true
 		}
 	}

@@ -25,7 +25,7 @@ import (
 
 // Feature is one capability.
 type Feature struct {
-	// Name is the name of the feature's folder and of its section in the config file.
+	// Name is the feature's name in the config file, in logs and in metrics, so it never changes.
 	Name string
 	// Config points to a struct with toml tags that holds the defaults. The section of the config file is decoded into it. nil: no section.
 	Config Config

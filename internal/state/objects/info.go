@@ -9,6 +9,7 @@ import (
 
 // Info is the part of a kind that does not depend on its Go type, for code that handles all kinds alike. It must not be changed.
 type Info struct {
+	Feature   string
 	Limit     int
 	Access    Access
 	Lifecycle Lifecycle

@@ -9,6 +9,9 @@ import "time"
 type Spec[T any] struct {
 	// Name is stored with each object, so it can never change.
 	Name string
+	// Feature names the only feature that writes the objects. While it is unavailable on the leader, they can't be written. Leave it empty
+	// if others write them in one batch with a block or an unblock, as they do with shared kinds and the settings of VMs.
+	Feature string
 	// Limit is the largest number of objects; fsm.MaxObjectsOfKind if it is zero. The leader refuses more.
 	Limit int
 	// Formats lists what older releases do not understand.

@@ -21,34 +21,34 @@ var (
 
 var (
 	// HostKeys have the ids of KeyID.
-	HostKeys = objects.Declare(objects.Spec[HostKey]{Name: "app_host_key"})
+	HostKeys = objects.Declare(objects.Spec[HostKey]{Name: "app_host_key", Feature: "apps"})
 	// EndedApps are the apps that were stopped, by name. They have no variables.
 	EndedApps = objects.Declare(objects.Spec[App]{
-		Name: "app_ended", Limit: 2 * MaxApps,
+		Name: "app_ended", Feature: "apps", Limit: 2 * MaxApps,
 		Owner: func(_ string, a *App) objects.Owner { return objects.Owner{Account: a.Account} },
 	})
 	// Places have random ids. The limit allows two fronts and two copies for each app.
-	Places = objects.Declare(objects.Spec[Place]{Name: "app_place", Limit: 4 * MaxApps})
+	Places = objects.Declare(objects.Spec[Place]{Name: "app_place", Feature: "apps", Limit: 4 * MaxApps})
 	// Releases have the names of their apps as ids.
-	Releases = objects.Declare(objects.Spec[Release]{Name: "app_release"})
+	Releases = objects.Declare(objects.Spec[Release]{Name: "app_release", Feature: "apps"})
 	// Versions are the earlier releases of apps, by VersionID.
-	Versions = objects.Declare(objects.Spec[Release]{Name: "app_version", Limit: (KeptVersions + 1) * MaxApps})
+	Versions = objects.Declare(objects.Spec[Release]{Name: "app_version", Feature: "apps", Limit: (KeptVersions + 1) * MaxApps})
 	// Tasks have the same ids as the places in which they run.
-	Tasks = objects.Declare(objects.Spec[AppTask]{Name: "app_task", Limit: (KeptTasks + 2) * MaxApps})
+	Tasks = objects.Declare(objects.Spec[AppTask]{Name: "app_task", Feature: "apps", Limit: (KeptTasks + 2) * MaxApps})
 	// FileParts have the ids of File.PartIDs.
-	FileParts = objects.Declare(objects.Spec[FilePart]{Name: "app_file", Limit: 4 * MaxApps})
+	FileParts = objects.Declare(objects.Spec[FilePart]{Name: "app_file", Feature: "apps", Limit: 4 * MaxApps})
 	// Execs have random ids.
-	Execs = objects.Declare(objects.Spec[Exec]{Name: "app_exec"})
+	Execs = objects.Declare(objects.Spec[Exec]{Name: "app_exec", Feature: "apps"})
 	// LinkKeys have the ids of LinkID.
-	LinkKeys = objects.Declare(objects.Spec[LinkKey]{Name: "app_link_key"})
+	LinkKeys = objects.Declare(objects.Spec[LinkKey]{Name: "app_link_key", Feature: "apps"})
 	// Certificates have the host names that they are for as ids.
-	Certificates = objects.Declare(objects.Spec[Certificate]{Name: "app_certificate"})
+	Certificates = objects.Declare(objects.Spec[Certificate]{Name: "app_certificate", Feature: "apps"})
 	// Ledgers have ids that begin with the month and the host.
-	Ledgers = objects.Declare(objects.Spec[Ledger]{Name: "app_usage", Limit: MaxLedgers})
+	Ledgers = objects.Declare(objects.Spec[Ledger]{Name: "app_usage", Feature: "apps", Limit: MaxLedgers})
 	// WebSettings has one object, WebID.
-	WebSettings = objects.Declare(objects.Spec[Web]{Name: "app_web"})
+	WebSettings = objects.Declare(objects.Spec[Web]{Name: "app_web", Feature: "apps"})
 	// Creations has one object, CreatedID.
-	Creations = objects.Declare(objects.Spec[Creation]{Name: "app_created"})
+	Creations = objects.Declare(objects.Spec[Creation]{Name: "app_created", Feature: "apps"})
 )
 
 // Indexes let a request about one app read only that app's objects.

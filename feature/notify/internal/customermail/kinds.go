@@ -13,7 +13,9 @@ import (
 const settingsID = "fleet"
 
 // kindRecord remembers what each customer knows. Its ids come from notice.id.
-var kindRecord = objects.Declare(objects.Spec[record]{Name: "customer-notice", Limit: 50_000, Access: objects.Access{Private: true}})
+var kindRecord = objects.Declare(objects.Spec[record]{
+	Name: "customer-notice", Feature: "notify", Limit: 50_000, Access: objects.Access{Private: true},
+})
 
 // start says when the mails were turned on. Later changes of the settings do not move it.
 type start struct {
@@ -21,7 +23,7 @@ type start struct {
 	At    time.Time `json:"at"`
 }
 
-var kindStart = objects.Declare(objects.Spec[start]{Name: "customer-mail-start", Limit: 1})
+var kindStart = objects.Declare(objects.Spec[start]{Name: "customer-mail-start", Feature: "notify", Limit: 1})
 
 var _ = objects.Configure(objects.Section{
 	Name: "customer_mail", Order: 95, Kind: &shared.CustomerMails.Info, Only: settingsID,

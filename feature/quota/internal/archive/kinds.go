@@ -3,7 +3,7 @@ package archive
 import "github.com/palisade/palisade/internal/state/objects"
 
 // kindBatch lists the committed batches. The ids sort by number.
-var kindBatch = objects.Declare(objects.Spec[Batch]{Name: "statement_batch", Limit: 100_000})
+var kindBatch = objects.Declare(objects.Spec[Batch]{Name: "statement_batch", Feature: "quota", Limit: 100_000})
 
 var batchesByMonth = kindBatch.Index(func(_ string, b *Batch) []string { return []string{b.Month} })
 
@@ -14,4 +14,4 @@ type fence struct {
 
 const fenceID = "fleet"
 
-var kindFence = objects.Declare(objects.Spec[fence]{Name: "statement_fence"})
+var kindFence = objects.Declare(objects.Spec[fence]{Name: "statement_fence", Feature: "quota"})

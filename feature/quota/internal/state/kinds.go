@@ -23,7 +23,7 @@ var quotasByOrigin = KindQuota.Index(func(id string, q *Quota) (keys []string) {
 const maxJournalParts = 200_000
 
 // KindJournal has no owner and no lifecycle, because a journal outlives its quota and its VM.
-var KindJournal = objects.Declare(objects.Spec[journalPart]{Name: "quota_journal", Limit: maxJournalParts})
+var KindJournal = objects.Declare(objects.Spec[journalPart]{Name: "quota_journal", Feature: "quota", Limit: maxJournalParts})
 
 // journalsBySubject finds journals by the accounts that had the quota, and by the other VMs whose traffic it has taken on.
 var journalsBySubject = KindJournal.Index(func(_ string, part *journalPart) (keys []string) {
@@ -41,10 +41,10 @@ var journalsBySubject = KindJournal.Index(func(_ string, part *journalPart) (key
 })
 
 // KindProgress has one object, which says how far the journals are written.
-var KindProgress = objects.Declare(objects.Spec[progress]{Name: "quota_journal_progress"})
+var KindProgress = objects.Declare(objects.Spec[progress]{Name: "quota_journal_progress", Feature: "quota"})
 
 var kindWaiver = objects.Declare(objects.Spec[TrafficWaiver]{
-	Name: "traffic_waiver",
+	Name: "traffic_waiver", Feature: "quota",
 	Restore: &objects.Restore[TrafficWaiver]{
 		Title: func(string, *TrafficWaiver, objects.Owner) string { return "the setting for waived traffic" },
 	},
