@@ -37,7 +37,8 @@ func hosts() *api.Callers {
 		},
 		Routes: []api.Route{
 			api.Get("/v1/hosts/self/work", "host-work", "Show a host what it is to do", "", showWork, wire.CodeNotFound),
-			api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/hosts/self/report", ID: "host-report", Summary: "Take a host's report"}, takeReport),
+			api.Handle(api.Operation{Method: http.MethodPut, Path: "/v1/hosts/self/report", ID: "host-report", Summary: "Take a host's report"},
+				takeReport),
 		},
 	}
 }

@@ -353,7 +353,8 @@ func TestTheTableIsNotGenerous(t *testing.T) {
 	for _, bad := range [][2]api.Scope{
 		{"", api.ScopeViewer}, {api.ScopeAdmin, ""}, {api.ScopeAdmin, "root"}, {"root", api.ScopeAny}, {api.ScopeMetrics, api.ScopeViewer},
 		{api.ScopeOperator, api.ScopeAdmin},
-		{api.ScopeViewer, api.ScopeOperator}, {api.ScopeBilling, api.ScopeOperator}, {api.ScopeBilling, api.ScopeViewer}, {api.ScopeBilling, api.ScopeMetrics},
+		{api.ScopeViewer, api.ScopeOperator}, {api.ScopeBilling, api.ScopeOperator}, {api.ScopeBilling, api.ScopeViewer},
+		{api.ScopeBilling, api.ScopeMetrics},
 		{"", api.ScopeAny},
 	} {
 		if api.Allows(bad[0], bad[1]) {

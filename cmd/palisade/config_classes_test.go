@@ -14,7 +14,8 @@ import (
 	"github.com/palisade/palisade/internal/state/sharedconfig"
 )
 
-// keysOfANode has the config keys that may differ between nodes, by the reason. All others must be compared; see internal/state/sharedconfig.
+// keysOfANode has the config keys that may differ between nodes, by the reason. All others must be compared; see
+// internal/state/sharedconfig.
 var keysOfANode = map[string]string{
 	"its identity and addresses": `node.id node.name cluster.listen cluster.gossip cluster.advertise api.listen api.advertise api.socket
 		api.tls_cert api.tls_key api.oidc.redirect_url move.address move.port redirect.port`,

@@ -65,7 +65,8 @@ func (s *service) upload(ctx context.Context, f api.Fleet, in *uploadInput, w ht
 		}
 		return err
 	}
-	return write(w, apitypes.StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports, Volumes: config.Volumes})
+	return write(w, apitypes.StoredImage{Digest: stored.Digest, Size: stored.Size, Arch: config.Arch, Ports: config.Ports,
+		Volumes: config.Volumes})
 }
 
 func errNoBase() error {

@@ -137,7 +137,8 @@ func TestAHostIsRemovedAtOnceOnlyIfAskedTo(t *testing.T) {
 // TestAnAppIsShownAfterItsFrontWasRemoved: the place on that front exists until another front takes over.
 func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 	b := newBed(t)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	b.start(b.catalogs.Run)
@@ -154,7 +155,8 @@ func TestAnAppIsShownAfterItsFrontWasRemoved(t *testing.T) {
 // TestNoAppTakesThePortOfHTTPS: fronts need port 443 for the host names of all apps.
 func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 	b := newBed(t)
-	app := apitypes.AppRequest{Image: call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest, Listen: 443}
+	app := apitypes.AppRequest{Image: call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest,
+		Listen: 443}
 	call[apitypes.AppStatus](b, "PUT", "/v1/apps/old", app, 200)
 	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
 	call[any](b, "PUT", "/v1/apps/new", app, 422)
@@ -165,7 +167,8 @@ func TestNoAppTakesThePortOfHTTPS(t *testing.T) {
 func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	one, two, front := b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "front"})
+	one, two, front := b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "back"}),
+		b.join(apitypes.Invitation{Role: "front"})
 	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest}, 200)
 	if b.plan1(one, two, front); len(one.want.Backs) == 0 {

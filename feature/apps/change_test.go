@@ -54,7 +54,8 @@ func TestCreatingAnAppNeverChangesAnother(t *testing.T) {
 func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)
 	old := back.place(back.want.Backs[0].ID)
@@ -115,13 +116,15 @@ func TestAnAccountIsKnownByItsApps(t *testing.T) {
 func TestOnlyNewAppsAreStickyByDefault(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	if b.plan1(front, back); front.want.Fronts[0].Cookie != "palisade_shop" {
 		t.Errorf("the front gets %+v", front.want.Fronts)
 	}
 	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Sticky: new(false)}, 200)
-	if status := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2}, 200); status.Sticky || status.Version != 1 {
+	if status := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 2}, 200); status.Sticky ||
+		status.Version != 1 {
 		t.Errorf("after another change, the app is %+v", status)
 	}
 }

@@ -62,7 +62,8 @@ func (b *bed) admit(account string, q state.AppQuota) string {
 func TestACustomerReachesNothingOfAnother(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	anns := b.runShop()
 	b.plan1(front, back)
 	b.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))

@@ -42,7 +42,8 @@ func (b *bed) wantFiles(what string, want files, variables ...string) {
 func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	front.tell()
 	back.tell()
 	b.runShop()
@@ -86,7 +87,8 @@ func TestFilesAreVersionedLikeVariables(t *testing.T) {
 	call[any](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Memory: 64 << 20}, 200)
 	b.wantFiles("after another change", second, "TZ")
 	before := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Version
-	if after := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{UnsetFiles: []string{"/etc/large"}}, 200).Version; after <= before {
+	if after := call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{UnsetFiles: []string{"/etc/large"}},
+		200).Version; after <= before {
 		t.Errorf("the version is still %d after a file was removed", after)
 	}
 	b.wantFiles("after a file was removed", files{"/etc/empty": {}}, "TZ")

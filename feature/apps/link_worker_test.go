@@ -47,7 +47,8 @@ func TestOnlyAnOwnWorkerWithOneReplicaCanBeLinked(t *testing.T) {
 // linkWorker runs the app shop with a link to two ports of the worker db. routes returns what the entry host is to pass on.
 func (b *bed) linkWorker() (hosts []*machine, routes func() []hostapi.WorkerRoute) {
 	b.start(b.catalogs.Run)
-	hosts = []*machine{b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})}
+	hosts = []*machine{b.join(apitypes.Invitation{Role: "back"}),
+		b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})}
 	for _, m := range hosts {
 		m.follow()
 	}
@@ -71,7 +72,8 @@ func TestALinkNeverLeadsToTheWorkerOfAnotherAccount(t *testing.T) {
 	}
 	call[any](b, "POST", "/v1/apps/db/transfer", apitypes.AppTransfer{Account: "bob"}, 200)
 	b.plan1(hosts...)
-	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "waiting" || l.From.IsValid() || routes() != nil {
+	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "waiting" || l.From.IsValid() ||
+		routes() != nil {
 		t.Errorf("after the transfer, the link is %+v, with the routes %v", l, routes())
 	}
 }

@@ -37,7 +37,8 @@ func TestALaterChangeDoesNotSkipTheCommand(t *testing.T) {
 func TestAnAppHasOneTaskUntilThatIsCancelled(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), b.join(apitypes.Invitation{Role: "back"})
+	front, back := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		b.join(apitypes.Invitation{Role: "back"})
 	b.runShop()
 	b.plan1(front, back)
 	const path = "/v1/apps/shop/tasks"

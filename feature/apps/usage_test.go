@@ -20,7 +20,8 @@ func TestUsageOutlivesAppAndHost(t *testing.T) {
 	back, front := b.join(apitypes.Invitation{Role: "back", Owner: "ann"}), b.join(apitypes.Invitation{Role: "front"})
 	stored := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)
 	account := "acct-42"
-	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest, Account: &account, CPU: 2, Memory: 1 << 30}, 200)
+	call[apitypes.AppStatus](b, "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: stored.Digest, Account: &account, CPU: 2, Memory: 1 << 30},
+		200)
 	b.plan1(back, front)
 	pass := func(d time.Duration, sent uint64) {
 		b.later(d)

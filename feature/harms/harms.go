@@ -1,5 +1,5 @@
-// Package harms shows the records of internal/state/harm in "palisade status" and "palisade harm". A record is shown until its cause is fixed,
-// or an admin dismisses it.
+// Package harms shows the records of internal/state/harm in "palisade status" and "palisade harm". A record is shown until its cause is
+// fixed, or an admin dismisses it.
 package harms
 
 import (

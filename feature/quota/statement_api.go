@@ -105,7 +105,8 @@ type statementInput struct {
 	Number uint64 `path:"number" minimum:"1"`
 }
 
-func (a *handlers) getStatement(ctx context.Context, f api.Fleet, in *statementInput) (*feature.Output[statements.TrafficStatement], error) {
+func (a *handlers) getStatement(ctx context.Context, f api.Fleet, in *statementInput) (*feature.Output[statements.TrafficStatement],
+	error) {
 	for s, err := range a.statements(ctx, f.View(), statementFilter{After: in.Number - 1}) {
 		if err != nil {
 			return nil, err

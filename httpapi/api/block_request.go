@@ -19,8 +19,8 @@ const LongestBlock = 3650 * 24 * time.Hour
 // such as last year's, is refused.
 const longPast = 24 * time.Hour
 
-// ParseTarget parses a target. location is its place in the request: "body.target", or "query" for parameters. White space around its fields
-// is removed.
+// ParseTarget parses a target. location is its place in the request: "body.target", or "query" for parameters. White space around its
+// fields is removed.
 func ParseTarget(location string, t wire.Target) (fsm.Target, *wire.Problem) {
 	for _, f := range []*string{&t.VM, &t.Prefix, &t.Account, &t.List} {
 		*f = text.Trim(*f)

@@ -51,7 +51,8 @@ func (s *Resource) reconcileRoute() api.Route {
 			"application/x-ndjson": {Schema: line}, "text/csv": {Schema: &huma.Schema{Type: "string", Format: "binary"}},
 		}}
 	}
-	return api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/billing/services", ID: "reconcile-services", Scope: api.ScopeOperator,
+	return api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/billing/services", ID: "reconcile-services",
+		Scope:   api.ScopeOperator,
 		Summary: "Block the VMs of suspended services, and unblock those of active ones",
 		Description: "The body has one service on each line, as JSON or as the row of a table; see docs/reference/billing-api.md. " +
 			"A line with a problem affects no other. A retry needs no Idempotency-Key.",
