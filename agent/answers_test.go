@@ -20,7 +20,7 @@ func TestReportsCountWhatGatesDiscard(t *testing.T) {
 			MAC: fsm.MAC{2, 2}, Tap: "t2", Network: fsm.NetworkMacvtap,
 		}}},
 		fsm.DeclareVM{ID: "vm-1", Owner: "alice"}, fsm.DeclareVM{ID: "vm-2", Owner: "alice"},
-		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate}, fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Kind: fsm.Gate},
+		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}}, fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Terms: fsm.Terms{Kind: fsm.Gate}},
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}},
 	} {
 		data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op})

@@ -48,8 +48,9 @@ func TestWhatAVisitorGets(t *testing.T) {
 		RedirectLink: "https://pay.example/"}})
 	apply(fsm.DeclareVM{ID: "v1", Addresses: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32"), netip.MustParsePrefix("203.0.113.9/32")}})
 	apply(fsm.DeclareVM{ID: "v2", Addresses: []netip.Prefix{netip.MustParsePrefix("203.0.113.130/32")}})
-	apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.0/25")}, Kind: fsm.Redirect})
-	apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.128/25")}, Kind: fsm.Redirect, RedirectTo: to})
+	apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.0/25")}, Terms: fsm.Terms{Kind: fsm.Redirect}})
+	apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.128/25")},
+		Terms: fsm.Terms{Kind: fsm.Redirect, RedirectTo: to}})
 	apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.9/32")}})
 	for addr, want := range map[string]struct {
 		ok bool
@@ -77,7 +78,7 @@ func TestThePageFitsTheReasonAndTheAccount(t *testing.T) {
 	p.enforcer.SetLocal(func(l *enforce.Local) { l.PagePort = 8079 })
 	apply(fsm.DeclareVM{ID: "v1", Owner: "42", Addresses: []netip.Prefix{netip.MustParsePrefix("2001:db8::/64")}})
 	apply(shared.Profiles.Put(shared.ProfileID("42"), shared.Profile{Account: "42", Language: "de"}, nil))
-	apply(fsm.AddBlock{Target: fsm.Target{VM: "v1"}, Kind: fsm.Redirect, Reason: fsm.ReasonMaintenance})
+	apply(fsm.AddBlock{Target: fsm.Target{VM: "v1"}, Terms: fsm.Terms{Kind: fsm.Redirect}, Reason: fsm.ReasonMaintenance})
 	if hold, _ := p.lookup(netip.MustParseAddr("2001:db8::7")); hold.Title != "Wartungsarbeiten" || hold.Language != "de" {
 		t.Errorf("%+v", hold)
 	}

@@ -114,7 +114,8 @@ func TestOutcomeSurvivesTheWire(t *testing.T) {
 	addr := netip.MustParseAddr("2001:db8::1")
 	mac := fsm.MAC{1, 2, 3, 4, 5, 6}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
-	block := &fsm.Block{ID: "b1", Target: fsm.Target{Prefix: netip.PrefixFrom(addr, 128)}, Kind: fsm.Drop, State: fsm.BlockActive,
+	block := &fsm.Block{ID: "b1", Target: fsm.Target{Prefix: netip.PrefixFrom(addr, 128)}, Terms: fsm.Terms{Kind: fsm.Drop},
+		State:     fsm.BlockActive,
 		CreatedAt: at, Index: 7}
 	vm := &fsm.VM{ID: "v", Declared: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")},
 		NICs: []fsm.NIC{{MAC: mac, Tap: "t", Addresses: []netip.Addr{addr}}}, Epoch: 1 << 63}

@@ -155,17 +155,19 @@ func TestGolden(t *testing.T) {
 	step("an account without VMs is blocked", fsm.AddBlock{Target: fsm.Target{Account: "acct-42"}})
 	step("db joins it", fsm.DeclareVM{ID: "db", Owner: "acct-42"})
 	step("and leaves it", fsm.DeclareVM{ID: "db", Owner: "acct-43"})
-	step("another is agreed for later", fsm.AddBlock{Target: fsm.Target{Account: "acct-43"}, Direction: fsm.Out, StartsAt: time.Unix(1000, 0)})
+	step("another is agreed for later",
+		fsm.AddBlock{Target: fsm.Target{Account: "acct-43"}, Terms: fsm.Terms{Direction: fsm.Out}, StartsAt: time.Unix(1000, 0)})
 	l.Started = map[string]struct{}{"b8": {}}
 	step("this node starts it without a quorum")
 	step("db is guarded: an account's hold passes it by", fsm.PutGuard{VM: "db"})
-	step("web may not send mail", fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Direction: fsm.Out,
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6000, Last: 6010}, {Protocol: 132}}})
-	step("web is limited: by its tap alone", fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1_000_000}})
+	step("web may not send mail", fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out,
+		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6000, Last: 6010}, {Protocol: 132}}}})
+	step("web is limited: by its tap alone",
+		fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1_000_000}}})
 	step("an address is refused: bridges must be known", fsm.AddBlock{Target: fsm.Target{Prefix: prefix("198.51.100.1/32")},
-		Kind: fsm.Reject, Direction: fsm.In})
+		Terms: fsm.Terms{Kind: fsm.Reject, Direction: fsm.In}})
 	step("a visitor of another sees a page", fsm.DeclareVM{ID: "other", Addresses: []netip.Prefix{prefix("198.51.100.2/32")}},
-		fsm.AddBlock{Target: fsm.Target{Prefix: prefix("198.51.100.2/32")}, Kind: fsm.Redirect})
+		fsm.AddBlock{Target: fsm.Target{Prefix: prefix("198.51.100.2/32")}, Terms: fsm.Terms{Kind: fsm.Redirect}})
 	step("the one is lifted, and the other: bridges need not be known", fsm.LiftBlock{ID: "b11"}, fsm.LiftBlock{ID: "b12"})
 
 	golden := filepath.Join("testdata", "deltas.golden")
@@ -230,7 +232,8 @@ func TestMissing(t *testing.T) {
 	f := newFleet(t)
 	target := fsm.Target{Prefix: prefix("192.0.2.1/32")}
 	f.must(fsm.DeclareVM{ID: "web", Addresses: []netip.Prefix{target.Prefix}},
-		fsm.AddBlock{Target: target, Kind: fsm.Reject, Direction: fsm.In}, fsm.AddBlock{Target: target, Kind: fsm.Redirect})
+		fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: fsm.Reject, Direction: fsm.In}},
+		fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: fsm.Redirect}})
 	c := NewCompiler()
 	texts := func(l Local) string {
 		c.Update(f.store.View(), nil, l)
@@ -283,7 +286,7 @@ func TestARedirectedPrefixAnswersForItsVMs(t *testing.T) {
 		want string
 	}{
 		{declare("a", "192.0.2.1/32", "198.51.100.1/32"), ""},
-		{fsm.AddBlock{Target: fsm.Target{Prefix: prefix("192.0.2.0/24")}, Kind: fsm.Redirect}, "192.0.2.1/32"},
+		{fsm.AddBlock{Target: fsm.Target{Prefix: prefix("192.0.2.0/24")}, Terms: fsm.Terms{Kind: fsm.Redirect}}, "192.0.2.1/32"},
 		{declare("b", "192.0.2.64/30"), "192.0.2.1/32 192.0.2.64/30"},
 		{declare("a", "192.0.2.9/32"), "192.0.2.64/30 192.0.2.9/32"},
 		{declare("a", "198.51.100.1/32"), "192.0.2.64/30"},
@@ -296,7 +299,8 @@ func TestARedirectedPrefixAnswersForItsVMs(t *testing.T) {
 	// The same for a pending block that this node has started by its own clock. In the end, one log entry lifts the block and takes the VM out
 	// of the prefix.
 	l.Started = map[string]struct{}{"b2": {}}
-	later := fsm.AddBlock{Target: fsm.Target{Prefix: prefix("192.0.2.0/24")}, Kind: fsm.Redirect, StartsAt: time.Unix(1_000_000, 0)}
+	later := fsm.AddBlock{Target: fsm.Target{Prefix: prefix("192.0.2.0/24")}, Terms: fsm.Terms{Kind: fsm.Redirect},
+		StartsAt: time.Unix(1_000_000, 0)}
 	if got := pages(later, declare("b", "192.0.2.64/32")); got != "192.0.2.64/32" {
 		t.Errorf("after an agreed start visitors of %q get the page", got)
 	}
@@ -367,7 +371,7 @@ func TestSeveralBlocksOnOnePrefix(t *testing.T) {
 	c := NewCompiler()
 	for _, ops := range [][]fsm.Op{
 		{later, later, later},
-		{fsm.AddBlock{Target: target, Kind: fsm.Redirect}, now, now},
+		{fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: fsm.Redirect}}, now, now},
 		{fsm.LiftBlock{ID: "b4"}, fsm.LiftBlock{ID: "b2"}},
 		{fsm.LiftBlock{ID: "b3"}, fsm.LiftBlock{ID: "b5"}, fsm.LiftBlock{ID: "b6"}},
 	} {

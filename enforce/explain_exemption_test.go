@@ -19,7 +19,7 @@ func TestExplainNamesExemptions(t *testing.T) {
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}},
 		fsm.AddBlock{Target: fsm.Target{Account: "alice"}},
 		fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.0/25")}},
-		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Direction: fsm.In},
+		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Direction: fsm.In}},
 		fsm.GrantExemption{Subject: fsm.Target{VM: "vm-1"}, From: fsm.Cause{Reason: fsm.ReasonManual}, Duration: time.Hour},
 	} {
 		view = view.After(fsm.Command{Time: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), Actor: "test", Op: op, Format: fsm.Format})

@@ -14,7 +14,7 @@ func TestAListStopsOnlyNewConnections(t *testing.T) {
 	f.must(fsm.BeginList{Upload: "u", Name: "feed"})
 	f.must(fsm.AddListChunk{Upload: "u", Prefixes: packList([]netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")})})
 	f.must(fsm.CommitList{Upload: "u"})
-	f.must(fsm.AddBlock{Target: fsm.Target{List: "feed"}, NewOnly: true})
+	f.must(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{NewOnly: true}})
 	const pass, drop, gre, sctp = fsm.VerdictPass, fsm.VerdictDrop, 47, 132
 	for p, want := range map[fsm.Packet]fsm.Verdict{
 		{}:                                     drop,

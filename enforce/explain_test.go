@@ -175,20 +175,30 @@ func TestExplain(t *testing.T) {
 	do(fsm.DeclareVM{ID: vm(7), Owner: "acct"})
 	do(fsm.DeclareVM{ID: vm(8), Owner: "safe"})
 	do(fsm.PutGuard{VM: vm(8), Note: "mail"})
-	do(fsm.AddBlock{Target: fsm.Target{VM: vm(1)}, Kind: fsm.Redirect, Direction: fsm.Both})                                     // b1
-	do(fsm.AddBlock{Target: fsm.Target{VM: vm(2)}, Kind: fsm.Limit, Direction: fsm.Both, Rate: fsm.Rate{Packets: 5}})            // b2
-	do(fsm.AddBlock{Target: fsm.Target{VM: vm(3)}, Kind: fsm.Limit, Direction: fsm.In, Rate: fsm.Rate{Packets: 5}})              // b3
-	do(fsm.AddBlock{Target: fsm.Target{VM: vm(4)}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}) // b4
-	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("10.7.0.4/31")}, Kind: fsm.Reject, Direction: fsm.Out})                    // b5
-	do(fsm.AddBlock{Target: fsm.Target{Account: "acct"}, Direction: fsm.In})                                                     // b6
-	do(fsm.AddBlock{Target: fsm.Target{Account: "safe"}})                                                                        // b7
-	do(fsm.AddBlock{Target: fsm.Target{VM: vm(5)}, Kind: fsm.Redirect, Direction: fsm.Both})                                     // b8
-	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("198.51.100.0/24")}, StartsAt: time.Unix(5000, 0)})                        // b9
-	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("203.0.113.0/24")}, StartsAt: time.Unix(5000, 0)})                         // b10
+	// b1
+	do(fsm.AddBlock{Target: fsm.Target{VM: vm(1)}, Terms: fsm.Terms{Kind: fsm.Redirect, Direction: fsm.Both}})
+	// b2
+	do(fsm.AddBlock{Target: fsm.Target{VM: vm(2)}, Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.Both, Rate: fsm.Rate{Packets: 5}}})
+	// b3
+	do(fsm.AddBlock{Target: fsm.Target{VM: vm(3)}, Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.In, Rate: fsm.Rate{Packets: 5}}})
+	do(fsm.AddBlock{Target: fsm.Target{VM: vm(4)},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}) // b4
+	// b5
+	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("10.7.0.4/31")}, Terms: fsm.Terms{Kind: fsm.Reject, Direction: fsm.Out}})
+	// b6
+	do(fsm.AddBlock{Target: fsm.Target{Account: "acct"}, Terms: fsm.Terms{Direction: fsm.In}})
+	// b7
+	do(fsm.AddBlock{Target: fsm.Target{Account: "safe"}})
+	// b8
+	do(fsm.AddBlock{Target: fsm.Target{VM: vm(5)}, Terms: fsm.Terms{Kind: fsm.Redirect, Direction: fsm.Both}})
+	// b9
+	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("198.51.100.0/24")}, StartsAt: time.Unix(5000, 0)})
+	// b10
+	do(fsm.AddBlock{Target: fsm.Target{Prefix: prefix("203.0.113.0/24")}, StartsAt: time.Unix(5000, 0)})
 	do(fsm.BeginList{Upload: "u", Name: "feed"})
 	do(fsm.AddListChunk{Upload: "u", Prefixes: fsm.AppendPacked(nil, prefix("192.0.2.0/24"))})
 	do(fsm.CommitList{Upload: "u"})
-	do(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.In}) // b11
+	do(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.In}}) // b11
 	do(fsm.PutNode{Node: fsm.Node{ID: "n1", Addresses: []netip.Addr{addr("10.7.0.5"), addr("192.0.2.1")}}})
 
 	for _, c := range []struct {
@@ -262,7 +272,7 @@ func TestExplainOnDevices(t *testing.T) {
 		{fsm.NetworkUserspace, "limit", fsm.VerdictDrop, fsm.VerdictLimit},
 	} {
 		nics := []fsm.NIC{{MAC: hw(1), Tap: "tap1", Network: c.network, Addresses: []netip.Addr{guest}}}
-		block := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Kind: fsm.Kind(c.kind)}
+		block := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Terms: fsm.Terms{Kind: fsm.Kind(c.kind)}}
 		switch block.Kind {
 		case fsm.Ports:
 			block.Ports = []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
@@ -302,7 +312,7 @@ func TestExplainAppliesBlocksOnAllVMsOnlyWhereTheyAreEnforced(t *testing.T) {
 		view := fsm.NewStore().View()
 		for _, op := range []fsm.Op{
 			fsm.DeclareVM{ID: "vm1", Addresses: []netip.Prefix{prefix("203.0.113.1/32")}},
-			fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: smtp},
+			fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: smtp}},
 		} {
 			view = view.After(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op, Format: c.format})
 		}

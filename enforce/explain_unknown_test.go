@@ -16,7 +16,7 @@ func TestExplainDoubtsAddressesThatABlockedVMMayHave(t *testing.T) {
 		return fsm.Network{Prefix: netip.MustParsePrefix(p), Shared: true, Ours: true}.Put()
 	}
 	port := func(n uint16) fsm.Op {
-		return fsm.AddBlock{Target: vm, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: protocolTCP, First: n, Last: n}}}
+		return fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: protocolTCP, First: n, Last: n}}}}
 	}
 	reported := func(id string, a netip.Addr) fsm.Op {
 		one := fsm.Assignment{Prefix: netip.PrefixFrom(a, 32), Source: fsm.SourceBilling, Use: fsm.UseOnNIC}
@@ -31,7 +31,7 @@ func TestExplainDoubtsAddressesThatABlockedVMMayHave(t *testing.T) {
 		"no block":             {nil, nil, pass, pass},
 		"a block":              {[]fsm.Op{block}, nil, unknown, unknown},
 		"on its account":       {[]fsm.Op{fsm.AddBlock{Target: fsm.Target{Account: "alice"}}}, nil, unknown, unknown},
-		"in one direction":     {[]fsm.Op{fsm.AddBlock{Target: vm, Direction: fsm.Out}}, nil, pass, unknown},
+		"in one direction":     {[]fsm.Op{fsm.AddBlock{Target: vm, Terms: fsm.Terms{Direction: fsm.Out}}}, nil, pass, unknown},
 		"on the port":          {[]fsm.Op{port(25)}, nil, unknown, unknown},
 		"on another port":      {[]fsm.Op{port(22)}, nil, pass, pass},
 		"on another node":      {[]fsm.Op{fsm.AddBlock{Target: fsm.Target{VM: "vm2"}}}, nil, pass, pass},

@@ -113,7 +113,7 @@ func TestListsAgainstModel(t *testing.T) {
 			"hold": func(t *rapid.T) {
 				d := rapid.SampledFrom([]fsm.Direction{fsm.In, fsm.Out, fsm.Both}).Draw(t, "direction")
 				newOnly := d == fsm.Out && rapid.Bool().Draw(t, "new only")
-				f.do(t, fsm.AddBlock{Target: fsm.Target{List: name.Draw(t, "name")}, Direction: d, NewOnly: newOnly, Force: true})
+				f.do(t, fsm.AddBlock{Target: fsm.Target{List: name.Draw(t, "name")}, Terms: fsm.Terms{Direction: d, NewOnly: newOnly}, Force: true})
 			},
 			"lift": func(t *rapid.T) {
 				if ids := slices.Collect(f.store.View().HeldLists()); len(ids) > 0 {

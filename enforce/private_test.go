@@ -116,7 +116,8 @@ func TestExplainSparesPrivateTraffic(t *testing.T) {
 		port.Network = fsm.NetworkOpenVSwitch
 		f.must(running("a", "n1", "alice", port)...)
 		smtp := []fsm.PortRange{{Protocol: protocolTCP, First: 25, Last: 25}}
-		f.must(fsm.Network{Prefix: prefix("192.168.0.0/16")}.Put(), fsm.AddBlock{Target: target, Kind: fsm.Ports, Ports: smtp, PublicOnly: true})
+		f.must(fsm.Network{Prefix: prefix("192.168.0.0/16")}.Put(),
+			fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: fsm.Ports, Ports: smtp, PublicOnly: true}})
 		local := Local{Node: "n1", NICs: MapOf(map[string][]fsm.NIC{"a": {port}})}
 		for to, want := range map[string]fsm.Verdict{
 			"192.168.0.20": fsm.VerdictPass, "169.254.7.7": fsm.VerdictPass, "192.0.2.25": fsm.VerdictDrop,

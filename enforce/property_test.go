@@ -94,9 +94,8 @@ func genBlock() *rapid.Generator[fsm.AddBlock] {
 				rapid.Map(genPrefix(), func(p netip.Prefix) fsm.Target { return fsm.Target{Prefix: p} }),
 				rapid.Map(genID("acct"), func(id string) fsm.Target { return fsm.Target{Account: id} }),
 			).Draw(t, "target"),
-			Kind:      rapid.SampledFrom([]fsm.Kind{fsm.Drop, fsm.Drop, fsm.Reject, fsm.Limit, fsm.Ports, fsm.Redirect}).Draw(t, "kind"),
-			Direction: rapid.SampledFrom([]fsm.Direction{fsm.Both, fsm.In, fsm.Out}).Draw(t, "direction"),
-			Force:     true,
+			Terms: fsm.Terms{Kind: rapid.SampledFrom([]fsm.Kind{fsm.Drop, fsm.Drop, fsm.Reject, fsm.Limit, fsm.Ports, fsm.Redirect}).Draw(t, "kind"), Direction: rapid.SampledFrom([]fsm.Direction{fsm.Both, fsm.In, fsm.Out}).Draw(t, "direction")},
+			Force: true,
 		}
 		switch b.Kind {
 		case fsm.Limit:

@@ -33,7 +33,7 @@ func newCrowd(t testing.TB, guests int) *crowd {
 		}
 		f.must(ops...)
 	}
-	f.must(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Kind: fsm.Reject})
+	f.must(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Terms: fsm.Terms{Kind: fsm.Reject}})
 	f.l = Local{Node: "n1", PagePort: 8079, NICs: MapOf(nics), Bridges: MapOf(bridged)}
 	v, _ := f.next()
 	f.c.Reset(v, f.l)

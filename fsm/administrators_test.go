@@ -18,7 +18,7 @@ func TestAProgramMayProtectAnAdministrator(t *testing.T) {
 	log.from = "198.51.100.7"
 	log.ok(t, TouchToken{"billing"})
 	for kind, left := range map[Kind]bool{Drop: true, Reject: true, Redirect: true, Gate: false, Limit: false, Ports: false} {
-		if why := s.View().LeftToPeople(AddBlock{Target: Target{VM: "vpn"}, Kind: kind}); (why != "") != left {
+		if why := s.View().LeftToPeople(AddBlock{Target: Target{VM: "vpn"}, Terms: Terms{Kind: kind}}); (why != "") != left {
 			t.Errorf("%s: %q", kind, why)
 		}
 	}
@@ -32,7 +32,7 @@ func TestAProgramLeavesAccountsWithAProtectedAddressToPeople(t *testing.T) {
 	log.ok(t, DeclareVM{ID: "test", Owner: "acct-2", Addresses: []netip.Prefix{prefix("192.0.2.8/32")}})
 	log.ok(t, PutGuard{Prefix: prefix("2001:db8::7/128"), Note: "hospital"})
 	for _, target := range []Target{{VM: "shop"}, {Account: "acct-1"}, {VM: "test"}, {Account: "acct-2"}} {
-		why := s.View().LeftToPeople(AddBlock{Target: target, Kind: Limit})
+		why := s.View().LeftToPeople(AddBlock{Target: target, Terms: Terms{Kind: Limit}})
 		if left := target.VM == "shop" || target.Account == "acct-1"; strings.Contains(why, "hospital") != left {
 			t.Errorf("%s: %q", target, why)
 		}

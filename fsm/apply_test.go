@@ -282,14 +282,14 @@ func TestMarshalRefusesWhatHasNoForm(t *testing.T) {
 		field string
 	}{
 		"no op":         {nil, CodeUnsupported, "op"},
-		"kind":          {AddBlock{Kind: "scold"}, CodeUnsupported, "kind"},
-		"direction":     {AddBlock{Direction: "up"}, CodeUnsupported, "direction"},
+		"kind":          {AddBlock{Terms: Terms{Kind: "scold"}}, CodeUnsupported, "kind"},
+		"direction":     {AddBlock{Terms: Terms{Direction: "up"}}, CodeUnsupported, "direction"},
 		"phase":         {ObserveVM{Phase: "paused"}, CodeUnsupported, "phase"},
 		"UTF-8":         {AddBlock{Note: "\xff"}, CodeInvalid, ""},
 		"empty batch":   {Batch{}, CodeInvalid, "ops"},
 		"large batch":   {Batch{Ops: make([]Op, MaxBatchOps+1)}, CodeInvalid, "ops"},
 		"nested batch":  {Batch{Ops: []Op{Batch{Ops: []Op{AddBlock{}}}}}, CodeInvalid, "ops[0].ops"},
-		"kind in batch": {Batch{Ops: []Op{AddBlock{}, AddBlock{Kind: "x"}}}, CodeUnsupported, "ops[1].kind"},
+		"kind in batch": {Batch{Ops: []Op{AddBlock{}, AddBlock{Terms: Terms{Kind: "x"}}}}, CodeUnsupported, "ops[1].kind"},
 		"huge":          {AddBlock{Note: strings.Repeat("a", MaxCommandBytes)}, CodeInvalid, ""},
 	} {
 		_, err := MarshalCommand(Command{Time: time.Unix(1, 0), Op: c.op})

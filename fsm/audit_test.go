@@ -393,7 +393,7 @@ func BenchmarkAudit(b *testing.B) {
 	a := applier{state: newState(), writer: writer{limits: defaultLimits()}, actor: "token:billing", from: "192.0.2.17"}
 	a.index, a.time = 12345, time.Unix(1_700_000_000, 123456789).UnixNano()
 	e := Event{Index: 12345, Type: EventBlockAdded, Block: &Block{
-		ID: "b17", Target: Target{VM: "0fbb5ac2-71e0-4f3c-9d0e-5a7b8e1c9f11"}, Kind: Drop, Direction: Both, Reason: "unpaid",
+		ID: "b17", Target: Target{VM: "0fbb5ac2-71e0-4f3c-9d0e-5a7b8e1c9f11"}, Terms: Terms{Kind: Drop, Direction: Both}, Reason: "unpaid",
 		Note: "third reminder was on Monday", Actor: "token:billing", State: BlockActive,
 		CreatedAt: a.Time(), Index: 12345, Revision: 12345,
 	}}

@@ -9,17 +9,11 @@ import (
 // Block restricts one target. Blocks are independent: a target is blocked while it has at least one active block, and lifting a block never
 // changes another.
 type Block struct {
-	ID         string         `pb:"1,number=b" audit:"id"` // "b" and a number that grows with every block of the fleet
-	Target     Target         `pb:"2" audit:"target"`
-	Kind       Kind           `pb:"3,required" audit:"kind"`
-	Direction  Direction      `pb:"4,required" audit:"direction"`
-	Rate       Rate           `pb:"16/inline,omitzero" audit:"rate"` // of Limit and Gate
-	Ports      []PortRange    `pb:"16/3" audit:"ports"`              // of Ports, sorted
-	RedirectTo netip.AddrPort `pb:"16/4" audit:"redirect_to"`        // of Redirect: the HTTP server for visitors; zero: the node's own page
-	// PublicOnly is set if a block of kind Limit or Ports spares the private traffic of VMs. A feature enforces it.
-	PublicOnly bool   `pb:"34,since=7" audit:"public_only"`
-	Reason     string `pb:"5,intern" audit:"reason"`
-	Note       string `pb:"6" audit:"note"`
+	ID     string `pb:"1,number=b" audit:"id"` // "b" and a number that grows with every block of the fleet
+	Target Target `pb:"2" audit:"target"`
+	Terms  `pb:"inline" audit:"inline"`
+	Reason string `pb:"5,intern" audit:"reason"`
+	Note   string `pb:"6" audit:"note"`
 	// PublicNote is for the customer, who never sees Note.
 	PublicNote string `pb:"35,since=7" audit:"public_note"`
 	// StartsAt is the agreed start of a block that was delayed, zero for one that started at once.
@@ -43,9 +37,8 @@ type Block struct {
 	// Forced is set on a block of a list that may have more than Settings.MaxAddresses addresses, now or later.
 	Forced bool `pb:"130,since=16" audit:"forced"`
 	// MailCustomer is "yes" or "no" if the block's author has decided whether the customer is mailed. Otherwise the reason decides.
-	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
-	// NewOnly is set if a block on a list lets packets pass that may be replies. Its Direction is Out.
-	NewOnly bool `pb:"140,since=17" audit:"new_only"`
+	MailCustomer string   `pb:"131,intern,since=16" audit:"mail_customer"`
+	_            struct{} `for:"NewOnly" pb:"140,since=17" audit:"new_only"`
 	// Index is the log index at which the state or the exceptions last changed. A node whose kernel has reached it enforces the block if
 	// it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`

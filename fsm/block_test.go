@@ -21,7 +21,7 @@ func TestBlockHasDefaultsAndStamps(t *testing.T) {
 	log := newLog(s)
 	b := log.ok(t, onPrefix("198.51.100.7/32")).Block
 	want := Block{
-		ID: "b1", Target: Target{Prefix: prefix("198.51.100.7/32")}, Kind: Drop, Direction: Both,
+		ID: "b1", Target: Target{Prefix: prefix("198.51.100.7/32")}, Terms: Terms{Kind: Drop, Direction: Both},
 		Reason: "manual", Actor: "token:test", State: BlockActive, CreatedAt: log.time.UTC(), Index: 1, Revision: 1,
 	}
 	if !equalBlocks(b, &want) {

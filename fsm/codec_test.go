@@ -90,6 +90,9 @@ func fill(t *rapid.T, name string, v reflect.Value) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			f, field := v.Type().Field(i), v.Field(i)
+			if !f.IsExported() {
+				continue
+			}
 			if f.Tag.Get("pb") != "" {
 				fill(t, f.Name, field)
 			}

@@ -35,22 +35,20 @@ type Op interface {
 // It is refused with CodeTooMany if it touches more than Settings allow and has neither ConfirmWithin nor Force, and with CodeNotYet if it
 // is of ReasonUnpaid and would start before DoNotBlockUntil of its VM or account.
 type AddBlock struct {
-	Target     Target         `pb:"1" audit:"target"`
-	Kind       Kind           `pb:"2" audit:"kind"`
-	Direction  Direction      `pb:"3" audit:"direction"`
-	Rate       Rate           `pb:"16/inline,omitzero" audit:"rate"`
-	Ports      []PortRange    `pb:"16/3" audit:"ports"`
-	RedirectTo netip.AddrPort `pb:"16/4" audit:"redirect_to"`
-	Reason     string         `pb:"4,intern" audit:"reason"` // defaults to ReasonManual
-	Note       string         `pb:"5" audit:"note"`
-	StartsAt   time.Time      `pb:"6" audit:"starts_at"` // zero, or not after the state time: at once
-	EndsAt     time.Time      `pb:"7" audit:"ends_at"`   // zero: never by itself
+	Target   Target   `pb:"1" audit:"target"`
+	_        struct{} `for:"Kind" pb:"2" audit:"kind"`
+	_        struct{} `for:"Direction" pb:"3" audit:"direction"`
+	Terms    `pb:"inline" audit:"inline"`
+	Reason   string    `pb:"4,intern" audit:"reason"` // defaults to ReasonManual
+	Note     string    `pb:"5" audit:"note"`
+	StartsAt time.Time `pb:"6" audit:"starts_at"` // zero, or not after the state time: at once
+	EndsAt   time.Time `pb:"7" audit:"ends_at"`   // zero: never by itself
 	// Duration, if not zero, sets the end, counted from the start. Not together with EndsAt.
 	Duration time.Duration `pb:"8" audit:"duration"`
 	// ConfirmWithin, if not zero, ends the block that long after its start unless it is confirmed.
 	ConfirmWithin time.Duration `pb:"9" audit:"confirm_within"`
 	Force         bool          `pb:"10" audit:"force"`
-	PublicOnly    bool          `pb:"11,since=7" audit:"public_only"`
+	_             struct{}      `for:"PublicOnly" pb:"11,since=7" audit:"public_only"`
 	PublicNote    string        `pb:"12,since=7" audit:"public_note"`
 	// Override is for a copy of a block, which keeps the grace period and the exceptions of its original.
 	Override *Override `pb:"13,since=9" audit:"override"`
@@ -65,8 +63,8 @@ type AddBlock struct {
 	// Replaces is the id of the VM that the target has replaced. The target gets its exemptions from this block's cause.
 	Replaces string `pb:"93,since=13" audit:"replaces"`
 
-	MailCustomer string `pb:"131,intern,since=16" audit:"mail_customer"`
-	NewOnly      bool   `pb:"140,since=17" audit:"new_only"` // with it, Direction defaults to Out
+	MailCustomer string   `pb:"131,intern,since=16" audit:"mail_customer"`
+	_            struct{} `for:"NewOnly" pb:"140,since=17" audit:"new_only"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

@@ -69,7 +69,9 @@ func fieldsOf(name string, v reflect.Value) (fields []string) {
 		return fieldsOf(name, v.Elem())
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.Tag.Get("pb") != "" {
+			if f := v.Type().Field(i); f.Type == reflect.TypeFor[Terms]() {
+				fields = append(fields, fieldsOf(name, v.Field(i))...)
+			} else if f.IsExported() && f.Tag.Get("pb") != "" {
 				fields = append(fields, fieldsOf(strings.TrimPrefix(name+"."+f.Name, "."), v.Field(i))...)
 			}
 		}

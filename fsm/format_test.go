@@ -159,8 +159,9 @@ func TestFormatsOfWhatWasAdded(t *testing.T) {
 			DeclareVM{OwnerOnly: true}, PutAccount{KeepNote: true}, PutSettings{Settings: Settings{BillingGrace: 1}},
 		},
 		5: {FinishUpgrade{Format: 5}},
-		6: {AddBlock{Kind: Gate}, FinishUpgrade{Format: 6}},
-		7: {AddBlock{Target: Target{AllVMs: true}}, AddBlock{PublicOnly: true}, AddBlock{Kind: Gate, PublicOnly: true}},
+		6: {AddBlock{Terms: Terms{Kind: Gate}}, FinishUpgrade{Format: 6}},
+		7: {AddBlock{Target: Target{AllVMs: true}}, AddBlock{Terms: Terms{PublicOnly: true}},
+			AddBlock{Terms: Terms{Kind: Gate, PublicOnly: true}}},
 		9: {CreateToken{Scope: ScopeBlocker}, DescribeList{Source: &ListSource{HeaderName: "X-Api-Key"}}},
 	} {
 		for _, op := range ops {

@@ -210,21 +210,24 @@ func TestKindsNeedTheirParameters(t *testing.T) {
 	on := Target{Account: "a"}
 	for field, ops := range map[string][]AddBlock{
 		"rate": {
-			{Kind: Limit}, {Kind: Limit, Rate: Rate{Bits: 1e6, Packets: 5}}, {Kind: Limit, Rate: Rate{Bits: 10}},
-			{Kind: Limit, Rate: Rate{Bits: MaxRateBits + 1}}, {Kind: Limit, Rate: Rate{Packets: MaxRatePackets + 1}},
-			{Kind: Drop, Rate: Rate{Bits: 1e6}}, {Kind: Gate, Rate: Rate{Bits: 1e6}}, {Kind: Gate, Rate: Rate{Packets: MaxGateRate + 1}},
+			{Terms: Terms{Kind: Limit}}, {Terms: Terms{Kind: Limit, Rate: Rate{Bits: 1e6, Packets: 5}}},
+			{Terms: Terms{Kind: Limit, Rate: Rate{Bits: 10}}},
+			{Terms: Terms{Kind: Limit, Rate: Rate{Bits: MaxRateBits + 1}}}, {Terms: Terms{Kind: Limit, Rate: Rate{Packets: MaxRatePackets + 1}}},
+			{Terms: Terms{Kind: Drop, Rate: Rate{Bits: 1e6}}}, {Terms: Terms{Kind: Gate, Rate: Rate{Bits: 1e6}}},
+			{Terms: Terms{Kind: Gate, Rate: Rate{Packets: MaxGateRate + 1}}},
 		},
-		"ports": {{Kind: Ports}, {Kind: Reject, Ports: []PortRange{{6, 25, 25}}}, {Kind: Gate, Ports: []PortRange{{6, 25, 25}}}},
-		"ports[0]": {{Kind: Ports, Ports: []PortRange{{6, 26, 25}}}, {Kind: Ports, Ports: []PortRange{{1, 1, 2}}},
-			{Kind: Ports, Ports: []PortRange{{}}}},
-		"redirect_to": {{RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")},
-			{Kind: Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:0")}},
-		"direction": {{Kind: Redirect, Direction: Out}, {Kind: Gate, Direction: In}},
+		"ports": {{Terms: Terms{Kind: Ports}}, {Terms: Terms{Kind: Reject, Ports: []PortRange{{6, 25, 25}}}},
+			{Terms: Terms{Kind: Gate, Ports: []PortRange{{6, 25, 25}}}}},
+		"ports[0]": {{Terms: Terms{Kind: Ports, Ports: []PortRange{{6, 26, 25}}}}, {Terms: Terms{Kind: Ports, Ports: []PortRange{{1, 1, 2}}}},
+			{Terms: Terms{Kind: Ports, Ports: []PortRange{{}}}}},
+		"redirect_to": {{Terms: Terms{RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")}},
+			{Terms: Terms{Kind: Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:0")}}},
+		"direction": {{Terms: Terms{Kind: Redirect, Direction: Out}}, {Terms: Terms{Kind: Gate, Direction: In}}},
 	} {
 		if field == "redirect_to" { // addresses that only the node itself reaches, and others that no server can have
 			for _, to := range []string{"127.0.0.1:80", "[::1]:80", "[::ffff:127.0.0.1]:80", "169.254.169.254:80", "[fe80::1]:80",
 				"224.0.0.1:80", "0.0.0.0:80"} {
-				ops = append(ops, AddBlock{Kind: Redirect, RedirectTo: netip.MustParseAddrPort(to)})
+				ops = append(ops, AddBlock{Terms: Terms{Kind: Redirect, RedirectTo: netip.MustParseAddrPort(to)}})
 			}
 		}
 		for _, op := range ops {
@@ -233,10 +236,11 @@ func TestKindsNeedTheirParameters(t *testing.T) {
 		}
 	}
 	for _, op := range []AddBlock{
-		{Kind: Limit, Rate: Rate{Packets: 1}}, {Kind: Ports, Ports: []PortRange{{6, 25, 25}, {58, 0, 0}}, Direction: Out},
-		{Kind: Gate}, {Kind: Gate, Rate: Rate{Packets: 200}}, {Kind: Reject},
-		{Kind: Limit, Rate: Rate{Bits: MinRateBits}}, {Kind: Limit, Rate: Rate{Bits: MaxRateBits}},
-		{Kind: Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")},
+		{Terms: Terms{Kind: Limit, Rate: Rate{Packets: 1}}},
+		{Terms: Terms{Kind: Ports, Ports: []PortRange{{6, 25, 25}, {58, 0, 0}}, Direction: Out}},
+		{Terms: Terms{Kind: Gate}}, {Terms: Terms{Kind: Gate, Rate: Rate{Packets: 200}}}, {Terms: Terms{Kind: Reject}},
+		{Terms: Terms{Kind: Limit, Rate: Rate{Bits: MinRateBits}}}, {Terms: Terms{Kind: Limit, Rate: Rate{Bits: MaxRateBits}}},
+		{Terms: Terms{Kind: Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")}},
 	} {
 		op.Target = on
 		log.ok(t, op)
@@ -247,7 +251,7 @@ func TestKindsNeedTheirParameters(t *testing.T) {
 // leader does not write it while a node can't read that format.
 func TestAGateIsForVMs(t *testing.T) {
 	log := newLog(NewStore())
-	gate := AddBlock{Target: Target{Prefix: prefix("198.51.100.1/32")}, Kind: Gate}
+	gate := AddBlock{Target: Target{Prefix: prefix("198.51.100.1/32")}, Terms: Terms{Kind: Gate}}
 	log.refused(t, gate, CodeInvalid, "kind")
 	if f := FormatOf(gate); f != 6 {
 		t.Errorf("a gate has format %d", f)
@@ -257,15 +261,15 @@ func TestAGateIsForVMs(t *testing.T) {
 func TestOnlyPortsAndRatesAreRestrictedForAllVMs(t *testing.T) {
 	log, all := newLog(NewStore()), Target{AllVMs: true}
 	for _, kind := range []Kind{Drop, Reject, Redirect, Gate} {
-		log.refused(t, AddBlock{Target: all, Kind: kind}, CodeInvalid, "kind")
+		log.refused(t, AddBlock{Target: all, Terms: Terms{Kind: kind}}, CodeInvalid, "kind")
 	}
 	for _, ports := range [][]PortRange{{{6, 0, 0}}, {{58, 0, 0}}, {{17, 1, 65535}}, {{6, 1, 6000}, {6, 7000, 12000}}} {
-		log.refused(t, AddBlock{Target: all, Kind: Ports, Ports: ports}, CodeInvalid, "ports")
+		log.refused(t, AddBlock{Target: all, Terms: Terms{Kind: Ports, Ports: ports}}, CodeInvalid, "ports")
 	}
 	for port := range uint16(maxBlocksOnAllVMs) {
-		log.ok(t, AddBlock{Target: all, Kind: Ports, Ports: []PortRange{{6, 25 + port, 25 + port}}})
+		log.ok(t, AddBlock{Target: all, Terms: Terms{Kind: Ports, Ports: []PortRange{{6, 25 + port, 25 + port}}}})
 	}
-	log.refused(t, AddBlock{Target: all, Kind: Limit, Rate: Rate{Bits: 1e9}}, CodeConflict, "target")
+	log.refused(t, AddBlock{Target: all, Terms: Terms{Kind: Limit, Rate: Rate{Bits: 1e9}}}, CodeConflict, "target")
 }
 
 // TestAtomicBatch: if an op is refused, nothing of the batch takes effect, and only the result of that op has the reason.

@@ -99,11 +99,11 @@ func TestAListThatIsHeldStays(t *testing.T) {
 	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("192.0.2.9/32")}})
 	log.refused(t, AddBlock{Target: Target{List: "feed"}}, CodeNotFound, "target.list")
 	l := log.upload(t, "feed", "192.0.2.0/24")
-	log.refused(t, AddBlock{Target: Target{List: "feed"}, Kind: Reject}, CodeInvalid, "kind")
-	later := log.ok(t, AddBlock{Target: Target{List: "feed"}, Direction: Out, StartsAt: log.time.Add(1e12)}).Block
+	log.refused(t, AddBlock{Target: Target{List: "feed"}, Terms: Terms{Kind: Reject}}, CodeInvalid, "kind")
+	later := log.ok(t, AddBlock{Target: Target{List: "feed"}, Terms: Terms{Direction: Out}, StartsAt: log.time.Add(1e12)}).Block
 	log.refused(t, DeleteList{Name: "feed"}, CodeConflict, "name")
 	log.ok(t, LiftBlock{ID: later.ID})
-	b := log.ok(t, AddBlock{Target: Target{List: "feed"}, Direction: In}).Block
+	b := log.ok(t, AddBlock{Target: Target{List: "feed"}, Terms: Terms{Direction: In}}).Block
 	log.refused(t, DeleteList{Name: "feed"}, CodeConflict, "name")
 	vm, _ := s.View().VM("v1")
 	if held := s.View().Holding(vm); len(held) != 1 || held[0].ID != b.ID {
@@ -130,16 +130,16 @@ func TestANewOnlyBlockCutsNobodyOff(t *testing.T) {
 	address, feed := prefix("192.0.2.9/32"), Target{List: "feed"}
 	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{address}})
 	log.upload(t, "feed", "192.0.2.0/24")
-	log.refused(t, AddBlock{Target: Target{VM: "v1"}, NewOnly: true}, CodeInvalid, "new_only")
-	log.refused(t, AddBlock{Target: feed, NewOnly: true, Direction: Both}, CodeInvalid, "direction")
-	op, before := AddBlock{Target: feed, NewOnly: true}, s.View()
+	log.refused(t, AddBlock{Target: Target{VM: "v1"}, Terms: Terms{NewOnly: true}}, CodeInvalid, "new_only")
+	log.refused(t, AddBlock{Target: feed, Terms: Terms{NewOnly: true, Direction: Both}}, CodeInvalid, "direction")
+	op, before := AddBlock{Target: feed, Terms: Terms{NewOnly: true}}, s.View()
 	if b := log.ok(t, op).Block; !b.NewOnly || b.Direction != Out || FormatOf(op) != 17 {
 		t.Errorf("format %d: %+v", FormatOf(op), b)
 	}
 	if v := s.View(); v.CutOffBy(address.Addr()) != nil || v.NewlyStops(before, address.Addr()) == nil {
 		t.Error("nodes can connect to the address, and an administrator can't connect from it")
 	}
-	log.ok(t, AddBlock{Target: feed, Direction: In})
+	log.ok(t, AddBlock{Target: feed, Terms: Terms{Direction: In}})
 	if r, _, _ := s.View().RestrictionOf(Target{VM: "v1"}, nil); r.Level != Restricted {
 		t.Errorf("with a block of the other direction, the level is %s", r.Level)
 	}

@@ -182,7 +182,7 @@ func (m *model) addBlock(op AddBlock) Result {
 		return no(CodeGuardConflict, "target.prefix")
 	}
 	b := Block{
-		Target: target, Kind: op.Kind, Direction: op.Direction, Rate: op.Rate, Ports: op.Ports,
+		Target: target, Terms: Terms{Kind: op.Kind, Direction: op.Direction, Rate: op.Rate, Ports: op.Ports},
 		Reason: op.Reason, Note: op.Note, Actor: m.actor, State: BlockActive, CreatedAt: m.blockTime,
 		Index: m.index, Revision: m.index,
 	}

@@ -29,10 +29,17 @@ func (op AddBlock) direction() Direction {
 	return cmp.Or(op.Direction, Both)
 }
 
+// terms returns the terms of the block that op adds, with their defaults. Its ports are those that checkParameters returns.
+func (op AddBlock) terms() Terms {
+	t := op.Terms
+	t.Kind, t.Direction, t.Ports = cmp.Or(op.Kind, Drop), op.direction(), nil
+	return t
+}
+
 // CheckTreatment returns the refusal of op for its kind, direction and parameters, nil if a block can have them.
 func (op AddBlock) CheckTreatment() *Error {
-	b := &Block{Kind: cmp.Or(op.Kind, Drop), Direction: op.direction(), Rate: op.Rate, RedirectTo: op.RedirectTo}
-	b.PublicOnly = op.PublicOnly
+	b := &Block{Terms: op.terms()}
+	b.NewOnly = false // it depends on the target, which is not checked here
 	_, refused := checkParameters(b, op.Ports, Format)
 	return refused
 }

@@ -12,10 +12,10 @@ func TestPublicOnlyDependsOnTheFormatOfTheEntry(t *testing.T) {
 		op    AddBlock
 		valid bool
 	}{
-		"ports of all VMs":    {AddBlock{Target: Target{AllVMs: true}, Kind: Ports, Ports: smtp}, true},
-		"a limit of all VMs":  {AddBlock{Target: Target{AllVMs: true}, Kind: Limit, Rate: Rate{Bits: 1e9}}, true},
-		"ports of an account": {AddBlock{Target: Target{Account: "ann"}, Kind: Ports, Ports: smtp}, true},
-		"ports of an address": {AddBlock{Target: Target{Prefix: prefix("192.0.2.7/32")}, Kind: Ports, Ports: smtp}, false},
+		"ports of all VMs":    {AddBlock{Target: Target{AllVMs: true}, Terms: Terms{Kind: Ports, Ports: smtp}}, true},
+		"a limit of all VMs":  {AddBlock{Target: Target{AllVMs: true}, Terms: Terms{Kind: Limit, Rate: Rate{Bits: 1e9}}}, true},
+		"ports of an account": {AddBlock{Target: Target{Account: "ann"}, Terms: Terms{Kind: Ports, Ports: smtp}}, true},
+		"ports of an address": {AddBlock{Target: Target{Prefix: prefix("192.0.2.7/32")}, Terms: Terms{Kind: Ports, Ports: smtp}}, false},
 	} {
 		c.op.PublicOnly = true
 		if got := FormatOf(c.op); got < publicPortsFormat {
@@ -42,7 +42,7 @@ func TestOlderFormatsHavePublicOnlyForLimitsOfVMsAndAccounts(t *testing.T) {
 	log.format = publicPortsFormat - 1
 	log.ok(t, DeclareVM{ID: "web", Owner: "ann"})
 	for _, target := range []Target{{VM: "web"}, {Account: "ann"}} {
-		log.ok(t, AddBlock{Target: target, Kind: Limit, Rate: Rate{Bits: 1e9}, PublicOnly: true})
+		log.ok(t, AddBlock{Target: target, Terms: Terms{Kind: Limit, Rate: Rate{Bits: 1e9}, PublicOnly: true}})
 	}
 	log.ok(t, onVM("web")) // the rule does not concern blocks without PublicOnly
 }

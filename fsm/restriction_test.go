@@ -8,8 +8,9 @@ import (
 // TestRestriction tries all sorts of blocks on a fleet of four VMs: v1 has two addresses, v2 has one of them as well, v3 has the hardware
 // address of v1, and v4 shares nothing.
 func TestRestriction(t *testing.T) {
-	mail := AddBlock{Target: Target{VM: "v1"}, Kind: Ports, Direction: Out, Ports: []PortRange{{Protocol: 6, First: 25, Last: 25}}}
-	oneWay := func(d Direction) AddBlock { return AddBlock{Target: Target{VM: "v1"}, Direction: d} }
+	mail := AddBlock{Target: Target{VM: "v1"},
+		Terms: Terms{Kind: Ports, Direction: Out, Ports: []PortRange{{Protocol: 6, First: 25, Last: 25}}}}
+	oneWay := func(d Direction) AddBlock { return AddBlock{Target: Target{VM: "v1"}, Terms: Terms{Direction: d}} }
 	for name, c := range map[string]struct {
 		blocks []Op
 		want   map[string]RestrictionLevel // by id; VMs that are not restricted are absent
@@ -22,11 +23,11 @@ func TestRestriction(t *testing.T) {
 		"all addresses": {[]Op{onPrefix("203.0.113.0/24"), onPrefix("2001:db8::/64")},
 			map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff, "v3": CutOff}},
 		"mail": {[]Op{mail}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
-		"a gate": {[]Op{AddBlock{Target: Target{Account: "a"}, Kind: Gate}},
+		"a gate": {[]Op{AddBlock{Target: Target{Account: "a"}, Terms: Terms{Kind: Gate}}},
 			map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
 		"one direction":  {[]Op{oneWay(Out)}, map[string]RestrictionLevel{"v1": Restricted, "v2": Restricted}},
 		"each direction": {[]Op{oneWay(Out), oneWay(In)}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff}},
-		"one way, one address": {[]Op{oneWay(In), AddBlock{Target: Target{Prefix: prefix("203.0.113.5/32")}, Direction: Out}},
+		"one way, one address": {[]Op{oneWay(In), AddBlock{Target: Target{Prefix: prefix("203.0.113.5/32")}, Terms: Terms{Direction: Out}}},
 			map[string]RestrictionLevel{"v1": Restricted, "v2": CutOff}},
 		"the one with its card": {[]Op{onVM("v3")}, map[string]RestrictionLevel{"v3": CutOff}},
 	} {

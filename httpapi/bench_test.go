@@ -32,7 +32,7 @@ func (f *instant) Propose(context.Context, fsm.Command) (fsm.Result, error) {
 
 func newInstant(b *testing.B) *Server {
 	f := &instant{Fleet: newFleet(b, "n2", "n3")}
-	f.block = fsm.Block{ID: "b17", Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "abuse", Actor: "token:root",
+	f.block = fsm.Block{ID: "b17", Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Both}, Reason: "abuse", Actor: "token:root",
 		State: fsm.BlockActive, CreatedAt: time.Now()}
 	o := testOptions(f.Fleet)
 	o.Backend = f

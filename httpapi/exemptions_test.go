@@ -63,7 +63,8 @@ func TestOpeningAPortChangesOnlyTheBlockThatClosesIt(t *testing.T) {
 	d := helpDesk{newSyncing(t)}
 	for _, port := range []uint16{25, 445} {
 		d.f.Apply(fsm.AddBlock{
-			Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}},
+			Target: fsm.Target{AllVMs: true},
+			Terms:  fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}}},
 		})
 	}
 	res := d.exemptions(http.MethodPost, "", `{"subject":{"vm":"web"},"ports":["tcp/25"]}`)

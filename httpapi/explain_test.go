@@ -107,13 +107,14 @@ func TestExplainAVM(t *testing.T) {
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "alice"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse"})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "192.0.2.0/28")}, Direction: fsm.Out})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid",
+		Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "192.0.2.0/28")}, Terms: fsm.Terms{Direction: fsm.Out}})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "192.0.2.16/28")}})
 	f.Apply(fsm.BeginList{Upload: "u", Name: "feed"})
 	f.Apply(fsm.AddListChunk{Upload: "u", Prefixes: fsm.AppendPacked(nil, mustPrefix(t, "192.0.0.0/16"))})
 	f.Apply(fsm.CommitList{Upload: "u"})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.In, Force: true})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.In}, Force: true})
 	f.Peers["n1"].Held = map[string]uint64{"b1": 3}
 	f.Peers["n2"].Held = map[string]uint64{"b1": 4}
 	s := newServer(t, f)

@@ -352,8 +352,8 @@ func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
 	b := newBench(t, 0)
 	mac := fsm.MAC{2, 0, 0, 0, 0, 1}
 	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: mac, Tap: "tap1"}}})
-	held := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Kind: fsm.Ports,
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}).Block
+	held := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}).Block
 	local := enforce.Local{Node: "n1", NICs: enforce.MapOf(map[string][]fsm.NIC{"vm1": {{MAC: mac, Tap: "tap1"}}})}
 	before := enforce.NewCompiler() // computes what an earlier agent process left in the kernel
 	before.Reset(b.store.View(), local)

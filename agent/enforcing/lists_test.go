@@ -540,7 +540,7 @@ func TestWhatListsDropIsCounted(t *testing.T) {
 	b.guard()
 	b.put("one", "192.0.2.0/24")
 	b.put("two", "192.0.2.7/32", "2001:db8::/32")
-	out := b.apply(fsm.AddBlock{Target: fsm.Target{List: "one"}, Direction: fsm.Out}).Block
+	out := b.apply(fsm.AddBlock{Target: fsm.Target{List: "one"}, Terms: fsm.Terms{Direction: fsm.Out}}).Block
 	both := b.apply(fsm.AddBlock{Target: fsm.Target{List: "two"}, Force: true}).Block
 	b.enforced(b.index)
 	hit := func(a string, source bool, packets uint64) nft.Hit {

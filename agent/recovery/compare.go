@@ -118,7 +118,8 @@ func held(v *fsm.View, b *fsm.Block) bool {
 		if b.Target.AllVMs && o.ID != b.ID || sparesMore || endsSooner {
 			continue
 		}
-		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) && (same(o, b) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
+		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) &&
+			(fsm.SameTerms(o.Terms, b.Terms) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
 			return true
 		}
 	}
@@ -151,11 +152,6 @@ func end(b *fsm.Block) time.Time {
 	return b.EndsAt
 }
 
-func same(a, b *fsm.Block) bool {
-	return a.Kind == b.Kind && a.Direction == b.Direction && a.Rate == b.Rate && a.RedirectTo == b.RedirectTo &&
-		slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly && a.NewOnly == b.NewOnly
-}
-
 // hold returns the ops that carry over a block of the old state, and its VM if the restored state does not have that.
 func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 	if vm, known := c.from.VM(b.Target.VM); known {
@@ -164,9 +160,8 @@ func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
 		}
 	}
 	op := fsm.AddBlock{
-		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
-		Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true, PublicOnly: b.PublicOnly,
-		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer, NewOnly: b.NewOnly,
+		Target: b.Target, Terms: b.Terms, Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true,
+		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer,
 	}
 	if c.from.HasExemptions() {
 		op.Original = cmp.Or(b.Original, b.ID)

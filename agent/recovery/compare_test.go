@@ -105,10 +105,11 @@ func TestLossesAreCarriedOver(t *testing.T) {
 	now.do(drop(fsm.Target{VM: "vm2"}))
 	now.do(drop(prefix("192.0.2.9/32")))
 	now.do(fsm.LiftBlock{ID: "b2"})
-	now.do(fsm.AddBlock{Target: prefix("192.0.2.8/32"), Kind: fsm.Limit, Direction: fsm.In, Rate: fsm.Rate{Packets: 10}, Force: true})
+	now.do(fsm.AddBlock{Target: prefix("192.0.2.8/32"), Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.In, Rate: fsm.Rate{Packets: 10}},
+		Force: true})
 	now.do(fsm.AddBlock{Target: prefix("192.0.2.7/32"), StartsAt: time.Unix(1_000_000, 0), Force: true}) // b6, pending
 	now.do(fsm.AddBlock{                                                                                 // b7 is not a loss: b1 cuts off more
-		Target: fsm.Target{VM: "vm1"}, Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Bits: 9000}, Reason: "abuse", Force: true,
+		Target: fsm.Target{VM: "vm1"}, Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Bits: 9000}}, Reason: "abuse", Force: true,
 	})
 	now.do(fsm.AddBlock{Target: prefix("192.0.0.0/12"), ConfirmWithin: time.Hour}) // b8, never confirmed
 	backup.do(fsm.LiftBlock{ID: "b1"})
@@ -181,7 +182,7 @@ func TestAHoldOfAnotherReasonOrOfLessTimeIsNone(t *testing.T) {
 }
 
 func TestALimitOfPublicTrafficDoesNotReplaceOneOfAllTraffic(t *testing.T) {
-	limit := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, Reason: "abuse", Force: true}
+	limit := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}, Reason: "abuse", Force: true}
 	now := newLog(t, guest("vm1", 1, "203.0.113.1"), limit)
 	limit.PublicOnly = true
 	backup := newLog(t, guest("vm1", 1, "203.0.113.1"), limit)
@@ -193,7 +194,7 @@ func TestALimitOfPublicTrafficDoesNotReplaceOneOfAllTraffic(t *testing.T) {
 func TestABlockOfNewConnectionsIsCarriedOverAndReplacesNoOther(t *testing.T) {
 	with := func(newOnly bool) *fsm.View {
 		return newLog(t, fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"},
-			fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out, NewOnly: newOnly}).view()
+			fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out, NewOnly: newOnly}}).view()
 	}
 	for _, newOnly := range []bool{false, true} {
 		losses := Losses(with(newOnly), with(!newOnly))

@@ -21,8 +21,8 @@ func exception(block, vm string) fsm.Op {
 }
 
 func closePort(port uint16) fsm.AddBlock {
-	return fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Force: true,
-		Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}}}
+	return fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out,
+		Ports: []fsm.PortRange{{Protocol: 6, First: port, Last: port}}}, Force: true}
 }
 
 // states returns two states with the VM vm1 and the block b1 on all VMs. The backup lacks the later ops.

@@ -102,7 +102,7 @@ func keepElement(e enforce.Element, t enforce.Terms, known bool, views ...*fsm.V
 	if !known {
 		return nil, "this version of palisade does not know what the kernel does with it"
 	}
-	op := fsm.AddBlock{Kind: t.Kind, Direction: cmp.Or(t.Direction, fsm.Both), Rate: t.Rate, Ports: t.Ports, Force: true,
+	op := fsm.AddBlock{Terms: fsm.Terms{Kind: t.Kind, Direction: cmp.Or(t.Direction, fsm.Both), Rate: t.Rate, Ports: t.Ports}, Force: true,
 		Note: "carried over from a kernel that blocked it when the fleet was restored"}
 	if e.Prefix.IsValid() {
 		op.Target = fsm.Target{Prefix: e.Prefix}

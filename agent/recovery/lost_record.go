@@ -78,9 +78,12 @@ func (ports auditPorts) ranges() (out []fsm.PortRange) {
 // block returns the block. Of its Holder and its Override, only their presence is kept.
 func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
-		ID: o.ID, Target: fsm.Target(o.Target), Kind: o.Kind, Direction: o.Direction, Reason: o.Reason, Note: o.Note, Actor: o.Actor,
-		State: o.State, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo, PublicOnly: o.PublicOnly,
-		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer, NewOnly: o.NewOnly,
+		ID: o.ID, Target: fsm.Target(o.Target), Reason: o.Reason, Note: o.Note, Actor: o.Actor, State: o.State,
+		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
+		Terms: fsm.Terms{
+			Kind: o.Kind, Direction: o.Direction, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo,
+			PublicOnly: o.PublicOnly, NewOnly: o.NewOnly,
+		},
 	}
 	if o.Holder != nil {
 		b.Holder = &fsm.Holder{}

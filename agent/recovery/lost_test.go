@@ -19,7 +19,7 @@ func TestHarmOfLostChanges(t *testing.T) {
 	unpaid, planned := fsm.AddBlock{Target: ann, Reason: "unpaid"}, fsm.AddBlock{Target: ann, Reason: "unpaid", StartsAt: *at(1)}
 	timed := fsm.AddBlock{Target: ann, Reason: "unpaid", EndsAt: *at(1)}
 	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
-	mail := fsm.AddBlock{Target: ann, Reason: "abuse", Kind: fsm.Ports, Direction: fsm.Out, Ports: smtp}
+	mail := fsm.AddBlock{Target: ann, Reason: "abuse", Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: smtp}}
 	exempt := fsm.GrantExemption{Subject: ann, From: fsm.Cause{Reason: "unpaid"}, EndsAt: *at(2)}
 	exemptVM := fsm.GrantExemption{Subject: fsm.Target{VM: "web"}, From: exempt.From, EndsAt: *at(2)}
 	ban := fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: fsm.ReasonAttack, Note: "ban: ssh"}

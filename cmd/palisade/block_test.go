@@ -37,15 +37,18 @@ func TestTheTableOfBlocksFits(t *testing.T) {
 	now := time.Date(2026, 5, 6, 7, 8, 9, 0, time.UTC)
 	port := client.Port{Protocol: "tcp", From: 60000, To: 65535}
 	blocks := []client.Block{
-		{ID: "b1", Target: client.Target{Prefix: "192.0.2.7"}, Kind: "drop", Direction: "both", Reason: "abuse", State: "active", Since: now},
+		{ID: "b1", Target: client.Target{Prefix: "192.0.2.7"}, Terms: wire.Terms{Kind: "drop", Direction: "both"}, Reason: "abuse",
+			State: "active", Since: now},
 		{
-			ID: "b1234567", Target: client.Target{Prefix: "2001:db8:1111:2222:3333:4444:5555:6600/120"}, Kind: "ports", Direction: "out",
-			Ports: []client.Port{port, port, port, port, port}, Reason: strings.Repeat("r", 64), State: "pending", StartsAt: now,
+			ID: "b1234567", Target: client.Target{Prefix: "2001:db8:1111:2222:3333:4444:5555:6600/120"},
+			Terms:  wire.Terms{Kind: "ports", Direction: "out", Ports: []client.Port{port, port, port, port, port}},
+			Reason: strings.Repeat("r", 64), State: "pending", StartsAt: now,
 			ConfirmBy: now.AddDate(1, 0, 0),
 			Counters:  &wire.Counters{Packets: 123456789012}, Unconfirmed: make([]wire.Unconfirmed, 1000),
 		},
-		{ID: "b3", Target: client.Target{VM: strings.Repeat("ü", 100)}, VMName: "x", Kind: "redirect", RedirectTo: "[2001:db8::1]:80",
-			Direction: "both", Reason: "unpaid", State: "ended", LiftedAt: now.AddDate(-1, 0, 0)},
+		{ID: "b3", Target: client.Target{VM: strings.Repeat("ü", 100)}, VMName: "x",
+			Terms:  wire.Terms{Kind: "redirect", RedirectTo: "[2001:db8::1]:80", Direction: "both"},
+			Reason: "unpaid", State: "ended", LiftedAt: now.AddDate(-1, 0, 0)},
 	}
 	for _, state := range []string{"active", "all"} {
 		var out bytes.Buffer

@@ -81,10 +81,10 @@ func hasPassed(end time.Time) bool { return !end.IsZero() && time.Until(end) < t
 
 func (m *merger) requestFor(b *client.Block) client.BlockRequest {
 	r := client.BlockRequest{
-		Target: b.Target, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo, Reason: b.Reason,
+		Target: b.Target, Reason: b.Reason, EndsAt: b.EndsAt, MailCustomer: b.MailCustomer, Force: m.force,
 		Note: strings.TrimSpace(fmt.Sprintf("%s %s%s by %s]", b.Note, m.origin(), b.ID, b.Actor)), PublicNote: b.PublicNote,
-		EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, NewOnly: b.NewOnly, MailCustomer: b.MailCustomer, Force: m.force,
 	}
+	r.SetTerms(b.Terms)
 	start := time.Now()
 	if b.StartsAt.After(start) {
 		r.StartsAt, start = b.StartsAt, b.StartsAt

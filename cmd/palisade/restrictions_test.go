@@ -42,8 +42,8 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 		f.Apply(fsm.ObserveVM{ID: id, NICs: cards, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 		f.Apply(fsm.DeclareVM{ID: id, Owner: "ann"})
 		f.Apply(fsm.PutObject{Kind: "app", ID: id, Data: `{"account":"ann","network":"10.64.1.0/24","links":[{"vm":"` + id + `","ports":[80]}]}`})
-		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Gate})
-		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, PublicOnly: true})
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Terms: fsm.Terms{Kind: fsm.Gate}})
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, PublicOnly: true}})
 		f.Apply(fsm.PutObject{Kind: "answer", ID: id, Data: `{"vm":"` + id + `","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
 	}
 	f.Apply(fsm.DeclareVM{ID: "routed", Owner: "ann", Addresses: []netip.Prefix{
@@ -51,9 +51,9 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 	}})
 	f.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
 	f.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:other", Data: "{}"})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}}})
 	ports := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 135, Last: 139}, {Protocol: 47}}
-	closed := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: ports}).Block.ID
+	closed := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports}}).Block.ID
 	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e1", fsm.Exception{Block: closed, VM: "venet"}, 0))
 	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e2", fsm.Exception{Block: closed, Remote: "192.0.2.0/24"}, 0))
 	return f.View(), nics

@@ -41,7 +41,8 @@ func newSeller(t *testing.T) (*apitest.Fleet, string) {
 func TestBillingSellsTrafficAndExceptions(t *testing.T) {
 	f, url := newSeller(t)
 	for range 2 {
-		f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+		f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+			Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
 	}
 	f.Apply(fsm.PutObject{Kind: "exceptions_for_sale", ID: "b2", Data: `{"allowed":true}`})
 	f.Apply(fsmtest.PutObject(fsm.ObjectException, "b2-staff", fsm.Exception{ID: "b2-staff", Block: "b2", VM: "vm-2", Actor: "user:ann"}, 0))

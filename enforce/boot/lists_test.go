@@ -40,7 +40,7 @@ func held(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
 		seq++
 	}
 	put(fsm.CommitList{Upload: "u"})
-	put(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out, Force: true})
+	put(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out}, Force: true})
 	results, err := store.ApplyBatch(entries)
 	if err != nil {
 		t.Fatal(err)

@@ -59,8 +59,9 @@ func randomHold(random *rand.Rand, h *holds) fsm.AddBlock {
 	pick := func(n int) int { return random.IntN(n) }
 	e := []*endpoint{h.Blocked, h.Routed, h.Outside}[pick(3)]
 	b := fsm.AddBlock{
-		Kind:      []fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect, fsm.Redirect, fsm.Limit, fsm.Ports}[pick(6)],
-		Direction: anyDirection[pick(3)], Force: true,
+		Terms: fsm.Terms{Kind: []fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect, fsm.Redirect, fsm.Limit, fsm.Ports}[pick(6)],
+			Direction: anyDirection[pick(3)]},
+		Force: true,
 	}
 	switch b.Kind {
 	case fsm.Redirect:

@@ -72,9 +72,8 @@ func drawHold(t *rapid.T) fsm.Op {
 			{Prefix: netip.MustParsePrefix("10.7.0.2/32")}, {Prefix: netip.MustParsePrefix("10.7.0.0/29")},
 			{Prefix: netip.MustParsePrefix("fd07::/64")},
 		}).Draw(t, "target"),
-		Kind:      rapid.SampledFrom([]fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect, fsm.Limit, fsm.Ports}).Draw(t, "kind"),
-		Direction: rapid.SampledFrom([]fsm.Direction{fsm.Both, fsm.In, fsm.Out}).Draw(t, "direction"),
-		Force:     true,
+		Terms: fsm.Terms{Kind: rapid.SampledFrom([]fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect, fsm.Limit, fsm.Ports}).Draw(t, "kind"), Direction: rapid.SampledFrom([]fsm.Direction{fsm.Both, fsm.In, fsm.Out}).Draw(t, "direction")},
+		Force: true,
 	}
 	switch b.Kind {
 	case fsm.Limit:

@@ -247,14 +247,15 @@ func (h *holds) checkCounted(what string, held []*fsm.Block) {
 var anyDirection = []fsm.Direction{fsm.Both, fsm.In, fsm.Out}
 
 func TestDropHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Kind: fsm.Drop}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
+	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop}}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
 		h.checkCut(what, towards(e, held[0].Direction))
 	})
 }
 
 // TestPortHolds blocks the port of the datagrams on all paths, and nothing else.
 func TestPortHolds(t *testing.T) {
-	like := fsm.AddBlock{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6990, Last: 7010}}}
+	like := fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports,
+		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6990, Last: 7010}}}}
 	eachHold(t, like, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
 		h.checkCut(what, towards(e, held[0].Direction))
 		for _, v6 := range []bool{false, true} {
@@ -267,7 +268,7 @@ func TestPortHolds(t *testing.T) {
 
 // TestRejectHolds: connections from and to a blocked guest are refused at once, and others succeed.
 func TestRejectHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Kind: fsm.Reject}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
+	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Reject}}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
 		h.checkCut(what, towards(e, held[0].Direction))
 		for _, v6 := range []bool{false, true} {
 			for _, from := range []*endpoint{h.Innocent, h.Outside, h.Host} {
@@ -292,7 +293,7 @@ func TestRejectHolds(t *testing.T) {
 // must be the allowed one: if a packet was counted twice, it would be half of that.
 func TestSlowLimitHolds(t *testing.T) {
 	const rate, burst = 100, 100
-	eachHold(t, fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}, anyDirection,
+	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}}, anyDirection,
 		func(h *holds, what string, e *endpoint, held []*fsm.Block) {
 			isLimited := towards(e, held[0].Direction)
 			start := time.Now()
@@ -346,19 +347,20 @@ func TestSlowLimitHolds(t *testing.T) {
 
 // TestRedirectHolds: visitors get the page, and all other packets are dropped.
 func TestRedirectHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Kind: fsm.Redirect}, []fsm.Direction{fsm.Both}, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
-		stop := h.servePage()
-		defer stop()
-		for _, v6 := range []bool{false, true} {
-			for _, from := range []*endpoint{h.Outside, h.Innocent} {
-				got, err := get(h.t.Context(), from, e, v6)
-				if err != nil || got != "suspended" {
-					t.Errorf("%s: %s visits over IPv6 %t: %q, %v", what, from.Name, v6, got, err)
+	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}}, []fsm.Direction{fsm.Both},
+		func(h *holds, what string, e *endpoint, held []*fsm.Block) {
+			stop := h.servePage()
+			defer stop()
+			for _, v6 := range []bool{false, true} {
+				for _, from := range []*endpoint{h.Outside, h.Innocent} {
+					got, err := get(h.t.Context(), from, e, v6)
+					if err != nil || got != "suspended" {
+						t.Errorf("%s: %s visits over IPv6 %t: %q, %v", what, from.Name, v6, got, err)
+					}
 				}
 			}
-		}
-		h.checkCut(what, towards(e, held[0].Direction))
-	})
+			h.checkCut(what, towards(e, held[0].Direction))
+		})
 }
 
 // TestWithoutThePageNoVisitorReachesTheGuest: while the agent does not run, nothing delivers visitors' packets to the node. They have the
@@ -366,7 +368,7 @@ func TestRedirectHolds(t *testing.T) {
 func TestWithoutThePageNoVisitorReachesTheGuest(t *testing.T) {
 	h := newHolds(t)
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
-		h.commit(blocks(targets(e)["VM"], fsm.AddBlock{Kind: fsm.Redirect})...)
+		h.commit(blocks(targets(e)["VM"], fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 		nft := func(command string) (out []byte) {
 			e.NS.Do(func() (err error) { out, err = exec.Command("nft", command).CombinedOutput(); return err })
 			return out

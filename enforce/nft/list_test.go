@@ -63,9 +63,9 @@ func (s *listState) put(name string, list []netip.Prefix) {
 
 func listBlock(name string, d fsm.Direction) fsm.AddBlock {
 	if d == enforce.NewOnly {
-		return fsm.AddBlock{Target: fsm.Target{List: name}, NewOnly: true, Force: true}
+		return fsm.AddBlock{Target: fsm.Target{List: name}, Terms: fsm.Terms{NewOnly: true}, Force: true}
 	}
-	return fsm.AddBlock{Target: fsm.Target{List: name}, Direction: d, Force: true}
+	return fsm.AddBlock{Target: fsm.Target{List: name}, Terms: fsm.Terms{Direction: d}, Force: true}
 }
 
 func (s *listState) hold(name string, d fsm.Direction) string {

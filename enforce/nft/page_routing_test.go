@@ -21,7 +21,7 @@ func TestThePageOnAStrictNode(t *testing.T) {
 	chain prerouting { type filter hook prerouting priority 10; meta l4proto tcp fib saddr . mark . iif oif missing drop; }
 	chain output { type filter hook output priority 0; ct state established accept; meta l4proto tcp drop; }
 }`, "nft", "-f", "-")
-	h.commit(blocks(targets(h.Routed)["VM"], fsm.AddBlock{Kind: fsm.Redirect})...)
+	h.commit(blocks(targets(h.Routed)["VM"], fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 	defer h.servePage()()
 	h.getThePage("on a strict node", h.Routed, h.Outside)
 
@@ -54,7 +54,7 @@ rule add priority 10 fwmark 7 table 7
 route add local default dev lo table 0x70616c02`, "ip", family, "-batch", "-")
 	}
 	rules := func() string { return h.Host.NS.Run("ip", "-4", "rule") + h.Host.NS.Run("ip", "-6", "rule") }
-	h.commit(blocks(targets(h.Routed)["VM"], fsm.AddBlock{Kind: fsm.Redirect})...)
+	h.commit(blocks(targets(h.Routed)["VM"], fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 	stop := h.servePage()
 	h.getThePage("after a killed agent", h.Routed, h.Outside, h.Host)
 	for rule := range strings.Lines(rules()) {

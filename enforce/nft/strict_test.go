@@ -22,10 +22,11 @@ func TestSlowStrictest(t *testing.T) {
 	h := newHolds(t)
 	around := targets(h.Blocked)["prefix"]
 	vm := fsm.Target{VM: h.Blocked.Name}
-	limit := h.commit(blocks(around, fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 50}})...)
-	redirect := h.commit(fsm.AddBlock{Target: vm, Kind: fsm.Redirect})
-	reject := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}, Kind: fsm.Reject})
-	ports := h.commit(fsm.AddBlock{Target: vm, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 7001, Last: 7001}}})
+	limit := h.commit(blocks(around, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 50}}})...)
+	redirect := h.commit(fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Redirect}})
+	reject := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}, Terms: fsm.Terms{Kind: fsm.Reject}})
+	ports := h.commit(fsm.AddBlock{Target: vm,
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 7001, Last: 7001}}}})
 	drop := h.commit(blocks(around, fsm.AddBlock{})...)
 	defer h.servePage()()
 
@@ -78,8 +79,9 @@ func TestSlowStrictest(t *testing.T) {
 func TestTwoLimits(t *testing.T) {
 	h := newHolds(t)
 	vm := fsm.Target{VM: h.Blocked.Name}
-	wide := h.commit(fsm.AddBlock{Target: vm, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 400}})
-	narrow := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 50}})
+	wide := h.commit(fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 400}}})
+	narrow := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name},
+		Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 50}}})
 	measure := func(what string, rate int) {
 		t.Helper()
 		start := time.Now()
@@ -132,7 +134,7 @@ func TestSlowLimitInBits(t *testing.T) {
 				if out {
 					f = h.Flow(e, h.Outside, v6)
 				}
-				held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: e.Name}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8 * rate}})
+				held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: e.Name}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8 * rate}}})
 				size := 20 + 8 + 16
 				if v6 {
 					size += 20
@@ -224,8 +226,8 @@ func TestPortsCanBeRead(t *testing.T) {
 		if !arrives(true) {
 			t.Fatalf("%s: the frame is lost although nothing is blocked", c.name)
 		}
-		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name}, Kind: fsm.Ports, Direction: fsm.Out,
-			Ports: []fsm.PortRange{{Protocol: 17, First: 7000, Last: 7000}}})
+		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name},
+			Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 17, First: 7000, Last: 7000}}}})
 		if got := arrives(c.pass); got != c.pass {
 			t.Errorf("%s: passes %t, want %t", c.name, got, c.pass)
 		}
@@ -249,7 +251,7 @@ func TestSlowRedirectCutsConnections(t *testing.T) {
 		for name, target := range targets(e) {
 			s := newStreamAt(t, h.Outside, e, 80)
 			wait.Until(t, "the connection lives", func() bool { return s.back.Load() > 1000 })
-			held := h.commit(blocks(target, fsm.AddBlock{Kind: fsm.Redirect})...)
+			held := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 			there := s.there.Load()
 			time.Sleep(700 * time.Millisecond)        // TCP sends lost data again after 200 ms, and 400 ms later
 			if n := s.there.Load() - there; n > 100 { // at most the packets that were already on their way
@@ -281,7 +283,7 @@ func TestSlowNeighboursOfTheRejected(t *testing.T) {
 		}
 	}
 	for kind, want := range map[fsm.Kind]bool{fsm.Reject: true, fsm.Redirect: true, fsm.Drop: false} {
-		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name}, Kind: kind})
+		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name}, Terms: fsm.Terms{Kind: kind}})
 		if got := found(); got != want {
 			t.Errorf("%s: found by its neighbour: %t", kind, got)
 		}
@@ -299,7 +301,7 @@ func TestElsewhere(t *testing.T) {
 	here := h.local.NICs
 	h.local.NICs = here.Without(h.Blocked.Name)
 	defer serveText(h.t, h.Blocked, 80, "served there")()
-	held := h.commit(blocks(target, fsm.AddBlock{Kind: fsm.Redirect})...)
+	held := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 	// The guest's port of the bridge stands for the port that leads to the other node. The server behind it answers as that node would.
 	if got, err := get(t.Context(), h.Innocent, h.Blocked, false); err != nil || got != "served there" {
 		t.Errorf("a guest elsewhere: %q, %v", got, err)
@@ -345,7 +347,7 @@ func TestGuardedVM(t *testing.T) {
 			{Prefix: prefix("10.7.0.4/30").Prefix},
 			{Prefix: prefix("fd07::4/126").Prefix},
 		} {
-			ops = append(ops, fsm.AddBlock{Target: target, Kind: kind, Force: true})
+			ops = append(ops, fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: kind}, Force: true})
 		}
 		held := h.commit(ops...)
 		h.commit(fsm.PutGuard{VM: h.Innocent.Name})

@@ -270,7 +270,7 @@ func TestTroubleWithTheDiskIsSaid(t *testing.T) {
 func TestAnotherEffectDoesNotReplaceWhatIsKept(t *testing.T) {
 	n := newNode(t)
 	backup := n.state.View()
-	n.state.Apply(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: "abuse", Kind: fsm.Limit, Rate: fsm.Rate{Packets: 10}})
+	n.state.Apply(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: "abuse", Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 10}}})
 	n.mutes("with two blocks", n.current(), "tap1")
 	n.mutes("in a fleet that was set back", featuretest.Current(backup, usual), "tap1")
 	if measures := n.Plan().Measures; len(measures) != 2 {

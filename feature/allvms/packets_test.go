@@ -100,8 +100,9 @@ func from(senders ...*testnet.Endpoint) func(*testnet.Flow) bool {
 
 func closePort(d fsm.Direction) fsm.AddBlock {
 	return fsm.AddBlock{
-		Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: d, Ports: []fsm.PortRange{{Protocol: 17, First: testnet.Port,
-			Last: testnet.Port}},
+		Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: d,
+			Ports: []fsm.PortRange{{Protocol: 17, First: testnet.Port,
+				Last: testnet.Port}}},
 	}
 }
 
@@ -205,7 +206,8 @@ func TestContainersOnOneInterfaceHaveTheirOwnExceptions(t *testing.T) {
 func TestEachVMHasTheRateForItself(t *testing.T) {
 	const rate, sent = 20, 200
 	b := newBed(t)
-	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Packets: rate}})
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.Out, Rate: fsm.Rate{Packets: rate}}})
 	b.reconcile()
 	for _, vm := range []*testnet.Endpoint{b.Blocked, b.Routed} {
 		f, node, began := b.Flow(vm, b.Outside, false), b.Flow(b.Host, b.Outside, false), time.Now()
@@ -246,7 +248,8 @@ func TestABlockOnAllVMsCanSparePrivateTraffic(t *testing.T) {
 		b.reconcile()
 	}
 	network(false, "10.0.0.0/8", "fc00::/7")
-	limit := b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1}, PublicOnly: true}).Block
+	limit := b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1}, PublicOnly: true}}).Block
 	b.reconcile()
 	b.check("a limit, and all networks are private", from())
 	network(true, "10.9.0.0/24", "fd09::/64")

@@ -117,7 +117,7 @@ func (s *StepRequest) sources(view *fsm.View, seen incident.Summary) (out []neti
 		if !ok || !from.Proven || from.Percent < incident.MainShare {
 			continue
 		}
-		drop := fsm.AddBlock{Target: fsm.Target{Prefix: source}, Kind: fsm.Drop}
+		drop := fsm.AddBlock{Target: fsm.Target{Prefix: source}, Terms: fsm.Terms{Kind: fsm.Drop}}
 		if refusal(view, drop) == nil && !slices.ContainsFunc(view.ExemptionsAt(source), (*fsm.Exemption).AllowsAddress) {
 			out = append(out, source)
 		}

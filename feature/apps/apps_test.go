@@ -78,16 +78,16 @@ func TestAnAppRunsOnLentMachines(t *testing.T) {
 	}
 
 	call[any](b, "PUT", "/v1/apps/shop/domains/www.example.org", nil, 409) // the fleet has no domain
-	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Gate, Reason: "attacked"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Terms: fsm.Terms{Kind: fsm.Gate}, Reason: "attacked"})
 	if block := state.ReadAll(b.View()).Stopped[account]; block != nil {
 		t.Errorf("a gate on an account must protect its VMs only, but it stops the account's app, with the reason %s", block.Reason)
 	}
-	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Redirect, Reason: "maintenance"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Terms: fsm.Terms{Kind: fsm.Redirect}, Reason: "maintenance"})
 	for tag, title := range map[string]string{"en": "Down for maintenance", "de": "Wartungsarbeiten"} {
 		b.Apply(language.Sites.Put(language.SiteID, language.Site{Language: tag}, nil))
 		wait.Until(t, "visitors read "+title, func() bool { return b.catalogs.Now().Pages[account].Title == title })
 	}
-	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Kind: fsm.Drop, Direction: fsm.Both, Reason: "unpaid"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: account}, Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Both}, Reason: "unpaid"})
 	if back.follow(); len(back.want.Backs) != 1 || !back.want.Backs[0].Suspended || show().State != "blocked" {
 		t.Errorf("a blocked account's app is %+v on its host, and %+v; it must be suspended, and keep its disk", back.want.Backs, status)
 	}

@@ -87,13 +87,15 @@ func TestBlocksHoldOnALink(t *testing.T) {
 		bits  uint64
 	}{
 		"the VM":             {block: fsm.AddBlock{Target: vm}},
-		"its account, out":   {block: fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Direction: fsm.Out}},
+		"its account, out":   {block: fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Terms: fsm.Terms{Direction: fsm.Out}}},
 		"the linked address": {block: fsm.AddBlock{Target: address("203.0.113.2")}},
 		"its other address":  {block: fsm.AddBlock{Target: address("203.0.113.3")}, open: 2},
 		"a port": {
-			block: fsm.AddBlock{Target: vm, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 5432, Last: 5432}}}, open: 1,
+			block: fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 5432, Last: 5432}}}},
+			open:  1,
 		},
-		"a limit":             {block: fsm.AddBlock{Target: vm, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}, open: 2, bits: 1e6},
+		"a limit": {block: fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}}, open: 2,
+			bits: 1e6},
 		"planned":             {block: fsm.AddBlock{Target: vm, StartsAt: later}, open: 2},
 		"due, without quorum": {block: fsm.AddBlock{Target: vm, StartsAt: later}, after: 2 * time.Hour},
 	} {

@@ -87,12 +87,12 @@ func TestBlocksOnTheAccountApplyToALinkedWorker(t *testing.T) {
 			t.Fatal(res.Err)
 		}
 	}
-	block(fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}})
-	block(fsm.AddBlock{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 3306, Last: 3306}}})
+	block(fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}})
+	block(fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 3306, Last: 3306}}}})
 	if r := routes(); len(r) != 1 || !slices.Equal(r[0].Ports, []uint16{3307}) || r[0].Out.Bits != 1e6 {
 		t.Errorf("with a limit and a closed port, the routes are %v", r)
 	}
-	block(fsm.AddBlock{Direction: fsm.Out})
+	block(fsm.AddBlock{Terms: fsm.Terms{Direction: fsm.Out}})
 	if l := call[apitypes.AppStatus](b, "GET", "/v1/apps/shop", nil, 200).Links[0]; l.State != "blocked" || routes() != nil {
 		t.Errorf("the link of a blocked account is %+v, with the routes %v", l, routes())
 	}

@@ -36,7 +36,8 @@ func TestThePageAndTheAPIAgree(t *testing.T) {
 		}
 		b.shows("bob", texts...)
 	}
-	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	mail := fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
 	forAll := b.Apply(mail).Block.ID
 	expect("online/restricted 1 1 0", "shop is online.", "Rules for all customers", "TCP 25")
 	b.Apply(fsmtest.PutObject(fsm.ObjectException, "e", fsm.Exception{Block: forAll, VM: "shop", Owner: "bob"}, 0))

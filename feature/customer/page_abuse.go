@@ -32,7 +32,8 @@ func (v *visit) abuseCard(group []*answered) card {
 			widest = append(slices.DeleteFunc(widest, func(w *fsm.Block) bool { return customers.Covers(b, w) }), b)
 		}
 	}
-	smtp := &fsm.Block{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	smtp := &fsm.Block{Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true,
+		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
 	for _, b := range widest {
 		c.Lines = append(c.Lines, customers.Effect(v.texts, b))
 		if customers.Cause(main.Kind) == "mail" && b.Kind == fsm.Ports && customers.Covers(b, smtp) {

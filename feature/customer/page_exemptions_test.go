@@ -25,7 +25,7 @@ func TestThePageSaysWhatFollowsAnExemption(t *testing.T) {
 func TestALongerExemptionKeepsPortsOpen(t *testing.T) {
 	b := newBed(t)
 	mail := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
-	closed := b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}).Block
+	closed := b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}}).Block
 	b.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "shop"}, From: fsm.CauseOf(closed), Duration: time.Hour})
 	b.shows("bob", "Exempt from the block on outgoing mail (TCP 25).", "will apply from")
 	b.Apply(fsm.GrantExemption{Subject: fsm.Target{Account: "bob"}, From: fsm.CauseOf(closed)})

@@ -166,9 +166,10 @@ func TestThePageSaysWhatIsRestricted(t *testing.T) {
 	b := newBed(t)
 	b.shows("alice", "All your VMs and apps are online.", "Example &lt;Hosting&gt;", "!shop", "!<script")
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", Note: "STAFF", PublicNote: "<i>Ticket 7</i>"})
-	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "db"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, Reason: "troublemaker"})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "db"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}, Reason: "troublemaker"})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "unpaid", StartsAt: time.Now().Add(time.Hour)})
-	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
 	b.shows("alice", "web is cut off from the network.", "&lt;i&gt;Ticket 7", "What is planned", "an invoice is still unpaid",
 		"Traffic is limited to 1 Mbit/s.", "A restriction is planned.",
 		"outgoing mail is blocked (TCP 25)", "!STAFF", "!troublemaker")
@@ -226,8 +227,7 @@ func TestIHaveFixedIt(t *testing.T) {
 func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	b := newBed(t)
 	now := time.Now().UTC().Truncate(time.Second)
-	closed := fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Direction: fsm.Out, Reason: "abuse", EndsAt: now.Add(time.Hour),
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	closed := fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}, Reason: "abuse", EndsAt: now.Add(time.Hour)}
 	blocks := map[string][]string{}
 	answer := func(id string, trialFrom time.Time) {
 		a := shared.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
@@ -251,9 +251,9 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	answer("mail", time.Time{})
 	b.shows("alice", "<button", "!lifts", "!Until", "automatically", "until the incident is over")
 	answer("mail", now)
-	b.Apply(fsm.AddBlock{Target: closed.Target, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}})
+	b.Apply(fsm.AddBlock{Target: closed.Target, Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}}})
 	b.shows("alice", "lifts the restriction")
-	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: closed.Ports})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: closed.Ports}})
 	b.shows("alice", "stays in force", "!lifts")
 	b.visit(b.link("alice"), "fixed=mail")
 	for id := range blocks {

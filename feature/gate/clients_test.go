@@ -18,7 +18,7 @@ import (
 func gatedBed(t *testing.T, rate uint64) *bed {
 	t.Helper()
 	b := newBed(t)
-	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate, Rate: fsm.Rate{Packets: rate}})
+	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: fsm.Rate{Packets: rate}}})
 	b.reconcile()
 	return b
 }

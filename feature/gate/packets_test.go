@@ -108,7 +108,7 @@ func TestAGateKeepsClientsAndDropsTheFlood(t *testing.T) {
 			b.apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: vm, Kind: "syn_flood"}, 0))
 			b.reconcile() // the VM's connections are learned from now on
 			testnet.Transfers(t, "before the gate", busy)
-			block := b.apply(fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Gate, Rate: fsm.Rate{Packets: 50}}).Block
+			block := b.apply(fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: fsm.Rate{Packets: 50}}}).Block
 			b.reconcile()
 			before, began := reached(), time.Now()
 			for i := range 5 {
@@ -160,7 +160,7 @@ func TestUDPClientsOfAGate(t *testing.T) {
 	b.reconcile()
 	client.Send(1)
 	answer.Send(1)
-	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate, Rate: fsm.Rate{Packets: 10}})
+	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: fsm.Rate{Packets: 10}}})
 	b.reconcile()
 	flood.Send(1000)
 	client.Send(1000)
@@ -175,7 +175,7 @@ func TestUDPClientsOfAGate(t *testing.T) {
 func TestAGateGoesOnWhenTheVMHasLeft(t *testing.T) {
 	b := newBed(t)
 	client, answer, flood := b.Flow(b.Outside, b.Blocked, false), b.Flow(b.Blocked, b.Outside, false), b.Flow(b.Innocent, b.Blocked, false)
-	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate, Rate: fsm.Rate{Packets: 10}})
+	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: fsm.Rate{Packets: 10}}})
 	b.reconcile()
 	answer.Send(1)
 	answer.Arrived(t, 1)

@@ -61,7 +61,7 @@ func TestTheRecommendedResponseKeepsAVictimWorking(t *testing.T) {
 			old := client.Connects(t, victim.V4, 443)
 			testnet.Transfers(t, "before the response", old)
 
-			b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: recommendedBlock(t, kind.ID)})
+			b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: recommendedBlock(t, kind.ID)}})
 			b.reconcile()
 			began, before := time.Now(), reached()
 			wait.Until(t, "the flood is dropped", func() bool {

@@ -19,7 +19,7 @@ func (b *bed) is(closed bool, when string) {
 // TestAGateClosesWithoutQuorum: the node then starts an agreed block by its own clock, and no event of the state announces the start.
 func TestAGateClosesWithoutQuorum(t *testing.T) {
 	b := newBed(t)
-	block := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate, StartsAt: time.Now().Add(time.Hour)}).Block
+	block := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}, StartsAt: time.Now().Add(time.Hour)}).Block
 	b.reconcile()
 	b.is(false, "before its start")
 	state := featuretest.Current(b.store.View(), b.nics)
@@ -37,7 +37,7 @@ func TestAGateLearnsTheClientsOfAnArrivingVM(t *testing.T) {
 	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
 	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n1", Phase: fsm.PhaseIncoming, Epoch: 3})
 	b.apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
-	block := b.apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Kind: fsm.Gate}).Block
+	block := b.apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Terms: fsm.Terms{Kind: fsm.Gate}}).Block
 	b.reconcile()
 	b.is(false, "before the VM runs here")
 	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n1", Phase: fsm.PhaseRunning, Epoch: 3})
@@ -56,7 +56,7 @@ func TestAGateLearnsTheClientsOfAnArrivingVM(t *testing.T) {
 func TestAGateClosesForAVMThatStartsWithoutQuorum(t *testing.T) {
 	b := newBed(t)
 	b.apply(fsm.ObserveVM{ID: "vm-1", NICs: b.nics["vm-1"], Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
-	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
 	b.reconcile()
 	b.is(true, "after it has learned")
 }

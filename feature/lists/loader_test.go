@@ -247,7 +247,7 @@ func TestASourceDoesNotWidenAHold(t *testing.T) {
 	if got := b.step(0, 200, "192.0.2.0/24"); !slices.Equal(got, one) {
 		t.Fatalf("loaded %v (%s)", got, b.failure())
 	}
-	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out})
+	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out}})
 	indexBefore := b.index
 	if got := b.step(time.Hour, 200, "192.0.2.0/24\n198.18.0.0/15"); !slices.Equal(got, one) ||
 		!strings.Contains(b.failure(), "more than 65536 addresses") {
@@ -272,7 +272,7 @@ func TestABrokenFeedUnblocksNothing(t *testing.T) {
 	if got := b.step(0, 200, feed.String()); len(got) != 500 {
 		t.Fatalf("loaded %d entries (%s)", len(got), b.failure())
 	}
-	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out})
+	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out}})
 	for body, reason := range map[string]string{
 		"192.0.2.1\n":               "has 1 entry, the last on line 1: less than 50 %",
 		feed.String()[:2000]:        "less than 50 %",
@@ -310,7 +310,7 @@ func TestAFeedThatFailsIsAskedAtItsInterval(t *testing.T) {
 	b.source(b.server.URL, 1<<20)
 	good, broken := "192.0.2.0/24\n", "<html>\n<body>\n"
 	b.step(0, 200, good)
-	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out})
+	b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out}})
 	day := func(code int, body string) (asked int, etags []string) {
 		t.Helper()
 		before := b.asked
@@ -345,7 +345,7 @@ func TestRefusedContentIsTakenOnceItMay(t *testing.T) {
 	b := newBed(t)
 	b.source(b.server.URL, 1<<20)
 	b.step(0, 200, strings.Join([]string{"192.0.2.1", "192.0.2.3", "192.0.2.5"}, "\n"))
-	block := b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Direction: fsm.Out}).Block
+	block := b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out}}).Block
 	if got := b.step(time.Hour, 200, "192.0.2.1\n"); len(got) != 3 || b.failure() == "" {
 		t.Fatalf("the list has %v (%s)", got, b.failure())
 	}

@@ -31,7 +31,7 @@ func TestAListThatRestrictsOwnVMsIsAProblem(t *testing.T) {
 		f.Apply(fsm.DescribeList{Name: "feed"})
 		f.Apply(fsm.PatchList{Name: "feed", Add: ours})
 		want("")
-		f.Apply(fsm.AddBlock{Target: feed, Direction: fsm.Out, Force: true})
+		f.Apply(fsm.AddBlock{Target: feed, Terms: fsm.Terms{Direction: fsm.Out}, Force: true})
 		want("web")
 		f.RunVM("mail", "mail", "n1", "203.0.113.2")
 		want("mail, web")

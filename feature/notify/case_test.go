@@ -50,8 +50,7 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 	b := newBed(t)
 	b.RunVM("web", "web", "n1", "192.0.2.77")
 	b.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
-	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Direction: fsm.In, Reason: "abuse",
-		Ports: []fsm.PortRange{{Protocol: 6, First: 443, Last: 443}}}).Block
+	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.In, Ports: []fsm.PortRange{{Protocol: 6, First: 443, Last: 443}}}, Reason: "abuse"}).Block
 	b.Apply(fsmtest.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_phishing",
 		Case: &incident.Case{ConfirmedBy: "user:ann"}}, 0))
 	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "c1", shared.Answer{Blocks: []string{block.ID}}, 0))

@@ -214,7 +214,8 @@ func TestACaseOfChildAbuseChangesNothingThatTheSuspectHasSeen(t *testing.T) {
 	b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "b1"}, Reason: "abuse"})
 	b.suspect(time.Now().Add(time.Minute), nil)
 	b.Later(time.Hour)
-	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e9}, StartsAt: b.now.AddDate(0, 1, 0)})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e9}},
+		StartsAt: b.now.AddDate(0, 1, 0)})
 	if _, page, _ := b.read(); !strings.Contains(page, english()["why abuse"]) || !strings.Contains(page, "1 Gbit/s") {
 		t.Errorf("the page lacks the reason of an older block, or a planned rule for all customers\n%s", page)
 	}

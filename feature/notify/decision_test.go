@@ -55,8 +55,8 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 func TestAMessageSaysWhatAPolicyHasDone(t *testing.T) {
 	b := newBed(t)
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
-	mail := fsm.AddBlock{Target: fsm.Target{VM: "101"}, Kind: fsm.Ports, Direction: fsm.Out,
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	mail := fsm.AddBlock{Target: fsm.Target{VM: "101"},
+		Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
 	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
 	e := &Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Incident: "i1"}
 	e.setAnswer(b.View())

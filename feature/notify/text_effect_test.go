@@ -11,12 +11,12 @@ import (
 func TestStaffAreToldWhatABlockDoes(t *testing.T) {
 	mail := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
 	for want, op := range map[string]fsm.AddBlock{
-		"cut off":                                       {Kind: fsm.Drop},
-		"cut off with an error for senders":             {Kind: fsm.Reject},
-		"cut off behind a suspension page":              {Kind: fsm.Redirect},
-		"slowed down to 2.5 Mbit/s on public networks":  {Kind: fsm.Limit, Rate: fsm.Rate{Bits: 2_500_000}, PublicOnly: true},
-		"barred from using tcp/25 for outgoing traffic": {Kind: fsm.Ports, Direction: fsm.Out, Ports: mail},
-		"protected with a limit on new connections":     {Kind: fsm.Gate},
+		"cut off":                                       {Terms: fsm.Terms{Kind: fsm.Drop}},
+		"cut off with an error for senders":             {Terms: fsm.Terms{Kind: fsm.Reject}},
+		"cut off behind a suspension page":              {Terms: fsm.Terms{Kind: fsm.Redirect}},
+		"slowed down to 2.5 Mbit/s on public networks":  {Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 2_500_000}, PublicOnly: true}},
+		"barred from using tcp/25 for outgoing traffic": {Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}},
+		"protected with a limit on new connections":     {Terms: fsm.Terms{Kind: fsm.Gate}},
 	} {
 		b, chat := newBed(t), newMattermost(t)
 		b.set("recipients/noc", chat.hook())

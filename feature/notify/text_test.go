@@ -48,7 +48,8 @@ func TestALiftSaysThatOthersStay(t *testing.T) {
 func TestACustomerLearnsWhatStaysClosedForAll(t *testing.T) {
 	b := newBed(t)
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
-	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+	b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
 	lifted := b.Apply(fsm.LiftBlock{ID: b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}}).Block.ID}).Block
 	e := new(finder).ofBlock(b.View(), lifted, fsm.EventBlockLifted)
 	e.facts = factsOf(b.View(), e)

@@ -39,7 +39,7 @@ func (a *handlers) change(ctx context.Context, f api.Fleet, in changeInput, crea
 	if err != nil {
 		return nil, err
 	}
-	if refused := view.Readable(fsm.AddBlock{PublicOnly: true}); refused != nil { // earlier builds count nothing
+	if refused := view.Readable(fsm.AddBlock{Terms: fsm.Terms{PublicOnly: true}}); refused != nil { // earlier builds count nothing
 		return nil, api.Refusal(refused, api.Fields{})
 	}
 	if !f.Answered(ctx, in.Key) {

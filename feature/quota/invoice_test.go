@@ -160,7 +160,8 @@ func TestAReinstalledVMWithItsOwnQuotaKeepsItsUsage(t *testing.T) {
 func TestABlockThatWasMadeAgainFollowsItsQuota(t *testing.T) {
 	b := usedUp(t, "ann")
 	again := func(note string) {
-		b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Drop, Reason: reason, Note: note, EndsAt: b.now.Add(day)})
+		b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Drop}, Reason: reason, Note: note,
+			EndsAt: b.now.Add(day)})
 	}
 	again(blockNote + " (carried over from b7)")
 	b.nodes["n2"].Meter = nil

@@ -161,7 +161,8 @@ func TestOnlyPublicTrafficIsSlowed(t *testing.T) {
 	b.private("10.7.0.0/24", "fd07::/64")
 	b.fleet.Apply(fsm.Network{Prefix: netip.PrefixFrom(b.Host.V4, 32), Shared: true}.Put())
 	b.run("web", "n1", "ann", bridged())
-	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}, PublicOnly: true})
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"},
+		Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}, PublicOnly: true}})
 	b.reconcile()
 	for _, v6 := range []bool{false, true} {
 		began := time.Now()
@@ -188,7 +189,7 @@ func TestAPortIsClosedOnlyForPublicTraffic(t *testing.T) {
 	b.private("10.7.0.0/24", "fd07::/64")
 	b.run("web", "n1", "ann", bridged())
 	ports := []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}
-	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Kind: fsm.Ports, Ports: ports, PublicOnly: true})
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports, PublicOnly: true}})
 	b.reconcile()
 	var closed []*testnet.Flow
 	for _, f := range b.EveryPath() {

@@ -26,7 +26,7 @@ func TestAnOperatorExpectsTraffic(t *testing.T) {
 	s.send(5, logs)
 	until := time.Now().Add(time.Hour).Truncate(time.Second)
 	for _, end := range []time.Time{until, until.Add(time.Hour)} { // a person has extended the second block
-		s.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 100}, EndsAt: end})
+		s.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 100}}, EndsAt: end})
 	}
 	s.fleet.Apply(shared.Answers.Put(s.latest().ID, shared.Answer{VM: "vm-1", Blocks: []string{"b1", "b2"}, Until: until}, nil))
 	s.expect("look", `{}`, http.StatusForbidden)

@@ -57,7 +57,7 @@ func TestNoResponseKeepsItsIncidentOpen(t *testing.T) {
 		w := watchOneVM(t)
 		w.has(t, 30, website(3000))
 		w.has(t, 5, syns(3000, 0))
-		block := fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: c.drops.Kind}
+		block := fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: c.drops.Kind}}
 		if block.Kind != fsm.Gate {
 			block.Direction = c.drops.Direction
 		}
@@ -82,7 +82,7 @@ func TestABlockMakesNoScanner(t *testing.T) {
 		w := watchOneVM(t)
 		w.sends(t, 30, count.Direction{Packets: 4000, TCPNew: 400, Targets: 400})
 		w.sends(t, 5, unanswered(900))
-		w.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Drop})
+		w.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Drop}})
 		w.sends(t, 90, unanswered(tries))
 		if got := summary(w.fleet); !strings.Contains(got, "scan") || strings.Contains(got, "goes on") != goesOn {
 			t.Errorf("%d connections a second: %s", tries, got)
@@ -105,7 +105,7 @@ func TestABlockOnAReportedAddressHidesNoScanner(t *testing.T) {
 
 func TestAFloodAtTheGateOfABusySiteIsAnIncident(t *testing.T) {
 	w := watchOneVM(t)
-	w.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+	w.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
 	w.discards(feature.Discarded{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true, SYNFloodShare: 1})
 	w.has(t, 5, website(1000))
 	if got := summary(w.fleet); !strings.HasPrefix(got, "syn_flood on n1, goes on") {

@@ -29,7 +29,7 @@ func TestGatesAreFollowedWithoutReadingAllVMs(t *testing.T) {
 		}
 	}
 	expect()
-	gate := fleet.Apply(fsm.AddBlock{Target: fsm.Target{Account: "shop"}, Kind: fsm.Gate}).Block
+	gate := fleet.Apply(fsm.AddBlock{Target: fsm.Target{Account: "shop"}, Terms: fsm.Terms{Kind: fsm.Gate}}).Block
 	fleet.Apply(fsm.DeclareVM{ID: "away", Owner: "shop"})
 	expect()
 	fleet.Apply(fsm.DeclareVM{ID: "vm-7", Owner: "shop"})

@@ -337,7 +337,7 @@ func TestAFloodAtAGateIsAnIncident(t *testing.T) {
 	} {
 		fleet := apitest.New(t)
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
-		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
 		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 		w.guests["vm-1"] = []string{"tap0"}
 		w.has(t, 5, c.passes)
@@ -354,7 +354,7 @@ func TestTheHomeNodeDiscardsToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fleet, began := apitest.New(t, "home"), time.Now()
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
-		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Gate})
+		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
 		link := feature.Link{VM: "vm-1", Home: feature.LinkEnd{Node: "home"}, Away: feature.LinkEnd{Node: "n1"}}
 		fleet.Apply(fsmtest.PutObject(feature.ObjectLink, "7", link, 0))
 		node := func(id string, rate float64) *detector {
@@ -396,8 +396,9 @@ func TestAClosedPortMakesNoSpammer(t *testing.T) {
 		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 		w.guests["vm-1"] = []string{"tap0"}
 		w.sends(t, before, mail)
-		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
-			First: 25, Last: 25}}})
+		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"},
+			Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
+				First: 25, Last: 25}}}})
 		w.sends(t, 300, mail)
 		if got, want := strings.Contains(summary(fleet), "mail on n1, goes on"), before > 0; got != want {
 			t.Errorf("after %d s of mail the port was closed: %q", before, summary(fleet))
@@ -411,8 +412,9 @@ func TestAnotherPortMakesASpammer(t *testing.T) {
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 	w.guests["vm-1"] = []string{"tap0"}
-	fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
-		First: 25, Last: 25}}})
+	fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"},
+		Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6,
+			First: 25, Last: 25}}}})
 	w.sends(t, 120, count.Direction{Packets: 60, TCPNew: 5, MailNew: 5, Unanswered: 1})
 	if got := summary(fleet); !strings.Contains(got, "mail on n1, goes on") {
 		t.Fatalf("incidents: %q", got)
@@ -431,10 +433,10 @@ func TestWhatGetsOutOfAVM(t *testing.T) {
 		block  fsm.AddBlock
 		passed float64
 	}{
-		{fsm.AddBlock{Kind: fsm.Drop}, 0},
-		{fsm.AddBlock{Kind: fsm.Drop, Direction: fsm.Out}, 0},
-		{fsm.AddBlock{Kind: fsm.Drop, Direction: fsm.In}, 300},
-		{fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}}, 300},
+		{fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop}}, 0},
+		{fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out}}, 0},
+		{fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.In}}, 300},
+		{fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}}}, 300},
 	} {
 		fleet := apitest.New(t)
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")

@@ -140,8 +140,8 @@ func TestASetThresholdIsTheOnlyOne(t *testing.T) {
 }
 
 func TestMailThatABlockOnAllVMsDrops(t *testing.T) {
-	closed := fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out,
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	closed := fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
 	// A queue for 250 servers, each of which is tried twice.
 	queue := count.Direction{Packets: 500, TCPNew: 500, Unanswered: 500, Targets: 250, MailNew: 250, SMTPNew: 250}
 	s := newScene(t)
@@ -221,7 +221,7 @@ func TestDailyJobsOutlastRestartsButNotSalesOrAbuse(t *testing.T) {
 	}{
 		{fsm.DeclareVM{ID: "vm-1", Name: "logs", Owner: "alice"}, ""},
 		{fsm.DeclareVM{ID: "vm-1", Owner: "bob"}, "udp_flood_out"},
-		{fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9_000}, Reason: fsm.ReasonAbuse}, "udp_flood_out"},
+		{fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9_000}}, Reason: fsm.ReasonAbuse}, "udp_flood_out"},
 	} {
 		s, job := newScene(t), byDestination{ownServer: syslog(8_000)}
 		for range 3 {

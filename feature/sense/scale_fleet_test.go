@@ -131,7 +131,8 @@ func (f *fleet) addGuest(n *node, g *guest) {
 // configure closes mail for all VMs, and sets up messages and policies.
 func (f *fleet) configure() {
 	f.state.Apply(fsm.AddBlock{
-		Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}},
+		Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out,
+			Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}},
 	})
 	f.request(http.MethodPut, "/v1/notify/gateways/phone", `{"url": "gammu://n1"}`)
 	f.request(http.MethodPut, "/v1/notify/recipients/ann", `{"channel": "sms", "address": "+12025550100"}`)

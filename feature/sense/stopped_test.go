@@ -12,7 +12,7 @@ import (
 func TestOnlyABlockOfItsOwnTrafficStopsAnIncident(t *testing.T) {
 	vm := fsm.Target{VM: "vm-1"}
 	ports := func(d fsm.Direction, protocol uint8, numbers ...uint16) fsm.AddBlock {
-		b := fsm.AddBlock{Target: vm, Kind: fsm.Ports, Direction: d}
+		b := fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Ports, Direction: d}}
 		for _, n := range numbers {
 			b.Ports = append(b.Ports, fsm.PortRange{Protocol: protocol, First: n, Last: n})
 		}
@@ -30,9 +30,9 @@ func TestOnlyABlockOfItsOwnTrafficStopsAnIncident(t *testing.T) {
 		"port 25 closed, and any mail":   {ports(fsm.Out, 6, 25), "mail", nil, false},
 		"port 25 closed, and mail to it": {ports(fsm.Out, 6, 25), "mail", toPort25, true},
 		"UDP closed, and a UDP flood":    {ports(fsm.In, 17, 0), "udp_flood", nil, true},
-		"the other direction":            {fsm.AddBlock{Target: vm, Kind: fsm.Drop, Direction: fsm.In}, "scan", nil, false},
+		"the other direction":            {fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.In}}, "scan", nil, false},
 		"one of two addresses":           {fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}}, "scan", nil, false},
-		"a rate":                         {fsm.AddBlock{Target: vm, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e7}}, "scan", nil, false},
+		"a rate":                         {fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e7}}}, "scan", nil, false},
 		"all of the VM":                  {fsm.AddBlock{Target: vm}, "scan", nil, true},
 	} {
 		fleet := apitest.New(t)
@@ -52,7 +52,7 @@ func TestANewOnlyBlockStopsNoFlood(t *testing.T) {
 	fleet.Apply(fsm.BeginList{Upload: "u", Name: "feed"})
 	fleet.Apply(fsm.AddListChunk{Upload: "u", Prefixes: []byte{32, 192, 0, 2, 7}})
 	fleet.Apply(fsm.CommitList{Upload: "u"})
-	fleet.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, NewOnly: true})
+	fleet.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{NewOnly: true}})
 	r, vms, _ := fleet.View().RestrictionOf(fsm.Target{VM: "vm-1"}, nil)
 	if r.Level != fsm.Restricted || stops(&r, "udp_flood_out", func() *incident.Summary { return nil }) ||
 		len(onAllAddresses(fleet.View(), vms[0])) > 0 {
@@ -65,7 +65,7 @@ func TestOnlyTheVictimOfAnAttackIsGated(t *testing.T) {
 	for _, block := range []fsm.Kind{fsm.Limit, fsm.Gate} {
 		fleet := apitest.New(t)
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
-		fleet.Apply(fsm.AddBlock{Target: vm, Kind: block, Rate: fsm.Rate{Packets: 100}, Reason: "attack"})
+		fleet.Apply(fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: block, Rate: fsm.Rate{Packets: 100}}, Reason: "attack"})
 		r, _, _ := fleet.View().RestrictionOf(vm, nil)
 		for kind, attack := range map[string]bool{"udp_flood": true, "udp_flood_out": false, "traffic_day": false} {
 			if got := gated(&r, kind); got != (attack && block == fsm.Gate) {

@@ -185,9 +185,8 @@ func (p *planner) lapses(gone *fsm.VM, f former) bool {
 // lift it as his own.
 func copied(view *fsm.View, b *fsm.Block, vm string, now time.Time) fsm.AddBlock {
 	op := fsm.AddBlock{
-		Target: fsm.Target{VM: vm}, Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, RedirectTo: b.RedirectTo,
-		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt, PublicOnly: b.PublicOnly, Override: b.Override,
-		MailCustomer: b.MailCustomer,
+		Target: fsm.Target{VM: vm}, Terms: b.Terms, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt,
+		Override: b.Override, MailCustomer: b.MailCustomer,
 	}
 	if view.HasExemptions() {
 		op.Incident, op.Original, op.Replaces = b.Incident, cmp.Or(b.Original, b.ID), b.Target.VM

@@ -21,7 +21,7 @@ func TestExemptionsAreInTheTimeline(t *testing.T) {
 	b.Apply(fsm.LiftBlock{ID: "b1", Note: "paid"})
 	b.Apply(fsm.EndExemption{ID: id})
 	mail := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
-	closed := b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}).Block
+	closed := b.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: mail}}).Block
 	e := b.Apply(fsm.GrantExemption{Subject: web, From: fsm.CauseOf(closed), Block: closed.ID}).Exemption
 	b.Apply(fsm.EndExemption{ID: e.ID})
 	b.Apply(fsm.RestoreExemption{Exemption: *e})

@@ -46,7 +46,7 @@ func (k *announcer) take(ctx context.Context, id, vm, parameter string) error {
 	case len(addressesOf(view, target)) == 0:
 		return errors.New("the VM has no address that may be blocked")
 	}
-	if why := view.LeftToPeople(fsm.AddBlock{Target: target, Kind: fsm.Drop}); why != "" {
+	if why := view.LeftToPeople(fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: fsm.Drop}}); why != "" {
 		return errors.New("it is left to people: " + why)
 	}
 	ports, err := parsePorts(parameter)

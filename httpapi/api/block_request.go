@@ -88,9 +88,9 @@ func AddOp(c *Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 			"a block on all VMs needs the role admin")
 	}
 	op = fsm.AddBlock{
-		Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote,
-		StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force, PublicOnly: b.PublicOnly, WhileHeld: b.WhileHeld,
-		MailCustomer: b.MailCustomer, NewOnly: b.NewOnly,
+		Terms:  fsm.Terms{Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), PublicOnly: b.PublicOnly, NewOnly: b.NewOnly},
+		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force,
+		WhileHeld: b.WhileHeld, MailCustomer: b.MailCustomer,
 	}
 	if op.Target, p = ParseTarget("body.target", b.Target); p != nil {
 		return op, p

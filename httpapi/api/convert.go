@@ -35,16 +35,28 @@ func PrefixText(p netip.Prefix) string {
 	return p.String()
 }
 
+// WireTerms converts the terms of a block for the API.
+func WireTerms(t fsm.Terms) wire.Terms {
+	out := wire.Terms{
+		Kind: string(t.Kind), Direction: string(t.Direction), Ports: Each(t.Ports, wirePort), PublicOnly: t.PublicOnly, NewOnly: t.NewOnly,
+	}
+	if t.Rate != (fsm.Rate{}) {
+		out.Rate = &wire.Rate{BitsPerSecond: t.Rate.Bits, PacketsPerSecond: t.Rate.Packets}
+	}
+	if t.RedirectTo.IsValid() {
+		out.RedirectTo = t.RedirectTo.String()
+	}
+	return out
+}
+
 // WireBlock converts a block for the API. It takes the name of the VM from the view.
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
 		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, MailCustomer: b.MailCustomer, Actor: b.Actor,
 		Target: WireTarget(b.Target), Paused: b.Paused(), GraceUntil: b.GraceUntil(),
-		Kind: string(b.Kind), Direction: string(b.Direction), State: string(b.State),
-		Ports: Each(b.Ports, wirePort), Index: b.Index, Revision: b.Revision,
+		Terms: WireTerms(b.Terms), State: string(b.State), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
-		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, PublicOnly: b.PublicOnly, Holder: wireHolder(b.Holder),
-		UnblockNote: b.UnblockNote, NewOnly: b.NewOnly,
+		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, Holder: wireHolder(b.Holder), UnblockNote: b.UnblockNote,
 	}
 	if b.Override != nil {
 		out.OverriddenAt = b.Override.At
@@ -61,12 +73,6 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 		out.VMName, out.TargetLabel = vm.Name, vm.Label
 	}
 	out.TargetGone = TargetGone(v, b)
-	if b.Rate != (fsm.Rate{}) {
-		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
-	}
-	if b.RedirectTo.IsValid() {
-		out.RedirectTo = b.RedirectTo.String()
-	}
 	if receipts.Begun(b) {
 		out.Since = b.Since()
 	}

@@ -18,9 +18,9 @@ func TestABlockNamesWhatItOverrides(t *testing.T) {
 		op      fsm.Op
 		reasons int
 	}{
-		{"with force", fsm.AddBlock{Target: own, Kind: fsm.Drop, Force: true}, 1},
-		{"with a confirmation period", fsm.AddBlock{Target: own, Kind: fsm.Drop, ConfirmWithin: time.Minute}, 1},
-		{"with neither", fsm.AddBlock{Target: own, Kind: fsm.Drop}, 0},
+		{"with force", fsm.AddBlock{Target: own, Terms: fsm.Terms{Kind: fsm.Drop}, Force: true}, 1},
+		{"with a confirmation period", fsm.AddBlock{Target: own, Terms: fsm.Terms{Kind: fsm.Drop}, ConfirmWithin: time.Minute}, 1},
+		{"with neither", fsm.AddBlock{Target: own, Terms: fsm.Terms{Kind: fsm.Drop}}, 0},
 		{"another op", fsm.LiftBlock{ID: "b1"}, 0},
 	} {
 		if got := check.Overridden(c.op, false); len(got) != c.reasons {

@@ -38,6 +38,24 @@ type BlockRequest struct {
 	Upstream bool `json:"upstream,omitempty" doc:"Routers outside of the fleet discard packets to the target, too; see docs/guides/upstream.md. Needs the role operator"`
 }
 
+// Terms say what a block does to the packets of its target.
+type Terms struct {
+	Kind       string `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" example:"drop"`
+	Direction  string `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`
+	Rate       *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
+	Ports      []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
+	RedirectTo string `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
+	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
+	NewOnly    bool   `json:"new_only,omitempty" doc:"Of a block on a list: only new connections from listed addresses are stopped"`
+}
+
+// SetTerms asks for a block with the terms of an existing one. A request does not embed Terms, because its fields are optional and have
+// limits, which the OpenAPI document takes from their tags.
+func (r *BlockRequest) SetTerms(t Terms) {
+	r.Kind, r.Direction, r.Rate, r.Ports, r.RedirectTo = t.Kind, t.Direction, t.Rate, t.Ports, t.RedirectTo
+	r.PublicOnly, r.NewOnly = t.PublicOnly, t.NewOnly
+}
+
 // UpstreamRoute is a route by which a router outside of the fleet discards packets.
 type UpstreamRoute struct {
 	Route string    `json:"route" doc:"The address and, if not everything is discarded, the protocol and ports" example:"203.0.113.7/32 udp/53"`

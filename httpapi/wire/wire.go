@@ -60,15 +60,9 @@ type Block struct {
 
 	MailCustomer string `json:"mail_customer,omitempty" enum:"yes,no" doc:"Whether the customer is mailed; absent if the reason decides"`
 
-	Actor       string        `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
-	Kind        string        `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" example:"drop"`
-	Direction   string        `json:"direction" enum:"both,in,out" example:"both" doc:"Seen from the target"`
-	Rate        *Rate         `json:"rate,omitempty" doc:"Of kinds limit and gate"`
-	Ports       []Port        `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
-	PublicOnly  bool          `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
-	NewOnly     bool          `json:"new_only,omitempty" doc:"Of a block on a list: only new connections from listed addresses are stopped"`
+	Actor string `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
+	Terms
 	Holder      *Target       `json:"holder,omitempty" doc:"With while_held: the account, or the VM without one, for which the prefix is blocked"`
-	RedirectTo  string        `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`
 	Index       uint64        `json:"index" doc:"Log index at which the state last changed"`
 	Revision    uint64        `json:"revision" doc:"Log index of the last change; the ETag"`

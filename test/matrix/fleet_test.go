@@ -136,7 +136,7 @@ func (f *fleet) block(h block, topologies []*topology, on []*enforcer) []*fsm.Bl
 	var ops []fsm.Op
 	var listed []netip.Prefix
 	add := func(target fsm.Target) {
-		ops = append(ops, fsm.AddBlock{Target: target, Kind: h.kind, Direction: h.direction, NewOnly: h.newOnly, Force: true})
+		ops = append(ops, fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: h.kind, Direction: h.direction, NewOnly: h.newOnly}, Force: true})
 	}
 	for _, p := range topologies {
 		around := func(bits4, bits6 int) []netip.Prefix {

@@ -36,8 +36,9 @@ func (b *bed) limited(f *fleet, cells []cell) {
 	const rate, within, beyond = 100, 90, 400
 	var ops []fsm.Op
 	for _, p := range b.topologies {
-		ops = append(ops, fsm.AddBlock{Target: fsm.Target{Prefix: whole(p.blocked.v4)}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}},
-			fsm.AddBlock{Target: fsm.Target{Prefix: whole(p.blocked.v6)}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}})
+		ops = append(ops, fsm.AddBlock{Target: fsm.Target{Prefix: whole(p.blocked.v4)},
+			Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}},
+			fsm.AddBlock{Target: fsm.Target{Prefix: whole(p.blocked.v6)}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}})
 	}
 	blocks := f.commit(f.nodes, ops...)
 	defer f.lift(blocks)

@@ -65,7 +65,7 @@ func walkFullBlocksWin(t *testing.T, b *bed, f *fleet, list []cell) {
 		receivers = append(receivers, whole(p.others[near].v4), whole(p.others[near].v6))
 	}
 	f.list("receivers", receivers)
-	blocks = f.commit(f.nodes, fsm.AddBlock{Target: fsm.Target{List: "receivers"}, Direction: fsm.In, Force: true})
+	blocks = f.commit(f.nodes, fsm.AddBlock{Target: fsm.Target{List: "receivers"}, Terms: fsm.Terms{Direction: fsm.In}, Force: true})
 	for _, c := range list {
 		if c.role == near {
 			onOneCPU(t, func() {

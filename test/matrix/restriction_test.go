@@ -112,13 +112,13 @@ func newRestrictingNode(t *testing.T, guests []*cards.Guest) *restrictingNode {
 
 func (n *restrictingNode) impose(pairs cards.Pairs) {
 	ports := []fsm.PortRange{{Protocol: unix.IPPROTO_UDP, First: cards.Port, Last: cards.Port}}
-	closed := n.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: ports}).Block.ID
+	closed := n.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports}}).Block.ID
 	for _, p := range pairs {
 		vm, rate, remote := p.Victim.ID, fsm.Rate{Packets: cards.Rate}, cards.RemoteAddresses()
 		op, known := map[string]fsm.Op{
 			cards.ClosedPort:   fsmtest.PutObject(fsm.ObjectException, vm, fsm.Exception{Block: closed, VM: p.Bystander.ID}, 0),
-			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Limit, Rate: rate, PublicOnly: true},
-			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Kind: fsm.Gate, Rate: rate},
+			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
+			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
 			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
 			cards.Attackers: fsmtest.PutObject(feature.ObjectAnswer, vm, answer.Answer{VM: vm, InForce: []feature.StepInForce{
 				{Kind: "sources", Parameter: remote[0].String()}, {Kind: "sources", Parameter: remote[1].String()},

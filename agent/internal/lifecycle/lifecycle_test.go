@@ -20,7 +20,8 @@ func TestObjectsEndAsTheirKindsDeclare(t *testing.T) {
 		for _, vm := range []string{"sold", "deleted", "bystander"} {
 			f.Apply(fsm.DeclareVM{ID: vm, Owner: "ann"})
 		}
-		block := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}}).Block.ID
+		block := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+			Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1000}}}).Block.ID
 		for _, l := range New().New(featuretest.Node(f, feature.Node{})).Leading {
 			go func() { _ = l.Run(t.Context()) }()
 		}

@@ -70,11 +70,12 @@ func TestKindsOfBlocks(t *testing.T) {
 		block   fsm.AddBlock
 		blocked []int // indexes in flows
 	}{
-		"drop":             {fsm.AddBlock{}, []int{0, 1, 2}},
-		"outgoing":         {fsm.AddBlock{Direction: fsm.Out}, []int{2}},
-		"a port in the VM": {fsm.AddBlock{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17, First: 123, Last: 123}}}, []int{1}},
-		"all of UDP":       {fsm.AddBlock{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17}}}, []int{0, 1, 2}},
-		"limit":            {fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1}}, []int{0, 1, 2}},
+		"drop":     {fsm.AddBlock{}, []int{0, 1, 2}},
+		"outgoing": {fsm.AddBlock{Terms: fsm.Terms{Direction: fsm.Out}}, []int{2}},
+		"a port in the VM": {fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17, First: 123, Last: 123}}}},
+			[]int{1}},
+		"all of UDP": {fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17}}}}, []int{0, 1, 2}},
+		"limit":      {fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 1}}}, []int{0, 1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ns, state, r := nstest.New(t), fsmtest.New(t), New(nil)

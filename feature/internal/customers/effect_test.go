@@ -9,13 +9,15 @@ import (
 )
 
 func closing(direction fsm.Direction, ports ...fsm.PortRange) *fsm.Block {
-	return &fsm.Block{Kind: fsm.Ports, Direction: direction, Ports: ports}
+	return &fsm.Block{Terms: fsm.Terms{Kind: fsm.Ports, Direction: direction, Ports: ports}}
 }
 
 func tcp(port uint16) fsm.PortRange { return fsm.PortRange{Protocol: 6, First: port, Last: port} }
 
 func TestEffectsAreInTheCustomersWords(t *testing.T) {
-	limit := func(r fsm.Rate) *fsm.Block { return &fsm.Block{Kind: fsm.Limit, Direction: fsm.Both, Rate: r} }
+	limit := func(r fsm.Rate) *fsm.Block {
+		return &fsm.Block{Terms: fsm.Terms{Kind: fsm.Limit, Direction: fsm.Both, Rate: r}}
+	}
 	for _, c := range []struct {
 		block     *fsm.Block
 		tag, want string
@@ -26,7 +28,7 @@ func TestEffectsAreInTheCustomersWords(t *testing.T) {
 		{limit(fsm.Rate{Bits: 2.5e9}), "de", "Der Datenverkehr wird auf 2,5 Gbit/s begrenzt."},
 		{limit(fsm.Rate{Bits: 10e6}), "ru", "Скорость трафика ограничена до 10 Мбит/с."},
 		{limit(fsm.Rate{Packets: 500}), "en", "Traffic is limited to 500 packets per second."},
-		{&fsm.Block{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}, "en", "New outgoing connections are blocked."},
+		{&fsm.Block{Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}}, "en", "New outgoing connections are blocked."},
 		{closing(fsm.Out, tcp(25)), "en", "Outgoing mail is blocked (TCP 25)."},
 		{closing(fsm.Out, tcp(25), tcp(465), tcp(587)), "de", "Der Versand von E-Mails ist gesperrt (TCP 25, 465, 587)."},
 		{closing(fsm.In, tcp(25)), "ru", "Входящая почта заблокирована (TCP 25)."},
@@ -69,7 +71,7 @@ func TestAHostersTextAboutPortsAlsoAppliesToMail(t *testing.T) {
 }
 
 func TestANewOnlyBlockCoversNoOther(t *testing.T) {
-	newOnly := &fsm.Block{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}
+	newOnly := &fsm.Block{Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}}
 	if Covers(newOnly, closing(fsm.Out, tcp(25))) || !Covers(newOnly, newOnly) {
 		t.Error("it covers only blocks like itself")
 	}

@@ -130,10 +130,9 @@ func (m *message) json(j *JSON, k string, v reflect.Value) {
 }
 
 func (s *Schema) auditFields(t reflect.Type, path []int) (fields []auditField) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for _, f := range fieldsOf(t) {
 		key, ok := f.Tag.Lookup("audit")
-		at := append(slices.Clone(path), i)
+		at := slices.Concat(path, f.Index)
 		switch {
 		case !ok:
 		case key == "inline":

@@ -25,6 +25,9 @@
 // The tag audit has the name in JSON, or "inline". A field without a tag is left out of that encoding. JSON has the fields in the order of
 // the struct, and leaves out zero values, see the type JSON.
 //
+// Structs that embed the same struct inline may store one of its fields differently. A blank field with the tag for:"NAME" gives the
+// embedded field NAME its own tags and position.
+//
 // The encoded bytes are hashed and compared between nodes. So messages have their fields in the order of their numbers, as in protobuf's
 // deterministic encoding.
 package schema
@@ -137,10 +140,9 @@ func (s *Schema) message(t reflect.Type) *message {
 }
 
 func (s *Schema) addFields(m *message, t reflect.Type, path []int) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for _, f := range fieldsOf(t) {
 		group, number, options := cutTag(f.Tag.Get("pb"))
-		at := append(slices.Clone(path), i)
+		at := slices.Concat(path, f.Index)
 		into := m
 		if group != "" {
 			into = m.inGroup(f.Name, parseNumber(t, group))
@@ -153,6 +155,36 @@ func (s *Schema) addFields(m *message, t reflect.Type, path []int) {
 			into.add(s.newField(&f, parseNumber(t, number), at, options))
 		}
 	}
+}
+
+// fieldsOf returns the fields of a struct in their order. It replaces each embedded struct that is inline in both encodings by its fields,
+// and each blank field with the tag "for" by the field that it names.
+func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
+	placed := map[string]bool{}
+	for f := range t.Fields() {
+		placed[f.Tag.Get("for")] = true
+	}
+	for f := range t.Fields() {
+		if f.Anonymous && f.Tag.Get("pb") == "inline" && f.Tag.Get("audit") == "inline" {
+			for _, inner := range fieldsOf(f.Type) {
+				inner.Index = slices.Concat(f.Index, inner.Index)
+				if !placed[inner.Name] {
+					fields = append(fields, inner)
+				}
+			}
+			continue
+		}
+		if name := f.Tag.Get("for"); name != "" {
+			named, found := t.FieldByName(name)
+			if !found {
+				panic(fmt.Sprintf("schema: %s embeds no field %s", t, name)) //nolint:forbidigo // a wrong tag, see Add
+			}
+			named.Tag = f.Tag
+			f = named
+		}
+		fields = append(fields, f)
+	}
+	return fields
 }
 
 func (s *Schema) newField(f *reflect.StructField, n protowire.Number, path []int, options []string) *field {

@@ -162,8 +162,7 @@ func endOf(b *fsm.Block) time.Time {
 
 // sameEffect reports whether two blocks on one target are active and do the same to its packets.
 func sameEffect(a, b *fsm.Block) bool {
-	return a.State == fsm.BlockActive && b.State == fsm.BlockActive && a.Kind == b.Kind && a.Direction == b.Direction &&
-		a.Rate == b.Rate && a.RedirectTo == b.RedirectTo && slices.Equal(a.Ports, b.Ports) && a.PublicOnly == b.PublicOnly
+	return a.State == fsm.BlockActive && b.State == fsm.BlockActive && fsm.SameTerms(a.Terms, b.Terms)
 }
 
 // keep plans the changes of a block that stays: it gets the note and the end of the request, and starts at once if it has not started yet.

@@ -20,15 +20,9 @@ import (
 // blockRule has the fields of a block that never change. A name refers to its block by them, because the block's id is unknown until the
 // batch is committed, and differs after a restore.
 type blockRule struct {
-	Target     wire.Target `json:"target"`
-	Kind       string      `json:"kind"`
-	Direction  string      `json:"direction"`
-	Rate       *wire.Rate  `json:"rate,omitempty"`
-	Ports      []wire.Port `json:"ports,omitempty"`
-	RedirectTo string      `json:"redirect_to,omitempty"`
-	PublicOnly bool        `json:"public_only,omitempty"`
-	NewOnly    bool        `json:"new_only,omitempty"`
-	Reason     string      `json:"reason"`
+	Target wire.Target `json:"target"`
+	wire.Terms
+	Reason string `json:"reason"`
 }
 
 // standingBlock is the value of an entry. A file can't have EndsAt, so an end that staff have set shows as a difference.
@@ -39,12 +33,10 @@ type standingBlock struct {
 	EndsAt     time.Time `json:"ends_at,omitzero"`
 }
 
-func ruleOf(view *fsm.View, b *fsm.Block) blockRule {
-	w := api.WireBlock(view, b)
-	return blockRule{
-		Target: w.Target, Kind: w.Kind, Direction: w.Direction, Rate: w.Rate, Ports: append([]wire.Port(nil), w.Ports...),
-		RedirectTo: w.RedirectTo, PublicOnly: w.PublicOnly, NewOnly: w.NewOnly, Reason: w.Reason,
-	}
+func ruleOf(b *fsm.Block) blockRule {
+	terms := api.WireTerms(b.Terms)
+	terms.Ports = append([]wire.Port(nil), terms.Ports...) // nil if empty, as in a rule that was decoded
+	return blockRule{Target: api.WireTarget(b.Target), Terms: terms, Reason: b.Reason}
 }
 
 // mayStand reports whether a block is confirmed, has begun, and is not meant for a certain customer.
@@ -57,7 +49,7 @@ func (rule blockRule) find(view *fsm.View) (found *fsm.Block) {
 	target := fsm.Target{List: rule.Target.List, AllVMs: rule.Target.AllVMs}
 	target.Prefix, _ = api.ParsePrefix("", rule.Target.Prefix) // zero for other targets
 	for b := range view.OpenOn(target) {
-		if mayStand(b) && reflect.DeepEqual(ruleOf(view, b), rule) && (found == nil || !found.EndsAt.IsZero()) {
+		if mayStand(b) && reflect.DeepEqual(ruleOf(b), rule) && (found == nil || !found.EndsAt.IsZero()) {
 			found = b
 		}
 	}
@@ -74,7 +66,7 @@ func standingBlocks(view *fsm.View) map[string]*fsm.Block {
 		}
 	}
 	for _, b := range slices.AppendSeq(slices.Collect(view.HeldLists()), view.OpenOn(fsm.Target{AllVMs: true})) {
-		if rule := ruleOf(view, b); !named[b] && b.EndsAt.IsZero() && rule.find(view) == b {
+		if rule := ruleOf(b); !named[b] && b.EndsAt.IsZero() && rule.find(view) == b {
 			name := fmt.Sprintf("%.40s-%.6s", cmp.Or(b.Target.List, "all-vms"), hash(rule))
 			for byName[name] != nil {
 				name += "x"
@@ -88,7 +80,7 @@ func standingBlocks(view *fsm.View) map[string]*fsm.Block {
 func blockEntries(view *fsm.View) map[string]objects.Entry {
 	entries := map[string]objects.Entry{}
 	for name, b := range standingBlocks(view) {
-		entries[name] = objects.Entry{Value: standingBlock{blockRule: ruleOf(view, b), Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt}}
+		entries[name] = objects.Entry{Value: standingBlock{blockRule: ruleOf(b), Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt}}
 	}
 	return entries
 }
@@ -172,7 +164,7 @@ func (p *planner) normalizeBlock(ctx context.Context, s *step) (wanted standingB
 		return wanted, problem
 	}
 	b := p.draft.lastBlock
-	return standingBlock{blockRule: ruleOf(p.draft.view, b), Note: b.Note, PublicNote: b.PublicNote}, nil
+	return standingBlock{blockRule: ruleOf(b), Note: b.Note, PublicNote: b.PublicNote}, nil
 }
 
 // removeBlock deletes a name. It also lifts the block, unless the file has given it another name.

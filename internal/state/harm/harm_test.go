@@ -23,7 +23,8 @@ func TestWhenHarmIsGone(t *testing.T) {
 		return fsm.GrantExemption{Subject: t, From: fsm.Cause{Reason: "unpaid"}, Duration: time.Hour}
 	}
 	feed := fsm.Target{List: "feed"}
-	newOnly := []fsm.Op{fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"}, fsm.AddBlock{Target: feed, NewOnly: true}}
+	newOnly := []fsm.Op{fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"},
+		fsm.AddBlock{Target: feed, Terms: fsm.Terms{NewOnly: true}}}
 	missing := func(kind fsm.Kind, start time.Time) harm.Harm {
 		return harm.Harm{Target: web, Missing: &harm.Missing{Reason: "unpaid", Kind: kind, StartsAt: start}}
 	}
@@ -33,7 +34,8 @@ func TestWhenHarmIsGone(t *testing.T) {
 	byPolicy := func(end time.Time) fsm.Op {
 		return fsm.AddBlock{Target: web, Reason: "unpaid", Incident: "mail", EndsAt: end}
 	}
-	limit := fsm.AddBlock{Target: web, Reason: "unpaid", Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
+	limit := fsm.AddBlock{Target: web, Reason: "unpaid",
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
 	misdated := harm.Harm{Misdated: &harm.Misdated{ID: "b1", StartsAt: planned.StartsAt}}
 	network := fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.0/28")}
 	for name, c := range map[string]struct {
@@ -156,17 +158,18 @@ func TestCommandsRepeatWhatIsMissing(t *testing.T) {
 	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
 	for want, b := range map[string]fsm.Block{
 		`--account 'a'\''; b' --reason r --at 2030-01-01T01:00:00Z --until 2030-01-01T02:00:00Z`: {
-			Target: fsm.Target{Account: "a'; b"}, Kind: fsm.Drop, StartsAt: now.Add(time.Hour), EndsAt: now.Add(2 * time.Hour)},
+			Target: fsm.Target{Account: "a'; b"}, Terms: fsm.Terms{Kind: fsm.Drop}, StartsAt: now.Add(time.Hour), EndsAt: now.Add(2 * time.Hour)},
 		"--all-vms --reason r --kind ports --direction out --public-only --port tcp/25 --port udp/1-9 --port icmp": {
-			Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, StartsAt: now.Add(-time.Hour),
-			Ports: append(smtp, fsm.PortRange{Protocol: 17, First: 1, Last: 9}, fsm.PortRange{Protocol: 1})},
-		"--list l --reason r --direction out --new-only": {Target: fsm.Target{List: "l"}, Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true},
-		"--vm v --reason r --kind limit --rate 8000bit":  {Target: fsm.Target{VM: "v"}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}},
+			Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, Ports: append(smtp,
+				fsm.PortRange{Protocol: 17, First: 1, Last: 9}, fsm.PortRange{Protocol: 1})}, StartsAt: now.Add(-time.Hour)},
+		"--list l --reason r --direction out --new-only": {Target: fsm.Target{List: "l"},
+			Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}},
+		"--vm v --reason r --kind limit --rate 8000bit": {Target: fsm.Target{VM: "v"},
+			Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}}},
 		"--list l --reason r --kind limit --rate 9pps --until 2030-01-01T00:00:00Z": {
-			Target: fsm.Target{List: "l"}, Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}, ConfirmBy: now},
+			Target: fsm.Target{List: "l"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}}, ConfirmBy: now},
 		"--prefix 192.0.2.7 --reason r --kind redirect --redirect-to 192.0.2.1:80 --while-held": {
-			Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}, Kind: fsm.Redirect, Holder: &fsm.Holder{},
-			RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")},
+			Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}, Terms: fsm.Terms{Kind: fsm.Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")}, Holder: &fsm.Holder{}},
 	} {
 		b.Reason, b.Direction = "r", cmp.Or(b.Direction, fsm.Both)
 		if got := harm.MissingBlock(view, &b, now, "").Command; got != "palisade block add "+want {

@@ -21,7 +21,7 @@ func TestWhatJoiningDoesToAVM(t *testing.T) {
 	for _, block := range []fsm.AddBlock{
 		{Target: fsm.Target{Account: "7"}, Reason: "unpaid"},
 		{Target: fsm.Target{VM: "known"}},
-		{Target: fsm.Target{Prefix: address[0]}, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}},
+		{Target: fsm.Target{Prefix: address[0]}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}},
 		{Target: fsm.Target{Account: "8"}, StartsAt: time.Now().Add(time.Hour)},
 	} {
 		fleet.Apply(block)
@@ -49,7 +49,8 @@ func TestWhatJoiningDoesToAVM(t *testing.T) {
 	check("another owner than the declared one", VM{ID: "renamed", Owner: "7"},
 		unpaid, "moved from account old-7 to 7, which the hypervisor names")
 
-	fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}})
+	fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true},
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
 	const closed = "restricted by block b5 on all VMs (manual)"
 	check("a new VM and a closed port", VM{ID: "new"}, closed)
 	check("a declared VM and a closed port", VM{ID: "declared"}, closed)

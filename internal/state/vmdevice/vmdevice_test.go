@@ -21,11 +21,11 @@ func TestWhichBlocksAProxyBypasses(t *testing.T) {
 	proxy := []fsm.Device{{Name: "ssh", Type: "proxy", Listen: "tcp:[::]:2022", Connect: "tcp:127.0.0.1:22"}}
 	onAll := func(d fsm.Direction, port uint16) *fsm.Block {
 		ports := []fsm.PortRange{{Protocol: 6, First: port, Last: port}}
-		return &fsm.Block{Target: fsm.Target{AllVMs: true}, Kind: fsm.Ports, Direction: d, Ports: ports}
+		return &fsm.Block{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: d, Ports: ports}}
 	}
 	for b, want := range map[*fsm.Block]bool{
 		{Target: fsm.Target{Account: "a"}}:                                  false,
-		{Target: fsm.Target{VM: "a"}, Kind: fsm.Gate}:                       true,
+		{Target: fsm.Target{VM: "a"}, Terms: fsm.Terms{Kind: fsm.Gate}}:     true,
 		{Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}}: true,
 		onAll(fsm.In, 22):  true,
 		onAll(fsm.In, 25):  false,

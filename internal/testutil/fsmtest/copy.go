@@ -14,13 +14,14 @@ import (
 func CheckBlockCopy(t *testing.T, copyOf func(*fsm.Block) fsm.AddBlock, except ...string) {
 	t.Helper()
 	b := fsm.Block{
-		Target: fsm.Target{VM: "1"}, State: fsm.BlockPending, Rate: fsm.Rate{Bits: 1}, Ports: []fsm.PortRange{{}},
-		RedirectTo: netip.AddrPortFrom(netip.IPv6Loopback(), 80), StartsAt: time.Now(), EndsAt: time.Now(),
+		Target: fsm.Target{VM: "1"}, State: fsm.BlockPending, Terms: fsm.Terms{Rate: fsm.Rate{Bits: 1}, Ports: []fsm.PortRange{{}},
+			RedirectTo: netip.AddrPortFrom(netip.IPv6Loopback(), 80)},
+		StartsAt: time.Now(), EndsAt: time.Now(),
 	}
 	var names []string
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[fsm.AddBlock]()) {
 		v := reflect.ValueOf(&b).Elem().FieldByName(f.Name)
-		if !v.IsValid() || slices.Contains(except, f.Name) {
+		if f.Anonymous || !f.IsExported() || !v.IsValid() || slices.Contains(except, f.Name) {
 			continue
 		}
 		names = append(names, f.Name)

@@ -198,7 +198,7 @@ func TestABlockCutsAStopTimeoutShort(t *testing.T) {
 		w := withLentVolume(t)
 		event.do(w)
 		w.pass(5 * time.Second)
-		w.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Kind: fsm.Drop, Reason: fsm.ReasonAbuse})
+		w.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Terms: fsm.Terms{Kind: fsm.Drop}, Reason: fsm.ReasonAbuse})
 		w.pass(30 * time.Second)
 		for _, b := range w.assigned("a").Backs {
 			if w.lent["a"].replicas[b.ID].running || b.StopTimeout > 30 {

@@ -175,7 +175,7 @@ func typesOf(mails []*Mail) string {
 func TestTheBudgetIsTheSameWhoeverFlaps(t *testing.T) {
 	a1 := fsm.Target{VM: "a1"}
 	limit := func(i int) fsm.AddBlock {
-		return fsm.AddBlock{Target: a1, Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6 * uint64(i+1)}}
+		return fsm.AddBlock{Target: a1, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6 * uint64(i+1)}}}
 	}
 	for name, c := range map[string]struct {
 		actor string
@@ -237,7 +237,7 @@ func TestAStricterStepMayUseTheLastMail(t *testing.T) {
 	b.want(0, "alice lifted")
 	b.block(closeSMTP("mail"))
 	b.want(0, "alice started")
-	b.block(fsm.AddBlock{Incident: "mail", Direction: fsm.Out})
+	b.block(fsm.AddBlock{Incident: "mail", Terms: fsm.Terms{Direction: fsm.Out}})
 	b.want(0, "alice changed")
 	b.block(fsm.AddBlock{Incident: "mail"})
 	b.want(0, "alice changed")

@@ -32,7 +32,7 @@ func impliedBlocks(view *fsm.View) map[string][]*fsm.Block {
 		for _, step := range a.InForce {
 			if step.Kind == "upstream" && step.Parameter == "" {
 				byVM[a.VM] = append(byVM[a.VM], &fsm.Block{
-					ID: o.ID, Target: fsm.Target{VM: a.VM}, Kind: fsm.Drop, Direction: fsm.In, PublicOnly: true, State: fsm.BlockActive,
+					ID: o.ID, Target: fsm.Target{VM: a.VM}, Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.In, PublicOnly: true}, State: fsm.BlockActive,
 					Reason: fsm.ReasonAttack, Incident: a.Kind, Actor: "policy:" + a.Policy, Note: causes.PolicyNote(o.ID, a.Kind, a.Policy),
 					CreatedAt: a.Since, EndsAt: a.Until, Index: o.Revision,
 				})

@@ -74,7 +74,8 @@ func effectOf(b *fsm.Block) effect {
 }
 
 func (e effect) block() *fsm.Block {
-	return &fsm.Block{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly, NewOnly: e.NewOnly}
+	return &fsm.Block{Terms: fsm.Terms{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly,
+		NewOnly: e.NewOnly}}
 }
 
 // String is part of the ids of stored notices. If its result for an effect changed, customers would be mailed again after an upgrade.

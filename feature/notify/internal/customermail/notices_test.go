@@ -125,9 +125,9 @@ func TestAnAppIsRestrictedOnlyIfVisitorsAreCutOff(t *testing.T) {
 	ports := closeSMTP("")
 	ports.Target.Account, ports.Direction = "carol", fsm.In
 	b.block(ports)
-	b.block(fsm.AddBlock{Target: ports.Target, Direction: fsm.Out})
+	b.block(fsm.AddBlock{Target: ports.Target, Terms: fsm.Terms{Direction: fsm.Out}})
 	b.want(0, "")
-	b.block(fsm.AddBlock{Target: ports.Target, Direction: fsm.In})
+	b.block(fsm.AddBlock{Target: ports.Target, Terms: fsm.Terms{Direction: fsm.In}})
 	b.want(0, "carol started")
 }
 

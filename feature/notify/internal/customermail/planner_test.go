@@ -114,7 +114,8 @@ func (b *bed) want(after time.Duration, mails string) {
 func (b *bed) lastText() string { return Compose(b.View(), b.mails[len(b.mails)-1], "").Text }
 
 func closeSMTP(kind string) fsm.AddBlock {
-	return fsm.AddBlock{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}, Incident: kind}
+	return fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}},
+		Incident: kind}
 }
 
 func TestTheLifeOfABlock(t *testing.T) {

@@ -250,7 +250,7 @@ func TestTheMailAboutAnEndSaysWhetherAnotherRestrictionApplies(t *testing.T) {
 		return op
 	}
 	abuse, later := fsm.AddBlock{Reason: fsm.ReasonAbuse}, fsm.AddBlock{StartsAt: time.Now().Add(72 * time.Hour)}
-	legal, slow := fsm.AddBlock{Reason: fsm.ReasonLegal}, fsm.AddBlock{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}
+	legal, slow := fsm.AddBlock{Reason: fsm.ReasonLegal}, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}}}
 	secretlySlow := slow
 	secretlySlow.MailCustomer = "no"
 	for name, c := range map[string]struct {
