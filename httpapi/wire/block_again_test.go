@@ -10,7 +10,7 @@ import (
 
 // The page's "Block again" copies a block into a request, field by field.
 func TestBlockAgainReadsAllFields(t *testing.T) {
-	source, err := os.ReadFile("../../web/ui/src/components/BlockAgain.svelte")
+	source, err := os.ReadFile("../../web/ui/src/components/blocks/BlockAgain.svelte")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 import type { Component } from 'svelte';
-import Later from '../components/Later.svelte';
+import Later from '../components/common/Later.svelte';
 import Blacklist from '../pages/Blacklist.svelte';
 import NotAllowed from '../pages/NotAllowed.svelte';
 import NotFound from '../pages/NotFound.svelte';

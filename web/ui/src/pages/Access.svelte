@@ -1,9 +1,9 @@
 <script lang="ts">
   // Who has access to the fleet: the user's own account and sessions, and for admins and auditors also all users, tokens and sessions.
-  import MyAccount from '../components/MyAccount.svelte';
-  import Sessions from '../components/Sessions.svelte';
-  import Tokens from '../components/Tokens.svelte';
-  import Users from '../components/Users.svelte';
+  import MyAccount from '../components/access/MyAccount.svelte';
+  import Sessions from '../components/access/Sessions.svelte';
+  import Tokens from '../components/access/Tokens.svelte';
+  import Users from '../components/access/Users.svelte';
   import { t } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
 </script>

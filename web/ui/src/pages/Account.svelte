@@ -1,21 +1,21 @@
 <script lang="ts">
   // One account: whether it is online and why not, its VMs, apps, blocks and quota, and what has happened to it.
-  import Allowances from '../components/Allowances.svelte';
-  import IncidentBadge from '../components/IncidentBadge.svelte';
-  import Restriction from '../components/Restriction.svelte';
-  import CustomerLink from '../components/CustomerLink.svelte';
-  import Do from '../components/Do.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Later from '../components/Later.svelte';
-  import Lift from '../components/Lift.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
-  import PageHeader from '../components/PageHeader.svelte';
-  import Problem from '../components/Problem.svelte';
-  import Time from '../components/Time.svelte';
-  import TimeField from '../components/TimeField.svelte';
-  import Ask from '../components/Ask.svelte';
-  import Verdict from '../components/Verdict.svelte';
+  import Allowances from '../components/accounts/Allowances.svelte';
+  import IncidentBadge from '../components/incidents/IncidentBadge.svelte';
+  import Restriction from '../components/blocks/Restriction.svelte';
+  import CustomerLink from '../components/accounts/CustomerLink.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Later from '../components/common/Later.svelte';
+  import Lift from '../components/unblock/Lift.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
+  import PageHeader from '../components/layout/PageHeader.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import Time from '../components/common/Time.svelte';
+  import TimeField from '../components/forms/TimeField.svelte';
+  import Ask from '../components/forms/Ask.svelte';
+  import Verdict from '../components/blocks/Verdict.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
   import Contact from '../features/profiles/Contact.svelte';
   import { readAccount } from '../lib/account';

@@ -1,14 +1,14 @@
 <script lang="ts">
   // All accounts, and whether each is online.
-  import Empty from '../components/Empty.svelte';
-  import Filters from '../components/Filters.svelte';
-  import Loading from '../components/Loading.svelte';
-  import More from '../components/More.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
-  import Restriction from '../components/Restriction.svelte';
-  import SaveCSV from '../components/SaveCSV.svelte';
-  import SearchField from '../components/SearchField.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Filters from '../components/tables/Filters.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import More from '../components/tables/More.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import Restriction from '../components/blocks/Restriction.svelte';
+  import SaveCSV from '../components/tables/SaveCSV.svelte';
+  import SearchField from '../components/tables/SearchField.svelte';
   import { profiles } from '../lib/accountNames.svelte';
   import { ofAccounts } from '../lib/columns';
   import { language, t } from '../lib/i18n.svelte';

@@ -1,12 +1,12 @@
 <script lang="ts">
   // What is closed for all VMs, and who is exempt from it.
-  import Ask from '../components/Ask.svelte';
-  import BlockState from '../components/BlockState.svelte';
-  import Do from '../components/Do.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Lift from '../components/Lift.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Problem from '../components/Problem.svelte';
+  import Ask from '../components/forms/Ask.svelte';
+  import BlockState from '../components/blocks/BlockState.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Lift from '../components/unblock/Lift.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import AddExemption from '../features/exemptions/AddExemption.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
   import { send } from '../lib/api';

@@ -1,14 +1,14 @@
 <script lang="ts">
   // The audit: who changed what. Its records can be searched, and their hash chain can be verified.
-  import Empty from '../components/Empty.svelte';
-  import Filters from '../components/Filters.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Loading from '../components/Loading.svelte';
-  import More from '../components/More.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
-  import TargetName from '../components/TargetName.svelte';
-  import Time from '../components/Time.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Filters from '../components/tables/Filters.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import More from '../components/tables/More.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import TargetName from '../components/blocks/TargetName.svelte';
+  import Time from '../components/common/Time.svelte';
   import AuditSubject from '../features/exemptions/AuditSubject.svelte';
   import { get } from '../lib/api';
   import { actionText, subjectOf } from '../lib/audit';

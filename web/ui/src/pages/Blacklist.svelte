@@ -1,21 +1,21 @@
 <script lang="ts">
   // All blocks, by their state and by filters. Many can be lifted at once. The schedule has the blocks that will start or end.
   import { SvelteSet } from 'svelte/reactivity';
-  import BlockAgain from '../components/BlockAgain.svelte';
-  import BlockState from '../components/BlockState.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Filters from '../components/Filters.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Lift from '../components/Lift.svelte';
-  import Loading from '../components/Loading.svelte';
-  import More from '../components/More.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
-  import SaveCSV from '../components/SaveCSV.svelte';
-  import Later from '../components/Later.svelte';
-  import TargetName from '../components/TargetName.svelte';
-  import Time from '../components/Time.svelte';
-  import Waits from '../components/Waits.svelte';
+  import BlockAgain from '../components/blocks/BlockAgain.svelte';
+  import BlockState from '../components/blocks/BlockState.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Filters from '../components/tables/Filters.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Lift from '../components/unblock/Lift.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import More from '../components/tables/More.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import SaveCSV from '../components/tables/SaveCSV.svelte';
+  import Later from '../components/common/Later.svelte';
+  import TargetName from '../components/blocks/TargetName.svelte';
+  import Time from '../components/common/Time.svelte';
+  import Waits from '../components/blocks/Waits.svelte';
   import { countBlocks, findsBans } from '../lib/bans';
   import { reasons } from '../lib/blockForm';
   import { ofBlocks, ofSchedule } from '../lib/columns';

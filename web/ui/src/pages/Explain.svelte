@@ -1,10 +1,10 @@
 <script lang="ts">
   // What happens to a packet, on which node, and why.
-  import Do from '../components/Do.svelte';
-  import Holds from '../components/Holds.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Holds from '../components/blocks/Holds.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import { get } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { router } from '../lib/router.svelte';

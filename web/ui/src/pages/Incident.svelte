@@ -1,20 +1,20 @@
 <script lang="ts">
   // One incident: what it is, how it went, where it came from, and what was done by whom.
-  import AccountName from '../components/AccountName.svelte';
-  import Do from '../components/Do.svelte';
-  import Expected from '../components/Expected.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Later from '../components/Later.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
-  import PageHeader from '../components/PageHeader.svelte';
-  import Problem from '../components/Problem.svelte';
+  import AccountName from '../components/accounts/AccountName.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Expected from '../components/incidents/Expected.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Later from '../components/common/Later.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
+  import PageHeader from '../components/layout/PageHeader.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import Mitigate from '../components/policy/Mitigate.svelte';
   import Proposals from '../components/policy/Proposals.svelte';
-  import Shares from '../components/Shares.svelte';
-  import Time from '../components/Time.svelte';
-  import TimeBar from '../components/TimeBar.svelte';
-  import Verdict from '../components/Verdict.svelte';
+  import Shares from '../components/charts/Shares.svelte';
+  import Time from '../components/common/Time.svelte';
+  import TimeBar from '../components/charts/TimeBar.svelte';
+  import Verdict from '../components/blocks/Verdict.svelte';
   import { alarm, severityOf } from '../lib/alarm.svelte';
   import { path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
@@ -46,7 +46,7 @@
   });
   const stretch = new Stretch(() => Math.max(10, (data[0]?.at(-1) ?? 0) - began), Infinity, () => data[0]?.at(-1) ?? 0);
   const lanes = $derived([{ icon: 'ban' as const, look: 'blocked' as const, label: t().nav.blacklist, bars: (story?.blocks ?? []).map(barOfBlock) }]);
-  const plot = import('../components/Plot.svelte');
+  const plot = import('../components/charts/Plot.svelte');
   const count = (n: number) => num(Math.round(n), language.lang);
 </script>
 

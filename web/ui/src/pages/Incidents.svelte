@@ -1,14 +1,14 @@
 <script lang="ts">
   // All incidents that the fleet keeps, at most 1,000. The page has them all, so that filters answer at once.
   import { accountName } from '../lib/accountNames.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Filters from '../components/Filters.svelte';
-  import IncidentRows from '../components/IncidentRows.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Problem from '../components/Problem.svelte';
-  import SaveCSV from '../components/SaveCSV.svelte';
-  import SearchField from '../components/SearchField.svelte';
-  import Thresholds from '../components/Thresholds.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Filters from '../components/tables/Filters.svelte';
+  import IncidentRows from '../components/incidents/IncidentRows.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import SaveCSV from '../components/tables/SaveCSV.svelte';
+  import SearchField from '../components/tables/SearchField.svelte';
+  import Thresholds from '../components/incidents/Thresholds.svelte';
   import { get } from '../lib/api';
   import { ofIncidents } from '../lib/columns';
   import { abuses, attacks, kindName, quotas, reported, type Incident } from '../lib/incidents';

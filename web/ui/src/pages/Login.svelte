@@ -4,7 +4,7 @@
   import { language, languages, t, type Lang } from '../lib/i18n.svelte';
   import { fleet } from '../lib/state.svelte';
   import type { Whoami } from '../lib/types';
-  import Problem from '../components/Problem.svelte';
+  import Problem from '../components/common/Problem.svelte';
 
   let user = $state('');
   let password = $state('');

@@ -1,14 +1,14 @@
 <script lang="ts">
   // Which events are sent to whom by e-mail, SMS, chat and webhook, and whether each message was delivered.
-  import Icon from '../components/Icon.svelte';
-  import Loading from '../components/Loading.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Loading from '../components/common/Loading.svelte';
   import CustomerMail from '../components/notify/CustomerMail.svelte';
   import FirstSteps from '../components/notify/FirstSteps.svelte';
   import Gateways from '../components/notify/Gateways.svelte';
   import Messages from '../components/notify/Messages.svelte';
   import Recipients from '../components/notify/Recipients.svelte';
   import Rules from '../components/notify/Rules.svelte';
-  import Problem from '../components/Problem.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import { get } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';

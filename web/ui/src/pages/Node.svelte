@@ -1,21 +1,21 @@
 <script lang="ts">
   // One node: its health, load and VMs, with buttons that take it out of service.
-  import IncidentBadge from '../components/IncidentBadge.svelte';
-  import Restriction from '../components/Restriction.svelte';
-  import ProblemList from '../components/ProblemList.svelte';
-  import Ask from '../components/Ask.svelte';
-  import Do from '../components/Do.svelte';
-  import DropsPanel from '../components/DropsPanel.svelte';
-  import HealthPanel from '../components/HealthPanel.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Said from '../components/Said.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
-  import PageHeader from '../components/PageHeader.svelte';
-  import Problem from '../components/Problem.svelte';
-  import Time from '../components/Time.svelte';
-  import UpToDate from '../components/UpToDate.svelte';
-  import Unbroken from '../components/Unbroken.svelte';
+  import IncidentBadge from '../components/incidents/IncidentBadge.svelte';
+  import Restriction from '../components/blocks/Restriction.svelte';
+  import ProblemList from '../components/nodes/ProblemList.svelte';
+  import Ask from '../components/forms/Ask.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import DropsPanel from '../components/traffic/DropsPanel.svelte';
+  import HealthPanel from '../components/nodes/HealthPanel.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Said from '../components/common/Said.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
+  import PageHeader from '../components/layout/PageHeader.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import Time from '../components/common/Time.svelte';
+  import UpToDate from '../components/nodes/UpToDate.svelte';
+  import Unbroken from '../components/common/Unbroken.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Shown instead of a page that the user may not open. It lists the pages that the user may open.
-  import Empty from '../components/Empty.svelte';
-  import Icon from '../components/Icon.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Icon from '../components/common/Icon.svelte';
   import { t } from '../lib/i18n.svelte';
   import { mayVisit, places, title } from '../lib/pages';
   import { fleet } from '../lib/state.svelte';

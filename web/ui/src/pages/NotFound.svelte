@@ -1,5 +1,5 @@
 <script lang="ts">
-  import Empty from '../components/Empty.svelte';
+  import Empty from '../components/tables/Empty.svelte';
   import { t } from '../lib/i18n.svelte';
 </script>
 

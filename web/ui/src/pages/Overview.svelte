@@ -1,15 +1,15 @@
 <script lang="ts">
   // The first page: a few figures, what needs the user, and then how the fleet is.
-  import DueList from '../components/DueList.svelte';
-  import Empty from '../components/Empty.svelte';
-  import FleetFigures from '../components/FleetFigures.svelte';
-  import FleetMap from '../components/FleetMap.svelte';
-  import FleetTraffic from '../components/FleetTraffic.svelte';
-  import InFlight from '../components/InFlight.svelte';
-  import Later from '../components/Later.svelte';
-  import Loading from '../components/Loading.svelte';
-  import NeedsYou from '../components/NeedsYou.svelte';
-  import Problem from '../components/Problem.svelte';
+  import DueList from '../components/overview/DueList.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import FleetFigures from '../components/overview/FleetFigures.svelte';
+  import FleetMap from '../components/overview/FleetMap.svelte';
+  import FleetTraffic from '../components/traffic/FleetTraffic.svelte';
+  import InFlight from '../components/overview/InFlight.svelte';
+  import Later from '../components/common/Later.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import NeedsYou from '../components/overview/NeedsYou.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import { t } from '../lib/i18n.svelte';
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';

@@ -1,14 +1,14 @@
 <script lang="ts">
   // The policies, which say what follows an incident: nothing, a proposal, or automatic blocks. Below them is what they have done.
   import Answers from '../components/policy/Answers.svelte';
-  import Ask from '../components/Ask.svelte';
-  import Do from '../components/Do.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
+  import Ask from '../components/forms/Ask.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
   import PolicyDialog from '../components/policy/PolicyDialog.svelte';
-  import Problem from '../components/Problem.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import Ready from '../components/policy/Ready.svelte';
   import Proposals from '../components/policy/Proposals.svelte';
   import { get, path, send } from '../lib/api';

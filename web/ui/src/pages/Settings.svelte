@@ -1,7 +1,7 @@
 <script lang="ts">
   // The fleet's settings, grouped by task. ?section=ID scrolls to a group or a section.
-  import Guards from '../components/Guards.svelte';
-  import RecipesPanel from '../components/RecipesPanel.svelte';
+  import Guards from '../components/protected/Guards.svelte';
+  import RecipesPanel from '../components/blocks/RecipesPanel.svelte';
   import SpoofingOverview from '../features/antispoof/Overview.svelte';
   import { Resource } from '../features/settings/resource';
   import SectionForm from '../features/settings/SectionForm.svelte';

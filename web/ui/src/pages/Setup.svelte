@@ -1,7 +1,7 @@
 <script lang="ts">
   // What a user must do after the login, before anything else: choose another password, or set up one-time codes.
-  import Codes from '../components/Codes.svelte';
-  import Problem from '../components/Problem.svelte';
+  import Codes from '../components/access/Codes.svelte';
+  import Problem from '../components/common/Problem.svelte';
   import { send } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { fleet, logout } from '../lib/state.svelte';

@@ -1,17 +1,17 @@
 <script lang="ts">
   // The VMs that send and receive most now, each with a button that blocks it.
-  import AccountName from '../components/AccountName.svelte';
-  import Restriction from '../components/Restriction.svelte';
-  import Do from '../components/Do.svelte';
-  import DropsPanel from '../components/DropsPanel.svelte';
-  import Empty from '../components/Empty.svelte';
-  import Icon from '../components/Icon.svelte';
-  import IncidentsPanel from '../components/IncidentsPanel.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
-  import Spark from '../components/Spark.svelte';
-  import Uplinks from '../components/Uplinks.svelte';
+  import AccountName from '../components/accounts/AccountName.svelte';
+  import Restriction from '../components/blocks/Restriction.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import DropsPanel from '../components/traffic/DropsPanel.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import IncidentsPanel from '../components/incidents/IncidentsPanel.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import Spark from '../components/charts/Spark.svelte';
+  import Uplinks from '../components/traffic/Uplinks.svelte';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';

@@ -1,18 +1,18 @@
 <script lang="ts">
   // All VMs. There can be very many, so the node searches and sorts them, and the page has only the visible rows.
-  import AccountName from '../components/AccountName.svelte';
+  import AccountName from '../components/accounts/AccountName.svelte';
   import { untrack } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
-  import Empty from '../components/Empty.svelte';
-  import Filters from '../components/Filters.svelte';
-  import Icon from '../components/Icon.svelte';
-  import IncidentBadge from '../components/IncidentBadge.svelte';
-  import Loading from '../components/Loading.svelte';
-  import Name from '../components/Name.svelte';
-  import Problem from '../components/Problem.svelte';
-  import Do from '../components/Do.svelte';
-  import Restriction from '../components/Restriction.svelte';
-  import SaveCSV from '../components/SaveCSV.svelte';
+  import Empty from '../components/tables/Empty.svelte';
+  import Filters from '../components/tables/Filters.svelte';
+  import Icon from '../components/common/Icon.svelte';
+  import IncidentBadge from '../components/incidents/IncidentBadge.svelte';
+  import Loading from '../components/common/Loading.svelte';
+  import Name from '../components/common/Name.svelte';
+  import Problem from '../components/common/Problem.svelte';
+  import Do from '../components/forms/Do.svelte';
+  import Restriction from '../components/blocks/Restriction.svelte';
+  import SaveCSV from '../components/tables/SaveCSV.svelte';
   import { alarm } from '../lib/alarm.svelte';
   import type { Choice } from '../lib/choices';
   import { ofVMs } from '../lib/columns';

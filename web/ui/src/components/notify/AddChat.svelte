@@ -6,9 +6,9 @@
   import { visible } from '../../lib/text';
   import type { Setup, TestResult } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Icon from '../Icon.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Icon from '../common/Icon.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   let form = $state<{ service: Service; given: string; chat: string; name: string; made?: string; language: string; alerts: boolean } | null>(null);
   const x = $derived(t().notify.chat);

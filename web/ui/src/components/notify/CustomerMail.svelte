@@ -5,9 +5,9 @@
   import { Live } from '../../lib/live.svelte';
   import type { components } from '../../lib/openapi';
   import { fleet } from '../../lib/state.svelte';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Problem from '../Problem.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Problem from '../common/Problem.svelte';
   import CustomerMailForm from './CustomerMailForm.svelte';
   import CustomerMailPreview from './CustomerMailPreview.svelte';
   import { customerMailTexts } from './customerMailTexts';

@@ -8,7 +8,7 @@
   import { freeName } from '../../lib/notify';
   import { fleet } from '../../lib/state.svelte';
   import type { Setup } from '../../lib/types';
-  import Ask from '../Ask.svelte';
+  import Ask from '../forms/Ask.svelte';
   import { customerMailTexts } from './customerMailTexts';
   import { noMailServer } from './mailServer';
   import { checkedURL } from './checkedURL';

@@ -3,8 +3,8 @@
   import { get } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
   import type { components } from '../../lib/openapi';
-  import Dialog from '../Dialog.svelte';
-  import Problem from '../Problem.svelte';
+  import Dialog from '../forms/Dialog.svelte';
+  import Problem from '../common/Problem.svelte';
   import { customerMailTexts } from './customerMailTexts';
   let { onclose }: { onclose: () => void } = $props();
   let language = $state('');

@@ -7,12 +7,12 @@
   import { visible } from '../../lib/text';
   import type { Setup, TestResult } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
-  import Do from '../Do.svelte';
+  import Do from '../forms/Do.svelte';
   import AddChat from './AddChat.svelte';
   import { noMailServer } from './mailServer';
   import { checkedURL } from './checkedURL';
   import MailServerFields from './MailServerFields.svelte';
-  import Problem from '../Problem.svelte';
+  import Problem from '../common/Problem.svelte';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient
   let added = $state(''); // the channel of the first try, which a second one corrects

@@ -4,11 +4,11 @@
   import { t } from '../../lib/i18n.svelte';
   import type { Gateway } from '../../lib/notify';
   import { visible } from '../../lib/text';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Empty from '../Empty.svelte';
-  import Icon from '../Icon.svelte';
-  import Name from '../Name.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Empty from '../tables/Empty.svelte';
+  import Icon from '../common/Icon.svelte';
+  import Name from '../common/Name.svelte';
   import { gatewayTexts } from './gatewayTexts';
   import { mailServerOf, noMailServer } from './mailServer';
   import { checkedURL } from './checkedURL';

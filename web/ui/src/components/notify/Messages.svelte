@@ -7,14 +7,14 @@
   import { fleet } from '../../lib/state.svelte';
   import { num, visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Empty from '../Empty.svelte';
-  import Icon from '../Icon.svelte';
-  import Loading from '../Loading.svelte';
-  import Name from '../Name.svelte';
-  import Problem from '../Problem.svelte';
-  import Time from '../Time.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Empty from '../tables/Empty.svelte';
+  import Icon from '../common/Icon.svelte';
+  import Loading from '../common/Loading.svelte';
+  import Name from '../common/Name.svelte';
+  import Problem from '../common/Problem.svelte';
+  import Time from '../common/Time.svelte';
   let only = $state<'' | Message['state']>('');
   // Attempts to send cause no events, so the list is also read at intervals.
   const live = new Live((signal) => get<{ items: Message[]; total: number }>('/v1/notify/messages', { state: only, limit: 100 }, { signal }), { of: () => only, since: () => fleet.rev.objects, everyMs: 5000 });

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The recipients of messages, each with a button that sends a test message.
-  import AccountName from '../../components/AccountName.svelte';
+  import AccountName from '../accounts/AccountName.svelte';
   import { path, send } from '../../lib/api';
   import { languages, t } from '../../lib/i18n.svelte';
   import { channelIcons, channels, type Channel, type Recipient } from '../../lib/notify';
@@ -8,11 +8,11 @@
   import { visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
   import AddChat from './AddChat.svelte';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Empty from '../Empty.svelte';
-  import Icon from '../Icon.svelte';
-  import Name from '../Name.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Empty from '../tables/Empty.svelte';
+  import Icon from '../common/Icon.svelte';
+  import Name from '../common/Name.svelte';
   import { recipientTexts } from './recipientTexts';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const items = $derived(setup.recipients);

@@ -4,11 +4,11 @@
   import { t } from '../../lib/i18n.svelte';
   import { editedNames, eventName, eventTypes, words, type Recipient, type Rule } from '../../lib/notify';
   import { visible } from '../../lib/text';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Empty from '../Empty.svelte';
-  import Icon from '../Icon.svelte';
-  import Name from '../Name.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Empty from '../tables/Empty.svelte';
+  import Icon from '../common/Icon.svelte';
+  import Name from '../common/Name.svelte';
   let { items, recipients, revisions, again }: { items: Rule[]; recipients: Recipient[]; revisions: Record<string, number>; again: () => void } = $props();
   interface Form { id: string; events: string[]; special: string; recipients: string[]; from: string; to: string; by: string; owners: string; nodes: string; days: string }
   let form = $state<Form | null>(null);

@@ -9,11 +9,11 @@
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { num, portText, visible } from '../../lib/text';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Empty from '../Empty.svelte';
-  import Name from '../Name.svelte';
-  import Time from '../Time.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Empty from '../tables/Empty.svelte';
+  import Name from '../common/Name.svelte';
+  import Time from '../common/Time.svelte';
   import Deadline from './Deadline.svelte';
   import { who } from '../../lib/who';
   const live = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), { since: () => fleet.rev.objects });

@@ -2,7 +2,7 @@
   // Says why an answer that acts has no block now: the customer's deadline is still to come, or the customer has a trial.
   import { t } from '../../lib/i18n.svelte';
   import type { Answer } from '../../lib/policies';
-  import Time from '../Time.svelte';
+  import Time from '../common/Time.svelte';
   let { answer }: { answer: Answer } = $props();
 </script>
 

@@ -4,8 +4,8 @@
   import { isHandled, kindName, quotas, whom, type Incident } from '../../lib/incidents';
   import { block, mitigate } from '../../lib/respond';
   import { visible } from '../../lib/text';
-  import Do from '../Do.svelte';
-  import Icon from '../Icon.svelte';
+  import Do from '../forms/Do.svelte';
+  import Icon from '../common/Icon.svelte';
   let { incident: i, look = 'main' }: { incident: Incident; look?: string } = $props();
   const about = $derived(`${visible(whom(i).name, 40)}: ${kindName(i.kind)}`);
 </script>

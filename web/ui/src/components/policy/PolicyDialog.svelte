@@ -8,9 +8,9 @@
   import type { AddedStep, PolicyPreview } from '../../lib/types';
   import { visible } from '../../lib/text';
   import { detection } from '../../texts/detection';
-  import Ask from '../Ask.svelte';
-  import Name from '../Name.svelte';
-  import Problem from '../Problem.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Name from '../common/Name.svelte';
+  import Problem from '../common/Problem.svelte';
   import Steps from './Steps.svelte';
   let { policy, revision, added, onclose, ondone }: { /** null: make a new policy. */ policy: Policy | null; revision: number; /** Kinds of steps that features add. */ added: AddedStep[]; onclose: () => void; ondone: () => void } = $props();
   const original = untrack(() => policy);

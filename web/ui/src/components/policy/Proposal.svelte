@@ -9,9 +9,9 @@
   import { href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
-  import Do from '../Do.svelte';
-  import Name from '../Name.svelte';
-  import Need from '../Need.svelte';
+  import Do from '../forms/Do.svelte';
+  import Name from '../common/Name.svelte';
+  import Need from '../overview/Need.svelte';
   let { answer: a }: { answer: Answer } = $props();
   const name = $derived(visible(nameOf(a), 40));
   let busy = $state(false);

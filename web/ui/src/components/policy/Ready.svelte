@@ -8,9 +8,9 @@
   import { ui } from '../../lib/ui.svelte';
   import { detection } from '../../texts/detection';
   import { consequences } from '../../texts/consequences';
-  import Ask from '../Ask.svelte';
-  import Do from '../Do.svelte';
-  import Icon from '../Icon.svelte';
+  import Ask from '../forms/Ask.svelte';
+  import Do from '../forms/Do.svelte';
+  import Icon from '../common/Icon.svelte';
   let { items, ready, again }: { items: Policy[]; ready: Policy[]; again: () => void } = $props();
   let busy = $state('');
   const would = new Live(async (signal) => new Map(await Promise.all(ready.map(async ({ name, ...body }): Promise<[string, PolicyPreview]> =>

@@ -9,7 +9,7 @@
   import { visible } from '../../lib/text';
   import { ui } from '../../lib/ui.svelte';
   import { response } from '../../texts/response';
-  import Ask from '../Ask.svelte';
+  import Ask from '../forms/Ask.svelte';
   let { answer: a, onclose }: { answer: Answer; onclose: () => void } = $props();
   const name = $derived(visible(nameOf(a), 40));
   const acts = $derived(a.state === 'acting');

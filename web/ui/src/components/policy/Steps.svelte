@@ -3,7 +3,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { hasDirection, hasPublicOnly, newStep, stepKinds, type StepForm } from '../../lib/policies';
   import type { AddedStep, Direction } from '../../lib/types';
-  import Icon from '../Icon.svelte';
+  import Icon from '../common/Icon.svelte';
   let { steps = $bindable(), added, attacked, deadline }: { steps: StepForm[]; added: AddedStep[]; /** The VM may be the victim of the incident. */ attacked: boolean; /** The first step may wait. */ deadline: boolean } = $props();
   const directions: Direction[] = ['both', 'in', 'out'];
   const maxSteps = 8;

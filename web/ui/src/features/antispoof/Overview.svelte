@@ -1,7 +1,7 @@
 <script lang="ts">
   // The VMs whose packets anti-spoofing drops or reports.
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,9 +1,9 @@
 <script lang="ts">
   // What anti-spoofing has dropped or reported of one VM, and the VM's allowed MAC addresses.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Time from '../../components/Time.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Time from '../../components/common/Time.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   import { path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { num, visible } from '../../lib/text';

@@ -1,14 +1,14 @@
 <script lang="ts">
   // One app: how visitors get to it, where it runs, and what it writes.
-  import AccountName from '../../components/AccountName.svelte';
-  import Ask from '../../components/Ask.svelte';
-  import Copy from '../../components/Copy.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
+  import AccountName from '../../components/accounts/AccountName.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Copy from '../../components/common/Copy.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Said from '../../components/common/Said.svelte';
   import { ApiError, get, path, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,6 +1,6 @@
 <script lang="ts">
   // Adds a private connection from an app to a port of a VM or a worker.
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
   import type { AppRequest, AppStatus, LinkRequest } from '../../lib/types';

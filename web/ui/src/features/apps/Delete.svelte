@@ -1,7 +1,7 @@
 <script lang="ts">
   // Deletes an app, as "palisade app stop" and "palisade app rm" do, and names what goes with it.
-  import Ask from '../../components/Ask.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { router } from '../../lib/router.svelte';

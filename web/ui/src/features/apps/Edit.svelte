@@ -1,7 +1,7 @@
 <script lang="ts">
   // Changes an app, and keeps its image. Only changed fields are sent, so that a colleague's change of the others stays.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { visible } from '../../lib/text';

@@ -1,11 +1,11 @@
 <script lang="ts">
   // Machines that other people lend to the fleet, and how much of them is in use.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Empty from '../../components/Empty.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Empty from '../../components/tables/Empty.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { language, own } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
@@ -15,7 +15,7 @@
   import Invite from './Invite.svelte';
   import { byNeed, hostName, size } from './shown';
   import State from './State.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   let { hosts }: { hosts: ListedHost[] } = $props();
   const texts = $derived(own(en));
   const items = $derived(byNeed(hosts));

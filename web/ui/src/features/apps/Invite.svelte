@@ -1,11 +1,11 @@
 <script lang="ts">
   // Makes the command that the owner of a machine runs there, and waits until the machine has joined.
-  import Copy from '../../components/Copy.svelte';
-  import Dialog from '../../components/Dialog.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Copy from '../../components/common/Copy.svelte';
+  import Dialog from '../../components/forms/Dialog.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import type { Invitation, Invited, ListedHost } from '../../lib/types';

@@ -1,8 +1,8 @@
 <script lang="ts">
   // The log of an app, the oldest line first. It follows new lines while the user is at its end.
   import { tick } from 'svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { get, path } from '../../lib/api';
   import { saveFile } from '../../lib/csv';
   import { language, own } from '../../lib/i18n.svelte';

@@ -1,11 +1,11 @@
 <script lang="ts">
   // The VMs and workers that an app reaches privately.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
-  import Said from '../../components/Said.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Said from '../../components/common/Said.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';

@@ -1,10 +1,10 @@
 <script lang="ts">
   // Uploads an image and runs it: as a new app, or as the new version of one. For an image in a registry, it shows the command.
   import { untrack } from 'svelte';
-  import Copy from '../../components/Copy.svelte';
-  import Dialog from '../../components/Dialog.svelte';
-  import Do from '../../components/Do.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Copy from '../../components/common/Copy.svelte';
+  import Dialog from '../../components/forms/Dialog.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { newKey, path, send, upload } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { router, href } from '../../lib/router.svelte';

@@ -1,8 +1,8 @@
 <script lang="ts">
   // The last commands that an app has run once, newest first.
-  import Name from '../../components/Name.svelte';
-  import Said from '../../components/Said.svelte';
-  import Time from '../../components/Time.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Said from '../../components/common/Said.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { own } from '../../lib/i18n.svelte';
   import type { AppStatus } from '../../lib/types';
   import { en } from './en';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Sets and removes variables of an app. Their values are secret, so the present ones are not shown.
-  import Ask from '../../components/Ask.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import type { AppRequest, AppStatus } from '../../lib/types';

@@ -1,9 +1,9 @@
 <script lang="ts">
   // The versions of an app, each earlier one with a button that goes back to it.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Name from '../../components/Name.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
   import type { AppStatus } from '../../lib/types';

@@ -1,12 +1,12 @@
 <script lang="ts">
   // The volume of an app: how full it is, and its copies.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Meter from '../../components/Meter.svelte';
-  import Name from '../../components/Name.svelte';
-  import Said from '../../components/Said.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Meter from '../../components/charts/Meter.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Said from '../../components/common/Said.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
   import type { AppRequest, AppStatus, AppVolume } from '../../lib/types';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // A picture of which front leads to which copy of an app.
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { own } from '../../lib/i18n.svelte';
   import type { AppPlace, AppStatus } from '../../lib/types';
   import { en } from './en';

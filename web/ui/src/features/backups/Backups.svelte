@@ -1,12 +1,12 @@
 <script lang="ts">
   // The backup schedule, and each voter's last backup or error.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Said from '../../components/common/Said.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get, send } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
   import { fleet } from '../../lib/state.svelte';

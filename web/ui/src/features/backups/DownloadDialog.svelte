@@ -1,7 +1,7 @@
 <script lang="ts">
   // Makes a backup now, and saves it on the user's computer.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { get } from '../../lib/api';
   import { saveFile } from '../../lib/csv';
   import { parseRecipients } from './key';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // The public keys for which backups are encrypted. A new key's secret part only goes into a downloaded file.
-  import Icon from '../../components/Icon.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { saveFile } from '../../lib/csv';
   import { generateKey } from './key';
   import { backupTexts } from './texts';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Creates or changes the backup schedule.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { BackupStatus } from '../../lib/types';

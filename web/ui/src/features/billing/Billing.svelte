@@ -1,10 +1,10 @@
 <script lang="ts">
   // What billing systems have reported: their syncs, their services and the conflicts among these, and the limit on their blocks.
-  import More from '../../components/More.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import ProblemList from '../../components/ProblemList.svelte';
-  import SaveCA from '../../components/SaveCA.svelte';
-  import SearchField from '../../components/SearchField.svelte';
+  import More from '../../components/tables/More.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import ProblemList from '../../components/nodes/ProblemList.svelte';
+  import SaveCA from '../../components/access/SaveCA.svelte';
+  import SearchField from '../../components/tables/SearchField.svelte';
   import { Live } from '../../lib/live.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';

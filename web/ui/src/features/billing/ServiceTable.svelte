@@ -1,9 +1,9 @@
 <script lang="ts">
   // Services with their VMs. With advise, each row says how to resolve its conflict.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import AccountName from '../../components/AccountName.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import AccountName from '../../components/accounts/AccountName.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';

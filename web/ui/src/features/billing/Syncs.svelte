@@ -1,13 +1,13 @@
 <script lang="ts">
   // The syncs of billing systems, with their last run and what it has refused.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Empty from '../../components/Empty.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Empty from '../../components/tables/Empty.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Said from '../../components/common/Said.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,9 +1,9 @@
 <script lang="ts">
   // What each account has used in a month.
-  import Icon from '../../components/Icon.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import SaveCSV from '../../components/SaveCSV.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import SaveCSV from '../../components/tables/SaveCSV.svelte';
   import { get, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

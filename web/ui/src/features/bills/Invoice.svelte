@@ -1,6 +1,6 @@
 <script lang="ts">
   // The traffic of each customer in his own period.
-  import Name from '../../components/Name.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { own } from '../../lib/i18n.svelte';
   import { bytes } from '../../lib/text';
   import type { InvoiceLine } from '../../lib/types';

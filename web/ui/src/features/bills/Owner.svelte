@@ -1,7 +1,7 @@
 <script lang="ts">
   // The cell that says whose line it is.
-  import AccountName from '../../components/AccountName.svelte';
-  import Name from '../../components/Name.svelte';
+  import AccountName from '../../components/accounts/AccountName.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { own, t } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
   import { en } from './en';

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The open incidents, the state of backups, and what the set-up still lacks.
-  import Later from '../../components/Later.svelte';
+  import Later from '../../components/common/Later.svelte';
   import { get } from '../../lib/api';
   import { language } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

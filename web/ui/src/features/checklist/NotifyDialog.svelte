@@ -1,9 +1,9 @@
 <script lang="ts">
   // Sets up notifications of staff, by mail or chat.
-  import Dialog from '../../components/Dialog.svelte';
-  import Loading from '../../components/Loading.svelte';
+  import Dialog from '../../components/forms/Dialog.svelte';
+  import Loading from '../../components/common/Loading.svelte';
   import FirstSteps from '../../components/notify/FirstSteps.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { get } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

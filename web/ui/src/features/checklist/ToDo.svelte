@@ -1,6 +1,6 @@
 <script lang="ts">
   // What the set-up still lacks, each item with the button that opens its form.
-  import Do from '../../components/Do.svelte';
+  import Do from '../../components/forms/Do.svelte';
   import { fleet } from '../../lib/state.svelte';
   import type { Checklist } from '../../lib/types';
   import { forms } from './forms';

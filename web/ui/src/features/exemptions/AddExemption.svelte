@@ -1,10 +1,10 @@
 <script lang="ts">
   // A button and its dialog that add an exemption.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import NoteField from '../../components/NoteField.svelte';
-  import TargetPicker from '../../components/TargetPicker.svelte';
-  import TimeField from '../../components/TimeField.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import NoteField from '../../components/forms/NoteField.svelte';
+  import TargetPicker from '../../components/blocks/TargetPicker.svelte';
+  import TimeField from '../../components/forms/TimeField.svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { effectOf } from '../../lib/restriction';

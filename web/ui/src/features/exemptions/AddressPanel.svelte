@@ -1,12 +1,12 @@
 <script lang="ts">
   // The bans and exemptions of an address or a network that staff have searched for.
-  import Ask from '../../components/Ask.svelte';
-  import BlockState from '../../components/BlockState.svelte';
-  import Do from '../../components/Do.svelte';
-  import More from '../../components/More.svelte';
-  import Name from '../../components/Name.svelte';
-  import NoteField from '../../components/NoteField.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import BlockState from '../../components/blocks/BlockState.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import More from '../../components/tables/More.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import NoteField from '../../components/forms/NoteField.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { get, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
@@ -20,7 +20,7 @@
   import AddExemption from './AddExemption.svelte';
   import BlockLinks from './BlockLinks.svelte';
   import ExemptionList from './ExemptionList.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   import { exemptionTexts } from './texts';
   import { report } from './write';
   let { search }: { search: string } = $props();

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Whose exemption an audit record is about, and until when. The record's object is only an id, and a refused grant has none.
-  import TargetName from '../../components/TargetName.svelte';
-  import Time from '../../components/Time.svelte';
+  import TargetName from '../../components/blocks/TargetName.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
   import type { AuditRecord, Exemption } from '../../lib/types';

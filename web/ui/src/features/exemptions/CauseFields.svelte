@@ -1,6 +1,6 @@
 <script lang="ts">
   // Asks what a new exemption is from.
-  import Problem from '../../components/Problem.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { reasons } from '../../lib/blockForm';
   import { t } from '../../lib/i18n.svelte';
   import { abuses, attacks, kindName, quotas, reported } from '../../lib/incidents';

@@ -1,10 +1,10 @@
 <script lang="ts">
   // Changes the end or the note of an exemption.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
-  import Name from '../../components/Name.svelte';
-  import NoteField from '../../components/NoteField.svelte';
-  import TimeField from '../../components/TimeField.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import NoteField from '../../components/forms/NoteField.svelte';
+  import TimeField from '../../components/forms/TimeField.svelte';
   import { path } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { TypedTime } from '../../lib/typedTime.svelte';

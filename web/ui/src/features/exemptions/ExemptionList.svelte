@@ -1,13 +1,13 @@
 <script lang="ts">
   // The list of exemptions, with buttons that change and end them. All pages that show exemptions use it.
   import type { Snippet } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import More from '../../components/More.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import TargetName from '../../components/TargetName.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import More from '../../components/tables/More.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import TargetName from '../../components/blocks/TargetName.svelte';
   import { path } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Paged } from '../../lib/paged.svelte';

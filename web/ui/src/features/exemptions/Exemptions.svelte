@@ -1,7 +1,7 @@
 <script lang="ts">
   // All exemptions of the fleet.
-  import Empty from '../../components/Empty.svelte';
-  import SearchField from '../../components/SearchField.svelte';
+  import Empty from '../../components/tables/Empty.svelte';
+  import SearchField from '../../components/tables/SearchField.svelte';
   import { t } from '../../lib/i18n.svelte';
   import { router } from '../../lib/router.svelte';
   import AddExemption from './AddExemption.svelte';

@@ -1,8 +1,8 @@
 <script lang="ts">
   // What a new exemption would do: the blocks that it affects, what stays blocked, and the exemption that it replaces.
-  import Problem from '../../components/Problem.svelte';
-  import Restriction from '../../components/Restriction.svelte';
-  import Said from '../../components/Said.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Restriction from '../../components/blocks/Restriction.svelte';
+  import Said from '../../components/common/Said.svelte';
   import { pause, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

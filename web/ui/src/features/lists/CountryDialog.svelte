@@ -1,9 +1,9 @@
 <script lang="ts">
   // Blocks a country. The feed is loaded first, so that the user sees what it leaves out before anything is blocked.
-  import Dialog from '../../components/Dialog.svelte';
-  import Do from '../../components/Do.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
+  import Dialog from '../../components/forms/Dialog.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Said from '../../components/common/Said.svelte';
   import { ApiError, FormError, get, newKey, path, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Adds a feed together with its list and its block, or changes the feed of a list.
   import { untrack, type Snippet } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { FormError, path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { href, router } from '../../lib/router.svelte';

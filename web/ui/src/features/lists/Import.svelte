@@ -7,11 +7,11 @@
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
   import type { ListResult } from '../../lib/types';
-  import Dialog from '../../components/Dialog.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Said from '../../components/Said.svelte';
+  import Dialog from '../../components/forms/Dialog.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Said from '../../components/common/Said.svelte';
   import { en } from './en';
   let { name: fixed = '', revision, onclose }: { name?: string; revision?: number; onclose: () => void } = $props();
   const texts = $derived(own(en));

@@ -1,16 +1,16 @@
 <script lang="ts">
   // One list: its content, its feed, and the blocks on it.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Said from '../../components/Said.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Said from '../../components/common/Said.svelte';
   import FeedDialog from './FeedDialog.svelte';
   import Import from './Import.svelte';
   import Prefixes from './Prefixes.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get, path, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,15 +1,15 @@
 <script lang="ts">
-  import Do from '../../components/Do.svelte';
-  import Empty from '../../components/Empty.svelte';
-  import Icon from '../../components/Icon.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Empty from '../../components/tables/Empty.svelte';
+  import Icon from '../../components/common/Icon.svelte';
   import CountryDialog from './CountryDialog.svelte';
   import FeedDialog from './FeedDialog.svelte';
   import Import from './Import.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import More from '../../components/More.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import More from '../../components/tables/More.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { language, own } from '../../lib/i18n.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { href } from '../../lib/router.svelte';

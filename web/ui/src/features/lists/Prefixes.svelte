@@ -1,8 +1,8 @@
 <script lang="ts">
   // The prefixes of a list. There may be a million, so the node searches them and sends one page at a time.
-  import Loading from '../../components/Loading.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   import { get, path } from '../../lib/api';
   import { language } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

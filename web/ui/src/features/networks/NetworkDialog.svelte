@@ -1,7 +1,7 @@
 <script lang="ts">
   // Adds a network, or changes its type.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
   import { ApiError, FormError, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { networkTexts } from './texts';

@@ -1,10 +1,10 @@
 <script lang="ts">
   // The fleet's public, shared and private networks.
-  import Do from '../../components/Do.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

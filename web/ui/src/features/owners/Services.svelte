@@ -1,7 +1,7 @@
 <script lang="ts">
   // The billing services of a VM, as rows of its facts.
-  import AccountName from '../../components/AccountName.svelte';
-  import Time from '../../components/Time.svelte';
+  import AccountName from '../../components/accounts/AccountName.svelte';
+  import Time from '../../components/common/Time.svelte';
   import type { VM } from '../../lib/types';
   import { ownerTexts } from './texts';
   let { vm }: { vm: VM } = $props();

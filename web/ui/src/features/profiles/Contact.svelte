@@ -1,10 +1,10 @@
 <script lang="ts">
   // An account's name, e-mail address and language.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { orNull } from '../../lib/account';
   import { profiles } from '../../lib/accountNames.svelte';
   import { get, path, send } from '../../lib/api';

@@ -1,12 +1,12 @@
 <script lang="ts">
   // The part of an incident's page that only reported abuse has: the check, the decisions of a person, and the reports.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
   import Deadline from '../../components/policy/Deadline.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { get, path, send } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { checkText, type IncidentDetails } from '../../lib/incidents';

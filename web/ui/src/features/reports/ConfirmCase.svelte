@@ -1,8 +1,8 @@
 <script lang="ts">
   // Confirms a case. Staff can correct its kind, and choose the URLs that the customer is shown.
   import { untrack } from 'svelte';
-  import Ask from '../../components/Ask.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { kindName, reported, type IncidentDetails } from '../../lib/incidents';

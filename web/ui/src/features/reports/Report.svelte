@@ -1,14 +1,14 @@
 <script lang="ts">
   // One report: what the fleet has found out, and its text. Nothing in the text becomes a link or markup.
-  import AccountName from '../../components/AccountName.svelte';
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Time from '../../components/Time.svelte';
-  import TimeField from '../../components/TimeField.svelte';
+  import AccountName from '../../components/accounts/AccountName.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Time from '../../components/common/Time.svelte';
+  import TimeField from '../../components/forms/TimeField.svelte';
   import { get, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { kindName, reported } from '../../lib/incidents';

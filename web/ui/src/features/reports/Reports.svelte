@@ -1,12 +1,12 @@
 <script lang="ts">
   // The abuse reports of all nodes, the newest first.
-  import Ask from '../../components/Ask.svelte';
-  import Copy from '../../components/Copy.svelte';
-  import Do from '../../components/Do.svelte';
-  import Empty from '../../components/Empty.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Copy from '../../components/common/Copy.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Empty from '../../components/tables/Empty.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { get, send } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';

@@ -1,8 +1,8 @@
 <script lang="ts">
   // A table of reports, and the nodes whose reports are missing in it.
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
-  import Time from '../../components/Time.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Time from '../../components/common/Time.svelte';
   import { Gradual } from '../../lib/gradual.svelte';
   import { language, t } from '../../lib/i18n.svelte';
   import { kindName } from '../../lib/incidents';

@@ -1,8 +1,8 @@
 <script lang="ts">
   // One section of settings. It follows the fleet until the user changes it.
-  import Do from '../../components/Do.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import Problem from '../../components/Problem.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import Problem from '../../components/common/Problem.svelte';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { ui, whyNot } from '../../lib/ui.svelte';

@@ -1,10 +1,10 @@
 <script lang="ts">
   // A list of events, each as a sentence, the latest first, with a heading for each day.
-  import Icon from '../../components/Icon.svelte';
-  import More from '../../components/More.svelte';
-  import Name from '../../components/Name.svelte';
-  import Problem from '../../components/Problem.svelte';
-  import Unbroken from '../../components/Unbroken.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import More from '../../components/tables/More.svelte';
+  import Name from '../../components/common/Name.svelte';
+  import Problem from '../../components/common/Problem.svelte';
+  import Unbroken from '../../components/common/Unbroken.svelte';
   import { language, own } from '../../lib/i18n.svelte';
   import type { Paged } from '../../lib/paged.svelte';
   import { clockTime, dayOf, utc } from '../../lib/time';

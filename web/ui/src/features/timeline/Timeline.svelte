@@ -3,8 +3,8 @@
   import { untrack } from 'svelte';
   import { isAddress } from '../../lib/bans';
   import { own } from '../../lib/i18n.svelte';
-  import Loading from '../../components/Loading.svelte';
-  import TimeField from '../../components/TimeField.svelte';
+  import Loading from '../../components/common/Loading.svelte';
+  import TimeField from '../../components/forms/TimeField.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';

@@ -1,9 +1,9 @@
 <script lang="ts">
   // Warns on every page while the fleet or some of its nodes enforce no blocks.
-  import Ask from '../../components/Ask.svelte';
-  import Do from '../../components/Do.svelte';
-  import Icon from '../../components/Icon.svelte';
-  import Name from '../../components/Name.svelte';
+  import Ask from '../../components/forms/Ask.svelte';
+  import Do from '../../components/forms/Do.svelte';
+  import Icon from '../../components/common/Icon.svelte';
+  import Name from '../../components/common/Name.svelte';
   import { get, send } from '../../lib/api';
   import { countBlocks } from '../../lib/bans';
   import { Live } from '../../lib/live.svelte';

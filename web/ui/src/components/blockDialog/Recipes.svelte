@@ -1,0 +1,26 @@
+<script lang="ts">
+  // Buttons that fill in the block dialog for common cases, followed by the recipes that people have saved.
+  import { alarm } from '../../lib/alarm.svelte';
+  import { get } from '../../lib/api';
+  import type { BlockForm } from '../../lib/blockForm';
+  import { t } from '../../lib/i18n.svelte';
+  import { attacks, isHandled } from '../../lib/incidents';
+  import { Live } from '../../lib/live.svelte';
+  import { fits, ownRecipe, recipes } from '../../lib/recipes';
+  import { fleet } from '../../lib/state.svelte';
+  import { visible } from '../../lib/text';
+  import type { Recipes } from '../../lib/types';
+  import Mitigate from '../policy/Mitigate.svelte';
+  let { form: f = $bindable(), billing, stranger }: { form: BlockForm; billing: boolean; /** No VM has the target. */ stranger: boolean } = $props();
+  const own = new Live(async (signal) => (fleet.sees('viewer') ? (await get<Recipes>('/v1/recipes', undefined, { signal })).items.map(ownRecipe) : []), { since: () => fleet.rev.objects });
+  const all = $derived([...recipes(stranger), ...(own.value ?? [])].filter((r) => !billing || r.fill.reason === 'unpaid'));
+  const attack = $derived(alarm.byVM.get(f.target?.vm ?? '')?.find((i) => attacks.includes(i.kind) && !isHandled(i)));
+</script>
+
+{#if attack}<div class="notice warn"><div class="grow row"><span class="grow">{t().block.attacked}</span><Mitigate incident={attack} look="" /></div></div>{/if}
+<fieldset class="field">
+  <legend class="label">{t().block.recipe}</legend>
+  <div class="seg">
+    {#each all as r, i (i)}<label><input type="radio" name="recipe" value={r.id} checked={fits(f, r)} onchange={() => (f = { ...f, ...r.fill })} /><span><bdi>{visible(r.name, 40)}</bdi></span></label>{/each}
+  </div>
+</fieldset>

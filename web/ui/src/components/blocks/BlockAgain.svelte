@@ -1,0 +1,22 @@
+<script lang="ts">
+  // Opens the block dialog with the values of a block that has ended.
+  import { ratesOf } from '../../lib/blockForm';
+  import { t } from '../../lib/i18n.svelte';
+  import { fleet } from '../../lib/state.svelte';
+  import { nameOf, portText } from '../../lib/text';
+  import type { Block } from '../../lib/types';
+  import { ui } from '../../lib/ui.svelte';
+  import Do from '../forms/Do.svelte';
+  import Icon from '../common/Icon.svelte';
+  let { block: b, small = false }: { block: Block; small?: boolean } = $props();
+  function open() {
+    const minutes = b.ends_at ? Math.round((Date.parse(b.ends_at) - Date.parse(b.since ?? b.created_at)) / 60_000) : 0;
+    const length = minutes > 0 ? (minutes % 1440 ? (minutes % 60 ? `${minutes}m` : `${minutes / 60}h`) : `${minutes / 1440}d`) : '';
+    ui.openBlock(b.target, nameOf(b), {
+      kind: b.kind, direction: b.direction, reason: b.reason, note: b.note ?? '', ports: (b.ports ?? []).map(portText).join(', '), redirectTo: b.redirect_to ?? '', end: length,
+      publicNote: b.public_note ?? '', mailCustomer: b.mail_customer ?? '', publicOnly: !!b.public_only, newOnly: !!b.new_only, ...ratesOf(b),
+    });
+  }
+</script>
+
+<Do look={small ? 'small' : ''} scope={fleet.liftScope(b.reason)} label={`${t().undo.again}: ${b.id}`} onclick={open}><Icon name="ban" />{t().undo.again}</Do>

@@ -1,0 +1,21 @@
+<script lang="ts">
+  import { t } from '../../lib/i18n.svelte';
+  import { ui } from '../../lib/ui.svelte';
+  import Icon from '../common/Icon.svelte';
+  import Undo from '../forms/Undo.svelte';
+  import Unbroken from '../common/Unbroken.svelte';
+</script>
+
+<div class="toasts" role="log" aria-live="polite" aria-label={t().common.messages}>
+  {#each ui.toasts as x (x.id)}
+    <div class="notice {x.kind}"><Icon name={x.kind === 'ok' ? 'check' : 'warn'} /><div class="grow"><bdi><Unbroken text={x.text.slice(0, 400)} /></bdi></div>
+      {#if x.undo}<Undo of={x} />{/if}
+      <button type="button" class="btn quiet icon-only small" aria-label={t().common.close} onclick={() => ui.drop(x.id)}><Icon name="x" /></button></div>
+  {/each}
+</div>
+
+<style>
+  .toasts { position: fixed; z-index: 60; right: 16px; bottom: 16px; width: min(400px, calc(100vw - 24px)); display: flex; flex-direction: column; gap: 8px; }
+  .notice { box-shadow: var(--shadow); }
+  @media (max-width: 640px) { .toasts { right: 12px; bottom: 70px; } }
+</style>

@@ -1,0 +1,30 @@
+<script lang="ts">
+  // The blocks that start or end next.
+  import { language, t } from '../../lib/i18n.svelte';
+  import { watchRenewals } from '../../lib/renewals';
+  import { href } from '../../lib/router.svelte';
+  import { fleet } from '../../lib/state.svelte';
+  import { nameOf, visible } from '../../lib/text';
+  import { withWeekday } from '../../lib/time';
+  import Unbroken from '../common/Unbroken.svelte';
+  const renews = watchRenewals();
+  const due = $derived(fleet.due.filter((d) => d.what !== 'unconfirmed' && !renews(d.block)));
+</script>
+
+{#if due.length}
+  <section class="panel">
+    <header><h2>{t().due.title}</h2><a href="/blacklist/schedule" class="small">{t().common.all}</a></header>
+    <ul>
+      {#each due.slice(0, 5) as d (d.block.id + d.what)}
+        {@const sentence = t().due.next[d.what === 'start' ? 'start' : 'end']}
+        <li><a href={href('blacklist', d.block.id)}><bdi><Unbroken text={sentence(visible(nameOf(d.only ? { target: d.only } : d.block), 40), withWeekday(d.at, language.lang))} /></bdi></a></li>
+      {/each}
+    </ul>
+  </section>
+{/if}
+
+<style>
+  li { padding: 7px 14px; border-bottom: 1px solid var(--line); }
+  li:last-child { border-bottom: 0; }
+  li a { color: inherit; }
+</style>

@@ -1,0 +1,148 @@
+<script lang="ts">
+  // Asks what to unblock and when, previews it, and shows the result. It is not part of a page, because the row from which it was opened
+  // disappears with the block.
+  import { onMount } from 'svelte';
+  import { get, newKey, path, pause, send } from '../../lib/api';
+  import { t } from '../../lib/i18n.svelte';
+  import { reasonOf } from '../../lib/restriction';
+  import { refusal } from '../../lib/said';
+  import { fleet } from '../../lib/state.svelte';
+  import type { Block, Preview, UnblockRequest } from '../../lib/types';
+  import type { Toast } from '../../lib/ui.svelte';
+  import { missingConfirmation, partOf, UnblockForm, wideKind } from '../../lib/unblockForm.svelte';
+  import { offerBlock } from '../../lib/undo';
+  import { who } from '../../lib/who';
+  import ConfirmAllVMs from './ConfirmAllVMs.svelte';
+  import Dialog from '../forms/Dialog.svelte';
+  import Do from '../forms/Do.svelte';
+  import Icon from '../common/Icon.svelte';
+  import NoteField from '../forms/NoteField.svelte';
+  import Problem from '../common/Problem.svelte';
+  import ReceiptList from '../blocks/ReceiptList.svelte';
+  import Said from '../common/Said.svelte';
+  import TargetName from '../blocks/TargetName.svelte';
+  import UnblockChoices from './UnblockChoices.svelte';
+  import UnblockOutcome from './UnblockOutcome.svelte';
+  import Undo from '../forms/Undo.svelte';
+  /** subject is the VM or address that the user was looking at. The block may be on more. */
+  let { id, reason, state: at, subject, onclose }:
+    { id: string; reason: string; state: string; subject: string; onclose: () => void } = $props();
+  const debounceMs = 150;
+  const form = new UnblockForm();
+  let block = $state.raw<Block | null>(null);
+  let preview = $state.raw<Preview | null>(null);
+  let done = $state.raw<Block | null>(null);
+  let undo = $state.raw<Toast | null>(null);
+  let error = $state.raw<unknown>(null);
+  let busy = $state(false);
+  let began = $state(0);
+  let note = $state('');
+  let typed = $state('');
+  // A second try of the same request has the same key, so that it takes effect only once.
+  const attempt = $derived({ body: { ...form.request, ...(note ? { note } : {}) }, key: newKey() });
+  const problem = $derived(block ? form.problem || missingConfirmation([block], typed) : t().common.loading);
+  const plain = $derived(form.when === 'now' && !form.partial);
+  const word = $derived(at === 'pending' && plain ? t().blocks.cancel : t().blocks.lift);
+  const would = $derived(preview?.would.block);
+  const reblock = $derived((done ?? would)?.reblock);
+
+  const dryRun = (request: UnblockRequest, signal: AbortSignal) =>
+    send<Preview>('POST', path('blocks', id, 'unblock'), request, { query: { dry_run: true }, signal });
+
+  /** Reads the block. If it is on more than the subject, the dialog starts with the subject alone. */
+  async function load(signal: AbortSignal) {
+    const b = await get<Block>(path('blocks', id), undefined, { signal });
+    const wholeName = b.target.account ?? b.target.list ?? b.target.prefix;
+    if (subject && subject !== wholeName && wideKind(b.target) && fleet.sees('operator')) {
+      const tried = await dryRun({ only: partOf(subject), duration: '1m' }, signal).catch(() => null);
+      form.partial = true;
+      form.part = tried?.would.block ? subject : '';
+      if (b.reason === 'unpaid') form.when = 'grace';
+    }
+    block = b;
+  }
+
+  onMount(() => {
+    const ctl = new AbortController();
+    load(ctl.signal).catch((e: unknown) => (error = e));
+    return () => ctl.abort();
+  });
+
+  $effect(() => {
+    preview = null;
+    if (!block || done || form.problem) return;
+    const { request } = form;
+    const ctl = new AbortController();
+    error = null;
+    pause(plain ? 0 : debounceMs, ctl.signal)
+      .then(async () => (preview = await dryRun(request, ctl.signal)))
+      .catch((e: unknown) => ctl.signal.aborted || (error = e));
+    return () => ctl.abort();
+  });
+
+  async function unblock() {
+    busy = true;
+    error = null;
+    began = performance.now();
+    const { body, key } = attempt;
+    try {
+      // For a plain lift, ReceiptList shows each node as it confirms.
+      done = await send<Block>('POST', path('blocks', id, 'unblock'), body, { key, query: plain ? {} : { wait: 'enforced' } });
+      fleet.rev.blocks++;
+      undo = offerBlock([done], done.state === 'lifted' ? t().blocks.liftedNow : t().unblock.saved);
+    } catch (e) {
+      error = e;
+    }
+    busy = false;
+  }
+</script>
+
+<Dialog title={t().blocks.liftTitle} {onclose}>
+  <div class="stack">
+    {#if block}
+      <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} label={block.target_label} gone={block.target_gone} /></strong></p>
+    {/if}
+    {#if done && plain}
+      <ReceiptList block={done} {began} />
+    {:else if done}
+      {@const late = (done.unconfirmed ?? []).map((u) => fleet.nodeName(u.node)).join(', ')}
+      <UnblockOutcome block={done} {onclose} />
+      <p class="notice {late ? 'warn' : 'ok'}" role="status" data-receipts={late ? 'waiting' : 'complete'}>
+        <Icon name={late ? 'clock' : 'check'} /><span>{late ? t().unblock.unconfirmed(late) : t().unblock.confirmed}</span>
+      </p>
+    {:else if block}
+      <UnblockChoices {block} {form} />
+      <NoteField bind:value={note} />
+      <h3>{t().unblock.preview}</h3>
+      {#if plain}<p>{block.since ? t().blocks.liftAsk(reasonOf(reason)) : t().blocks.cancelAsk}</p>{/if}
+      {#if would}
+        <UnblockOutcome block={would} impact={wideKind(block.target) && !form.partial ? preview?.impact : undefined} {onclose} />
+      {/if}
+      {#if block.target.all_vms}<ConfirmAllVMs blocks={[block]} bind:typed />{/if}
+      {#if preview?.would.problem}<p class="notice bad" role="alert"><Said text={refusal(preview.would.problem)} max={300} /></p>{/if}
+    {/if}
+    {#if reblock}
+      {@const canGrant = !done && fleet.sees('operator')}
+      <div class="notice warn" data-reblock={reblock.by}>
+        <Icon name="warn" />
+        <div class="grow stack">
+          <p>
+            {t().unblock.reblock[reblock.by](who(reblock.actor))}
+            {#if canGrant && reblock.max_grace}{t().unblock.maxGrace(reblock.max_grace)}{/if}
+          </p>
+          {#if canGrant}<p><button type="button" class="btn small" onclick={() => (form.when = 'grace')}>{t().unblock.grant}</button></p>{/if}
+        </div>
+      </div>
+    {/if}
+    {#if error}<Problem {error} />{/if}
+  </div>
+  {#snippet footer()}
+    {#if undo}<Undo of={undo} done={onclose} />{/if}
+    <button type="button" class="btn" onclick={onclose}>{t().common.close}</button>
+    {#if !done}
+      <Do look="main" scope={fleet.liftScope(reason)} {busy} why={problem} onclick={unblock}>
+        <Icon name="unlock" />{word}
+      </Do>
+    {/if}
+  {/snippet}
+</Dialog>

@@ -1,0 +1,53 @@
+<script lang="ts">
+  // Asks how much of a block's target to unblock, and when.
+  import { t } from '../../lib/i18n.svelte';
+  import { fleet } from '../../lib/state.svelte';
+  import type { Block } from '../../lib/types';
+  import { wideKind, type UnblockForm } from '../../lib/unblockForm.svelte';
+  import TimeField from '../forms/TimeField.svelte';
+  let { block, form }: { block: Block; form: UnblockForm } = $props();
+  const texts = $derived(t().unblock);
+  const staff = $derived(fleet.sees('operator'));
+  const wide = $derived(staff ? wideKind(block.target) : '');
+  const choices = $derived((['now', 'at', 'grace'] as const).filter((when) => (when === 'at' ? !form.partial : when === 'now' || staff)));
+
+  function choosePart() {
+    form.partial = true;
+    if (form.when === 'at') form.when = 'now'; // an exception always begins now
+  }
+</script>
+
+{#if wide}
+  <fieldset class="field">
+    <legend class="label">{texts.what}</legend>
+    <div class="seg">
+      <label>
+        <input type="radio" name="extent" value="part" checked={form.partial} onchange={choosePart} />
+        <span>{wide === 'account' ? texts.onlyVM : texts.onlyAddress}</span>
+      </label>
+      <label>
+        <input type="radio" name="extent" value="whole" checked={!form.partial} onchange={() => (form.partial = false)} />
+        <span>{texts.whole[wide]}</span>
+      </label>
+    </div>
+  </fieldset>
+  {#if form.partial}
+    <div class="field">
+      <label for="u-part">{wide === 'account' ? texts.vm : texts.address}</label>
+      <input id="u-part" type="text" maxlength="255" autocomplete="off" spellcheck="false" bind:value={form.part} />
+    </div>
+  {/if}
+{/if}
+<fieldset class="field">
+  <legend class="label">{texts.when}</legend>
+  <div class="seg">
+    {#each choices as when (when)}
+      <label><input type="radio" name="unblock-when" value={when} bind:group={form.when} /><span>{texts.choices[when]}</span></label>
+    {/each}
+  </div>
+</fieldset>
+{#if form.when === 'at'}
+  <TimeField id="u-at" label={texts.at} time={form.at} />
+{:else if form.when === 'grace'}
+  <TimeField id="u-until" label={texts.until} time={form.until} />
+{/if}
