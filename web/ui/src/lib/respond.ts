@@ -32,7 +32,7 @@ export async function mitigate(i: Subject): Promise<void> {
     ui.response = await get<ListedAnswer>(path('answers', i.id, 'suggestion'));
     ui.block = null;
   } catch (e) {
-    if (e instanceof ApiError && ['not_found', 'upgrade_pending'].includes(e.code)) await block(i);
+    if (e instanceof ApiError && e.code === 'not_found') await block(i);
     else ui.fail(e);
   }
 }
