@@ -84,7 +84,7 @@
         <div class="body">{#key b.index}<ReceiptList block={b} told />{/key}</div>
       </section>
     </div>
-    {#if open && b.exceptions?.length && (fleet.status?.upgrade || !fleet.sees('viewer'))}<BlockExceptions block={b} />{/if}
+    {#if open && b.exceptions?.length && !fleet.sees('viewer')}<BlockExceptions block={b} />{/if}
     {#if open && fleet.sees('viewer')}<ExemptionList of={{ block: b.id }} />{/if}
     {#if fleet.sees('viewer') && b.state !== 'pending'}<DropsPanel path={path('blocks', b.id, 'drops')} by="node" />{/if}
     {#if edit}<BlockEdit block={b} onclose={() => (edit = false)} ondone={(x) => (live.value = { ...b, ...x })} />{/if}

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The VMs and addresses that a block leaves out, each with a button that ends the exception. It stands in for the list of
-  // exemptions, which lacks them until an upgrade is final, and which the role billing can't read.
+  // exemptions, which the role billing can't read.
   import { t } from '../../lib/i18n.svelte';
   import { nameOf } from '../../lib/text';
   import type { Block } from '../../lib/types';

@@ -42,7 +42,7 @@
   async function save(key: string) {
     const { note, subject: { vm, account, prefix } = {} } = form;
     if (!block) return write('POST', path('exemptions'), { ...form.request, note }, { key });
-    // Unlike /v1/exemptions, /v1/exceptions can exempt from a rate limit on all VMs, and works before an upgrade is final.
+    // Unlike /v1/exemptions, /v1/exceptions can exempt from a rate limit on all VMs.
     const body = { block: block.id, vm, account, remote: prefix, note, duration: form.end.at ? `${seconds}s` : undefined };
     await send('POST', path('exceptions'), body, { key });
     ui.say(exemptionTexts().saved);
