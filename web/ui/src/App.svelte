@@ -76,7 +76,7 @@
       </div>
       {#if ui.block}<BlockDialog {...ui.block} onclose={() => (ui.block = null)} />{/if}
       {#if ui.lift}{#key ui.lift.id}<Later load={later.unblock} {...ui.lift} onclose={() => (ui.lift = null)} />{/key}{/if}
-      {#if ui.response}<Later load={later.response} answer={ui.response} onclose={() => (ui.response = null)} />{/if}
+      {#if ui.response}<Later load={later.response} response={ui.response} onclose={() => (ui.response = null)} />{/if}
       {#if fleet.login === 'in'}
         {#if fleet.sees('viewer')}<Alarm />{/if}
         <Keys />

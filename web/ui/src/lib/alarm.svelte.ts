@@ -1,6 +1,6 @@
 import { keep, kept } from './i18n.svelte';
 import { isHandled, type Incident } from './incidents';
-import type { ListedAnswer } from './types';
+import type { PolicyResponse } from './types';
 
 /** An incident is urgent if Palisade has measured it and nothing handles it yet. A case rests on reports, which may be wrong. */
 const isUrgent = (i: Incident) => !isHandled(i) && !i.case;
@@ -23,7 +23,7 @@ class AlarmState {
   /** The open incidents of each VM, the urgent ones first. */
   byVM = $derived(groupByVM(this.open));
   /** The responses that wait for approval. */
-  proposals = $state.raw<ListedAnswer[]>([]);
+  proposals = $state.raw<PolicyResponse[]>([]);
   /** The ids of their incidents. */
   proposed = $derived(new Set(this.proposals.map((a) => a.incident)));
   /** The incidents were read at least once. */

@@ -6,7 +6,7 @@ import type { Bar } from './lanes';
 import { clauseOf, reasonOf } from './restriction';
 import { href } from './router.svelte';
 import { num, visible } from './text';
-import type { Block, Detailed, FixedClaim, FixedList, Listed, ListedAnswer, Move, Target, VM } from './types';
+import type { Block, Detailed, FixedClaim, FixedList, Listed, PolicyResponse, Move, Target, VM } from './types';
 import { who } from './who';
 
 /** Abuse by a VM, or an attack on one. */
@@ -62,12 +62,12 @@ export async function readStory(id: string, signal: AbortSignal): Promise<Story>
   const details = await get<IncidentDetails>(path('incidents', id), undefined, { signal });
   // The VM and old blocks may have been forgotten; the incident stays.
   const known = <T>(what: Promise<T>) => what.catch(() => null);
-  const [answers, claims] = await Promise.all([
-    details.case ? known(get<{ items: ListedAnswer[] }>('/v1/answers', undefined, { signal })) : null,
+  const [responses, claims] = await Promise.all([
+    details.case ? known(get<{ items: PolicyResponse[] }>('/v1/answers', undefined, { signal })) : null,
     known(get<FixedList>('/v1/fixed', { all: true }, { signal })),
   ]);
   // A case does not list the blocks of its policy.
-  const ids = new Set([...(details.blocks ?? []).map((b) => b.block), ...(answers?.items.find((a) => a.incident === id)?.blocks ?? [])]);
+  const ids = new Set([...(details.blocks ?? []).map((b) => b.block), ...(responses?.items.find((a) => a.incident === id)?.blocks ?? [])]);
   const [vm, ...blocks] = await Promise.all([
     details.vm ? known(get<VM>(path('vms', details.vm), undefined, { signal })) : null,
     ...[...ids].map((block) => known(get<Block>(path('blocks', block), undefined, { signal }))),

@@ -1,14 +1,14 @@
 // Decides what needs a person, and in which order.
 import { attacks, quotas, reported } from './incidentKinds';
 import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
-import type { Due, FixedClaim, Listed, ListedAnswer, SeenMark } from './types';
+import type { Due, FixedClaim, Listed, PolicyResponse, SeenMark } from './types';
 
 /** An alert on the overview. Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
 export type Line = { key: string; level: number; urgent: boolean; since?: number } & (
   | { kind: 'reports'; count: number }
   | { kind: 'fixed'; claim: FixedClaim }
   | { kind: 'incident'; incident: Listed }
-  | { kind: 'proposal'; answer: ListedAnswer }
+  | { kind: 'proposal'; response: PolicyResponse }
   | { kind: 'unconfirmed'; due: Due }
   | { kind: 'problem'; group: ProblemGroup }
 );
@@ -36,19 +36,19 @@ const seconds = (time: string) => Math.floor(Date.parse(time) / 1000);
 /** Returns the place of a line: first running attacks on VMs, then other urgent lines, then the rest. */
 function rankOf(line: Line): number {
   if (!line.urgent) return 2;
-  const kind = line.kind === 'incident' ? line.incident.kind : line.kind === 'proposal' ? line.answer.kind : '';
+  const kind = line.kind === 'incident' ? line.incident.kind : line.kind === 'proposal' ? line.response.kind : '';
   return attacks.includes(kind) ? 0 : 1;
 }
 
 /** A proposal is urgent if its incident is measured, and no gate protects the victim yet. */
-function proposalLine(answer: ListedAnswer, incidents: Listed[]): Line {
-  const gated = incidents.some((i) => i.id === answer.incident && i.gated);
-  const urgent = !gated && !reported.includes(answer.kind) && !quotas.includes(answer.kind);
-  return { kind: 'proposal', key: `proposal:${answer.incident}`, level: 0, urgent, answer };
+function proposalLine(response: PolicyResponse, incidents: Listed[]): Line {
+  const gated = incidents.some((i) => i.id === response.incident && i.gated);
+  const urgent = !gated && !reported.includes(response.kind) && !quotas.includes(response.kind);
+  return { kind: 'proposal', key: `proposal:${response.incident}`, level: 0, urgent, response };
 }
 
 /** Returns the lines, the most urgent first. An incident that a block stops needs nobody. A customer's word hides no measured one. */
-export function linesOf(from: { problems: Problem[]; incidents: Listed[]; proposals?: ListedAnswer[]; claims: FixedClaim[]; due: Due[] }): Line[] {
+export function linesOf(from: { problems: Problem[]; incidents: Listed[]; proposals?: PolicyResponse[]; claims: FixedClaim[]; due: Due[] }): Line[] {
   const proposed = new Set(from.proposals?.map((a) => a.incident));
   const incidents = from.incidents.filter((i) => !i.blocked && !proposed.has(i.id) && !(i.case && from.claims.some((c) => c.incident === i.id)));
   const problems = from.problems.filter((p) => !reportCodes.includes(p.code));

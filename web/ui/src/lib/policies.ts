@@ -3,7 +3,7 @@ import { accountTitle } from './accountNames.svelte';
 import { attacks, kindName, reported } from './incidents';
 import { blockWithoutPolicy, stepsFor } from './recommended.svelte';
 import { does, portText, visible } from './text';
-import type { Direction, ListedAnswer, NamedPolicy, StepRequest } from './types';
+import type { Direction, NamedPolicy, StepRequest } from './types';
 
 /** Kinds of steps. Features add others, which have a parameter instead of the other fields. */
 export const stepKinds = ['drop', 'gate', 'limit', 'ports', 'abused', 'sources', 'synproxy', 'reject', 'redirect'];
@@ -17,13 +17,10 @@ export type Step = StepRequest;
 
 export const modes = ['tell', 'propose', 'act'] as const;
 
-/** What a policy did or proposes about an incident. */
-export type Answer = ListedAnswer;
-
 /** Says what follows an incident: nothing, a proposal, or blocks. */
 export type Policy = NamedPolicy;
 
-/** The name of the VM that an answer is about, or of the account if it is about all of its VMs. */
+/** The name of the VM that a response is about, or of the account if it is about all of its VMs. */
 export const nameOf = (a: { name?: string; vm?: string; account?: string }): string => a.name || a.vm || (a.account ?? '');
 
 /** A step in words: "after 10m: Ports tcp/25, outgoing". */

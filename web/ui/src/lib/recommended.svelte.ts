@@ -1,4 +1,4 @@
-// The recommended policies are the page's only source for how to answer an attack.
+// The recommended policies are the page's only source for how to respond to an attack.
 import { get } from './api';
 import { ratesOf, type BlockForm } from './blockForm';
 import { portText } from './text';

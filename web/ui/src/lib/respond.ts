@@ -2,13 +2,13 @@
 import { ApiError, get, path } from './api';
 import { attacks, kindName, quotas, whom, type Incident } from './incidents';
 import { blockWithoutPolicy, firstBlock, readRecommended } from './recommended.svelte';
-import type { ListedAnswer } from './types';
+import type { PolicyResponse } from './types';
 import { ui } from './ui.svelte';
 
 type Subject = Pick<Incident, 'id' | 'kind' | 'vm' | 'name' | 'owner' | 'network'>;
 
 /** Returns what a response says about its incident. */
-export function subjectOf(a: ListedAnswer): Subject {
+export function subjectOf(a: PolicyResponse): Subject {
   return { id: a.incident, kind: a.kind as Incident['kind'], vm: a.vm, name: a.name, owner: a.account ?? '' };
 }
 
@@ -29,7 +29,7 @@ export async function block(i: Subject): Promise<void> {
 /** Shows the steps that the fleet suggests for an incident. If no policy can respond, it opens the block dialog. */
 export async function mitigate(i: Subject): Promise<void> {
   try {
-    ui.response = await get<ListedAnswer>(path('answers', i.id, 'suggestion'));
+    ui.response = await get<PolicyResponse>(path('answers', i.id, 'suggestion'));
     ui.block = null;
   } catch (e) {
     if (e instanceof ApiError && e.code === 'not_found') await block(i);

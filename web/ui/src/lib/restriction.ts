@@ -1,6 +1,6 @@
 import { t } from './i18n.svelte';
 import { portText, rateText, visible } from './text';
-import type { Block, Effect, ListedAnswer, Port, Restriction } from './types';
+import type { Block, Effect, PolicyResponse, Port, Restriction } from './types';
 
 const isMail = (p: Port) => p.protocol === 'tcp' && (!p.to || p.to === p.from) && [25, 465, 587].includes(p.from ?? 0);
 
@@ -69,7 +69,7 @@ export function summaryOf(b: Block): string {
 /** Whether a policy or a quota has set a block. Its note is then not written for people. */
 export const isAutomatic = (b: { actor?: string | undefined }): boolean => /^(policy|quota):/.test(b.actor ?? '');
 
-/** Whether one of the acting answers keeps moving the end of a block. It no longer does once a person has changed that end. */
-export function isRenewed(b: Block, acting: ListedAnswer[]): boolean {
+/** Whether one of the acting responses keeps moving the end of a block. It no longer does once a person has changed that end. */
+export function isRenewed(b: Block, acting: PolicyResponse[]): boolean {
   return b.state === 'active' && acting.some((a) => a.blocks?.includes(b.id) && Date.parse(a.until ?? '') === Date.parse(b.ends_at ?? ''));
 }

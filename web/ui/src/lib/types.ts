@@ -9,6 +9,10 @@ export type MigrationPhase = api.Migration['phase'];
 export type Move = api.VMMove;
 export type SearchResult = api.Found;
 
+/** What a policy did or proposes about an incident. */
+export type PolicyResponse = api.ListedAnswer;
+export type PolicyResponses = api.Answers;
+
 /** An event of /v1/events. */
 export type FleetEvent = api.Event;
 

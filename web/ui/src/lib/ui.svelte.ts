@@ -4,7 +4,7 @@ import type { Pasted } from './choices';
 import { language, t } from './i18n.svelte';
 import { aboutField, ownRefusal, plain, refusal } from './said';
 import { fleet } from './state.svelte';
-import type { ListedAnswer, Scope, Target } from './types';
+import type { PolicyResponse, Scope, Target } from './types';
 
 export interface Toast {
   id: number;
@@ -26,7 +26,7 @@ class Ui {
   /** Set while the dialog for lifting a block is open. */
   lift = $state.raw<{ id: string; reason: string; state: string; subject: string } | null>(null);
   /** Set while the dialog with the steps of a response is open. */
-  response = $state.raw<ListedAnswer | null>(null);
+  response = $state.raw<PolicyResponse | null>(null);
   /** The VM or account that the present page is about. The block dialog begins with it. */
   subject: { target: Target; label: string } | null = null;
   toasts = $state.raw<Toast[]>([]);

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The policies, which say what follows an incident: nothing, a proposal, or automatic blocks. Below them is what they have done.
-  import Answers from '../components/policy/Answers.svelte';
+  import Responses from '../components/policy/Responses.svelte';
   import Ask from '../components/forms/Ask.svelte';
   import Do from '../components/forms/Do.svelte';
   import Empty from '../components/tables/Empty.svelte';
@@ -54,7 +54,7 @@
       {:else}<Empty icon="shield" title={t().policies.none}>{t().policies.noneMore}</Empty>{/if}
     </section>
     <Ready items={live.value.items} ready={live.value.recommended ?? []} again={() => live.soon()} />
-    <Answers />
+    <Responses />
   {/if}
   {#if edit}<PolicyDialog policy={edit.policy} revision={edit.revision} added={live.value?.steps ?? []} onclose={() => (edit = null)} ondone={() => live.soon()} />
   {:else if gone}<Ask title={t().common.deleteTitle(visible(gone.name, 40))} word={t().common.delete} danger run={(key) => send('DELETE', path('policies', gone!.name), undefined, { key }).then(() => live.soon())} onclose={() => (gone = null)}><p>{t().policies.deleteAsk}</p></Ask>{/if}

@@ -9,12 +9,12 @@
   import { href, router } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { visible } from '../../lib/text';
-  import type { Answers, Incidents } from '../../lib/types';
+  import type { Incidents, PolicyResponses } from '../../lib/types';
   /** Ids of the incidents that were open when they were last read; null before the first time. Only other incidents cause notifications. */
   let known: Set<string> | null = null;
   new Live(async (signal) => {
     const read = async (limit: number) => (await get<Incidents>('/v1/incidents', { limit }, { signal })).items;
-    const [first, proposed] = await Promise.all([read(100), get<Answers>('/v1/answers', { state: 'proposed' }, { signal }), readRecommended()]);
+    const [first, proposed] = await Promise.all([read(100), get<PolicyResponses>('/v1/answers', { state: 'proposed' }, { signal }), readRecommended()]);
     let items = first;
     // Open incidents come first. If they fill the answer, more VMs may need a mark.
     if (items.length === 100 && items.every((i) => !i.ended)) items = await read(1000);

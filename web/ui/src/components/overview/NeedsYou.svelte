@@ -43,7 +43,7 @@
 
 {#snippet list(some: Line[])}
   {#each some.slice(0, maxLines) as line (line.key)}
-    {#if line.kind === 'proposal'}<Proposal answer={line.answer} />
+    {#if line.kind === 'proposal'}<Proposal response={line.response} />
     {:else}<NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />{/if}
   {/each}
   {#if some.length > maxLines}<button type="button" class="btn quiet" onclick={() => (maxLines += 50)}>{t().needs.more(some.length - maxLines)}</button>{/if}

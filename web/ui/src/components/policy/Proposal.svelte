@@ -4,15 +4,16 @@
   import { newKey, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { attacks, kindName } from '../../lib/incidents';
-  import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { nameOf, stepText } from '../../lib/policies';
   import { mitigate, subjectOf } from '../../lib/respond';
   import { href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
+  import type { PolicyResponse } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
   import Do from '../forms/Do.svelte';
   import Name from '../common/Name.svelte';
   import Need from '../overview/Need.svelte';
-  let { answer: a }: { answer: Answer } = $props();
+  let { response: a }: { response: PolicyResponse } = $props();
   const name = $derived(visible(nameOf(a), 40));
   let busy = $state(false);
   async function decline() {

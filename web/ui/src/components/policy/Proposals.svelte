@@ -10,7 +10,7 @@
 
 {#if items.length}
   <section class="stack" aria-label={t().policies.proposals}>
-    {#each items.slice(0, maxRows) as answer (answer.incident)}<Proposal {answer} />{/each}
+    {#each items.slice(0, maxRows) as response (response.incident)}<Proposal {response} />{/each}
     {#if items.length > maxRows}<button type="button" class="btn quiet" onclick={() => (maxRows += 50)}>{t().needs.more(items.length - maxRows)}</button>{/if}
   </section>
 {/if}

@@ -4,13 +4,14 @@
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { kindName } from '../../lib/incidents';
-  import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { nameOf, stepText } from '../../lib/policies';
   import { block, subjectOf } from '../../lib/respond';
   import { visible } from '../../lib/text';
+  import type { PolicyResponse } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
   import { response } from '../../texts/response';
   import Ask from '../forms/Ask.svelte';
-  let { answer: a, onclose }: { answer: Answer; onclose: () => void } = $props();
+  let { response: a, onclose }: { response: PolicyResponse; onclose: () => void } = $props();
   const name = $derived(visible(nameOf(a), 40));
   const acts = $derived(a.state === 'acting');
   const origin = $derived((acts ? response().acts : a.recommended ? response().recommended : response().own)(visible(a.policy, 40)));

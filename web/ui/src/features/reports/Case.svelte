@@ -11,9 +11,8 @@
   import { own, t } from '../../lib/i18n.svelte';
   import { checkText, type IncidentDetails } from '../../lib/incidents';
   import { Live } from '../../lib/live.svelte';
-  import type { Answer } from '../../lib/policies';
   import { fleet } from '../../lib/state.svelte';
-  import type { Case, CaseURLs, ReportList } from '../../lib/types';
+  import type { Case, CaseURLs, PolicyResponse, ReportList } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
   import { who } from '../../lib/who';
   import ConfirmCase from './ConfirmCase.svelte';
@@ -24,8 +23,8 @@
   const texts = $derived(reportTexts());
   const changes = { of: () => i.id, since: () => fleet.rev.objects };
   const reports = new Live(async (signal) => (fleet.sees('operator') ? get<ReportList>('/v1/reports', { case: i.id }, { signal }) : null), { ...changes, everyMs: 10_000 });
-  const answers = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), changes);
-  const answer = $derived(answers.value?.items.find((a) => a.incident === i.id));
+  const responses = new Live((signal) => get<{ items: PolicyResponse[] }>('/v1/answers', undefined, { signal }), changes);
+  const response = $derived(responses.value?.items.find((a) => a.incident === i.id));
   const unfounded = $derived(!i.ended && of.check !== 'confirmed' && !of.confirmed_by);
   const scope = $derived(i.kind === 'report_child_abuse' ? 'admin' : 'operator');
   // The node's explanation may begin with the count that the result already shows: "42 connections in five minutes, which reaches …".
@@ -57,12 +56,12 @@
     {#if of.address_source}<dt>{texts.address}</dt><dd data-address-source>{texts.byBilling}</dd>{/if}
     {#if showsCount}<dt>{texts.checked}</dt><dd><Time at={of.from} /> – <Time at={of.to} /></dd>{/if}
     {#if !reports.value?.items.length}<dt>{texts.lastReport}</dt><dd><Time at={of.last_report} /></dd>{/if}
-    {#if answer}<dt>{t().policies.policy}</dt><dd><Name text={answer.policy} />{#if !answer.deadline && !answer.on_trial}: {t().policies.states[answer.state]}{/if}<Deadline {answer} /></dd>{/if}
+    {#if response}<dt>{t().policies.policy}</dt><dd><Name text={response.policy} />{#if !response.deadline && !response.on_trial}: {t().policies.states[response.state]}{/if}<Deadline {response} /></dd>{/if}
     {#if of.returned}<dt>{texts.returned}</dt><dd><Time at={of.returned} /></dd>{/if}
     {#if of.closed_by}<dt>{texts.closedBy}</dt><dd><Name text={who(of.closed_by)} /></dd>{/if}
   </dl>
 </section>
-{#each [answers, reports] as live, n (n)}{#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}{/each}
+{#each [responses, reports] as live, n (n)}{#if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}{/each}
 {#if reports.value}
   <section class="panel">
     <header><h2>{own(en).nav}</h2></header>

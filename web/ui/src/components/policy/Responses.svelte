@@ -1,11 +1,11 @@
 <script lang="ts">
-  // The answers of policies to incidents, the newest first.
+  // The responses of policies to incidents, the newest first.
   import { accountTitle } from '../../lib/accountNames.svelte';
   import { get, path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { kindName } from '../../lib/incidents';
   import { Live } from '../../lib/live.svelte';
-  import { nameOf, stepText, type Answer } from '../../lib/policies';
+  import { nameOf, stepText } from '../../lib/policies';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { num, portText, visible } from '../../lib/text';
@@ -15,12 +15,13 @@
   import Name from '../common/Name.svelte';
   import Time from '../common/Time.svelte';
   import Deadline from './Deadline.svelte';
+  import type { PolicyResponse } from '../../lib/types';
   import { who } from '../../lib/who';
-  const live = new Live((signal) => get<{ items: Answer[] }>('/v1/answers', undefined, { signal }), { since: () => fleet.rev.objects });
+  const live = new Live((signal) => get<{ items: PolicyResponse[] }>('/v1/answers', undefined, { signal }), { since: () => fleet.rev.objects });
   const all = $derived((live.value?.items ?? []).filter((a) => a.state !== 'proposed'));
   const page = 50;
   let maxRows = $state(page);
-  let stop = $state.raw<Answer | null>(null);
+  let stop = $state.raw<PolicyResponse | null>(null);
   const looks = { proposed: 'warn', acting: 'blocked', over: 'ok', stopped: '', refused: 'warn', outdated: '' } as const;
 </script>
 
@@ -34,7 +35,7 @@
           <td data-label={t().incidents.one}><a href={href('incidents', a.incident)}>{kindName(a.kind)}</a></td>
           <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={a.vm ? nameOf(a) : accountTitle(a.account ?? '') || nameOf(a)} max={a.vm ? 40 : 80} /></a></td>
           <td data-label={t().policies.policy}><Name text={a.policy} max={40} /></td>
-          <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}<Deadline answer={a} />{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
+          <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}<Deadline response={a} />{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
           <td data-label={t().policies.what}><span>{#each a.blocks ?? [] as b (b)}<a href={href('blacklist', b)}>{b}</a> {:else}{#if !a.syn_proxy && !a.in_force}–{/if}{/each}{#if a.syn_proxy}{t().policies.steps['synproxy']} {a.syn_proxy.map(portText).join(', ')} {/if}{#each a.in_force ?? [] as s (s.kind + s.parameter)}<bdi>{stepText(s)}</bdi> {/each}</span></td>
           <td data-label={t().incidents.began}><Time at={a.since} relative /></td>
           <td class="actions">{#if a.state === 'acting'}<Do look="small" label={`${t().policies.stop} ${visible(nameOf(a), 40)}`} onclick={() => (stop = a)}>{t().policies.stop}</Do>{/if}</td>
