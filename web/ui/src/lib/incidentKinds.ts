@@ -1,6 +1,6 @@
 // The kinds of incidents.
 
-/** All kinds: first attacks on a VM, then abuse by one, then more traffic in a day or month than a ceiling allows. */
+/** All kinds: first attacks on a VM, then abuse by one, then more traffic in a day or month than a threshold allows. */
 export const attacks = ['reflection', 'syn_flood', 'fragments', 'icmp_flood', 'udp_flood', 'flood_in', 'volume_in'];
 export const abuses = [
   'mail',
@@ -15,7 +15,7 @@ export const abuses = [
   'volume_out',
 ];
 export const quotas = ['traffic_day', 'traffic_month', 'quota_near', 'quota_used'];
-/** Kinds of cases: abuse that strangers have reported. They have no ceilings. */
+/** Kinds of cases: abuse that strangers have reported. They have no thresholds. */
 export const reported = ['guessing', 'mail', 'scan', 'flood', 'phishing', 'malware', 'copyright', 'child_abuse', 'other'].map(
   (k) => `report_${k}`,
 );

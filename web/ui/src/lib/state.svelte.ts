@@ -49,7 +49,7 @@ class FleetStore {
    * second; all other events also count in others. roles grows when a node's health or role changes.
    */
   rev = $state({
-    blocks: 0, bans: 0, others: 0, vms: 0, nodes: 0, standing: 0, roles: 0, lists: 0, access: 0, guards: 0, settings: 0, objects: 0,
+    blocks: 0, bans: 0, others: 0, vms: 0, nodes: 0, standing: 0, roles: 0, lists: 0, access: 0, protected: 0, settings: 0, objects: 0,
     reset: 0,
   });
   /**
@@ -116,7 +116,7 @@ class FleetStore {
       this.pageOwner = who.actor;
       this.follow();
       if (this.nextLogin) profiles.revision++;
-      if (this.nextLogin) for (const kind of ['access', 'guards', 'settings', 'objects'] as const) this.rev[kind]++; // events were missed
+      if (this.nextLogin) for (const kind of ['access', 'protected', 'settings', 'objects'] as const) this.rev[kind]++; // events were missed
       this.resolveLogin(true);
       this.nextLogin = null;
     } catch (e) {
@@ -377,7 +377,7 @@ class FleetStore {
         this.picture.want(e.index);
       }
       if (e.object?.kind === 'account-profile') profiles.revision++;
-      if (e.guard) this.rev.guards++;
+      if (e.guard) this.rev.protected++;
       if (e.settings) this.rev.settings++;
       if (e.object || e.exemption) this.rev.objects++;
       if (e.token || e.user || e.session || e.join_token) this.rev.access++;

@@ -70,7 +70,7 @@
       {#snippet facts()}
         {#if !i.case}
           <div><dt>{t().incidents.peak}</dt><dd class="num">{count(i.peak)} {unit}</dd></div>
-          <div><dt>{t().incidents.ceiling}</dt><dd class="num">{count(i.ceiling)} {unit}</dd></div>
+          <div><dt>{t().incidents.threshold}</dt><dd class="num">{count(i.ceiling)} {unit}</dd></div>
           <div><dt>{t().incidents.began}</dt><dd><Time at={i.began} relative /></dd></div>
           {#if i.ended}<div><dt>{t().incidents.ended}</dt><dd><Time at={i.ended} relative /></dd></div>{/if}
         {/if}
@@ -91,7 +91,7 @@
         <header><h2>{t().incidents.course}</h2><TimeBar {stretch} lengths={[]} /></header>
         <div class="body">
           {#if i.course}
-            {#await plot then { default: Plot }}<Plot {data} {stretch} {lanes} labels={[kindName(i.kind), t().incidents.ceiling]} colors={['accent', 'bad']} dashed={1} unit={' ' + unit} title={t().incidents.course} />{/await}
+            {#await plot then { default: Plot }}<Plot {data} {stretch} {lanes} labels={[kindName(i.kind), t().incidents.threshold]} colors={['accent', 'bad']} dashed={1} unit={' ' + unit} title={t().incidents.course} />{/await}
           {:else}<p class="muted">{t().incidents.noCourse}</p>{/if}
         </div>
       </section>{/if}

@@ -1,6 +1,6 @@
 <script lang="ts">
   // The fleet's settings, grouped by task. ?section=ID scrolls to a group or a section.
-  import Guards from '../components/protected/Guards.svelte';
+  import ProtectedPanel from '../components/protected/ProtectedPanel.svelte';
   import RecipesPanel from '../components/blocks/RecipesPanel.svelte';
   import SpoofingOverview from '../features/antispoof/Overview.svelte';
   import { Resource } from '../features/settings/resource';
@@ -35,7 +35,7 @@
     <div class="page">
       {@render heading('blocking')}
       <SectionForm section={forms.limits} resource={settings} />
-      <div data-section="protected"><Guards /></div>
+      <div data-section="protected"><ProtectedPanel /></div>
       <SectionForm section={forms.grace} resource={settings} />
       <RecipesPanel />
       {@render heading('customers')}

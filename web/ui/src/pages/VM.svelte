@@ -37,7 +37,7 @@
     of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks, everyMs: 4000, // no event says that its node has confirmed a block
   });
   const explained = new Live(async (signal) => (fleet.sees('viewer') ? get<Explanation>('/v1/explain', { vm: id }, { signal }) : null), {
-    of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.guards,
+    of: () => id, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.protected,
   });
   const vm = $derived(live.value);
   const why = $derived(explained.value);
@@ -181,7 +181,7 @@
                 <dt>{t().links.other}</dt>
                 <dd data-stuck><span class="warn">{t().links.stuck}</span> <span class="small muted"><bdi>{visible(vm.details.move.stuck, 300)}</bdi></span></dd>
               {/if}
-              {#each why?.guards ?? [] as g, i (i)}<dt>{t().guards.title}</dt><dd><bdi>{visible(g, 200)}</bdi></dd>{/each}
+              {#each why?.guards ?? [] as g, i (i)}<dt>{t().protected.title}</dt><dd><bdi>{visible(g, 200)}</bdi></dd>{/each}
               {#if vm.do_not_block_until}<dt>{t().vms.doNotBlock}</dt><dd><Time at={vm.do_not_block_until} /></dd>{/if}
             </dl>
           </div>

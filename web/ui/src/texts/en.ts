@@ -221,7 +221,7 @@ export const en = {
   },
   impact: {
     vms: (n: number) => plural(n, 'VM', 'VMs'), nodes: (n: number) => plural(n, 'node', 'nodes'), addresses: (n: number) => plural(n, 'address', 'addresses'), on: 'on', more: (n: string) => `and ${n} more`,
-    services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VMs are affected.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, guards: 'Protected, and not blocked by it:', overlaps: 'Already blocked',
+    services: 'A block that cuts the account off also stops these apps:', noVMs: 'No VMs are affected.', everywhere: (n: number) => `Takes effect on ${n === 1 ? 'the one node' : `all ${n} nodes`}.`, protected: 'Protected, and not blocked by it:', overlaps: 'Already blocked',
   },
   past: {
     asked: (address: string, time: string) => `Who had ${address} on ${time}`,
@@ -270,7 +270,7 @@ export const en = {
   },
   incidents: {
     expected: 'expected', thresholds: 'Thresholds', thresholdsMore: 'From these values on, traffic is an incident. 0 switches a kind off.',
-    title: 'Incidents', one: 'Incident', kind: 'Type', peak: 'Peak', began: 'Started', ended: 'Ended', goesOn: 'active', over: 'ended', lasted: 'Duration', ceiling: 'Threshold',
+    title: 'Incidents', one: 'Incident', kind: 'Type', peak: 'Peak', began: 'Started', ended: 'Ended', goesOn: 'active', over: 'ended', lasted: 'Duration', threshold: 'Threshold',
     state: 'Status', states: { '': 'All', open: 'Active', ended: 'Ended' }, search: 'VM, account or id', anyKind: 'Any type', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold', reported: 'Reported abuse' } as Record<string, string>,
     none: 'No matching incidents', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
     check: 'Check', checks: { confirmed: 'confirmed', not_seen: 'not seen', not_measurable: 'inconclusive' }, confirmedBy: (who: string) => `confirmed by ${who}`,
@@ -410,7 +410,7 @@ export const en = {
     saved: 'Settings saved.', maxVMs: 'Maximum VMs per block', maxAddresses: 'Maximum addresses per block',
     title: 'Title', text: 'Text', link: 'Link',
   },
-  guards: {
+  protected: {
     title: 'Protected: never blocked', all: 'Show built-in entries', add: 'Add protection', what: 'Target', who: 'By', empty: 'No protected addresses or VMs', emptyMore: 'Nobody can block a protected address or VM: your monitoring, your own shop, a payment provider. The nodes’ own addresses are always protected.',
     which: 'Choose a VM or an address.', added: 'Protection added.', remove: (x: string) => `End the protection of ${x}?`, removeAsk: 'It can be blocked again. Blocks that cover it take effect at once.',
   },

@@ -8,7 +8,7 @@
   import { ui } from '../../lib/ui.svelte';
   import Icon from '../common/Icon.svelte';
   import Name from '../common/Name.svelte';
-  import Protected from '../protected/Protected.svelte';
+  import ProtectedNotice from '../protected/ProtectedNotice.svelte';
   import Warnings from './Warnings.svelte';
   /** trial: what blocking the chosen entries would do, and refused: reasons why entries can't be blocked, by their place in the list. */
   let { pasted = $bindable(), trial, refused, onclear }: { pasted: Pasted; trial: Map<number, BulkResult>; refused: Map<number, string>; onclear: () => void } = $props();
@@ -47,7 +47,7 @@
           <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><Name text={c.name} max={50} /> {#if c.hint}<span class="muted small"><Name text={c.hint} max={50} /></span>{/if}</span>{#if c.held}<span class="badge blocked">{t().vms.held}</span>{/if}</label>
         {#if c.context}<p class="muted small context" data-context><Name text={c.context} max={120} /></p>{/if}
         {#if refused.get(i)}<span class="small bad">{refused.get(i)}</span>
-        {:else if result}<div class="stack told"><Warnings block={result.block} impact={result.impact} target={c.target} /><Protected impact={result.impact} /></div>{/if}
+        {:else if result}<div class="stack told"><Warnings block={result.block} impact={result.impact} target={c.target} /><ProtectedNotice impact={result.impact} /></div>{/if}
       </li>
     {/each}
   </ul>

@@ -7,7 +7,7 @@
   import { reasonOf } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import Name from '../common/Name.svelte';
-  import Protected from '../protected/Protected.svelte';
+  import ProtectedNotice from '../protected/ProtectedNotice.svelte';
   let { impact, target }: { impact: Impact | undefined; target: Target } = $props();
   const n = (x: number) => num(x, language.lang);
 </script>
@@ -23,7 +23,7 @@
   {:else if !target.list}<p class="small muted">{t().impact.noVMs}</p>{/if}
   {#if impact.services?.length}<p class="small" data-services>{t().impact.services} <Name text={impact.services.map((s) => s.name).join(', ')} max={200} /></p>{/if}
   <p class="small muted">{t().impact.everywhere(fleet.members.length)}</p>
-  <Protected {impact} />
+  <ProtectedNotice {impact} />
   {#if impact.overlaps.length}
     <p class="small">{t().impact.overlaps} {#each impact.overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{reasonOf(b.reason)}</a>{/each}{#if impact.overlaps.length > 6} …{/if}</p>
   {/if}

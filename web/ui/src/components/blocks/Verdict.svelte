@@ -37,7 +37,7 @@
   const key = $derived(JSON.stringify(subject));
   // No event says that a node has confirmed a block.
   const live = new Live((signal) => get<{ details: RestrictionDetails }>('/v1/restriction', subject, { signal }), {
-    of: () => key, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.guards, everyMs: 4000,
+    of: () => key, since: () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.protected, everyMs: 4000,
   });
   const d = $derived(live.value?.details);
   const causes = $derived(d ? [...d.active, ...d.planned] : []);

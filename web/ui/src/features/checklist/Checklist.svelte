@@ -13,7 +13,7 @@
   import ToDo from './ToDo.svelte';
   /** The overview has it twice: above and below the fleet's state. In a fleet's first week, the set-up is in the upper one. */
   const { upper = false }: { upper?: boolean } = $props();
-  const refresh = { since: () => fleet.rev.objects + fleet.rev.guards + fleet.nodes.length, gapMs: 2_000, everyMs: 60_000 };
+  const refresh = { since: () => fleet.rev.objects + fleet.rev.protected + fleet.nodes.length, gapMs: 2_000, everyMs: 60_000 };
   const checklist = new Live((signal) => get<Checklist>('/v1/checklist', undefined, { signal }), refresh);
   const backups = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), refresh);
   const texts = $derived(checklistTexts());

@@ -16,7 +16,7 @@ export const forms: Record<string, Form> = {
   no_incident_notifications: notifications,
   no_customer_mail: { button: 'mail', load: () => import('../../components/notify/CustomerMailForm.svelte') },
   no_policies: { button: 'policies', load: () => import('./PoliciesDialog.svelte') },
-  no_protected_prefixes: { button: 'protect', load: () => import('../../components/protected/AddGuard.svelte') },
+  no_protected_prefixes: { button: 'protect', load: () => import('../../components/protected/AddProtection.svelte') },
   no_own_networks: { button: 'networks', load: () => import('./OwnNetworkDialog.svelte') },
   few_nodes: { button: 'join', load: () => import('../../components/nodes/JoinToken.svelte') },
 };

@@ -29,7 +29,11 @@
   }
   let { of, title, empty }: Props = $props();
   const texts = $derived(exemptionTexts());
-  const list = new Paged<Exemption>('/v1/exemptions', 100, () => fleet.rev.objects + fleet.rev.blocks + fleet.rev.guards + fleet.rev.vms);
+  const list = new Paged<Exemption>(
+    '/v1/exemptions',
+    100,
+    () => fleet.rev.objects + fleet.rev.blocks + fleet.rev.protected + fleet.rev.vms,
+  );
   const filter = $derived(JSON.stringify(of)); // a parent that reads its data again passes an equal filter
   const load = () => void list.load(JSON.parse(filter) as Props['of']);
   $effect(load);

@@ -66,7 +66,7 @@
         <dt>{texts.size}</dt><dd class="num">{n(result.size)}{#if result.merged}{' '}<span class="muted">({texts.merged(n(result.merged))})</span>{/if}</dd>
         <dt>{texts.delta}</dt><dd class="num"><span class="ok">+{n(result.added)}</span> <span class="bad">−{n(result.removed)}</span></dd>
         {#if result.impact?.count_vms}<dt>{texts.ourVMs}</dt><dd class="warn">{texts.vmsOn(result.impact.count_vms)}</dd>{/if}
-        {#if result.guarded}<dt>{texts.guarded}</dt><dd>{n(result.guarded)}</dd>{/if}
+        {#if result.guarded}<dt>{texts.protected}</dt><dd>{n(result.guarded)}</dd>{/if}
       </dl>
       {#if result.problems.length}
         <div class="notice warn"><Icon name="warn" /><div class="grow">

@@ -9,5 +9,5 @@
 </script>
 
 {#if impact?.guards.length}
-  <div class="notice warn"><Icon name="shield" /><div class="grow small"><strong>{t().impact.guards}</strong><ul>{#each impact.guards.slice(0, 6) as g, i (i)}<li><span class="mono"><Unbroken text={short(g.prefix)} /></span> <bdi>{g.why.slice(0, 120)}</bdi></li>{/each}</ul>{#if impact.guards.length > 6}{t().impact.more(num(impact.guards.length - 6, language.lang))}{/if}</div></div>
+  <div class="notice warn"><Icon name="shield" /><div class="grow small"><strong>{t().impact.protected}</strong><ul>{#each impact.guards.slice(0, 6) as g, i (i)}<li><span class="mono"><Unbroken text={short(g.prefix)} /></span> <bdi>{g.why.slice(0, 120)}</bdi></li>{/each}</ul>{#if impact.guards.length > 6}{t().impact.more(num(impact.guards.length - 6, language.lang))}{/if}</div></div>
 {/if}

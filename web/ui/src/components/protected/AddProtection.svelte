@@ -13,14 +13,14 @@
   let note = $state('');
   async function add(key: string) {
     const subject = target ?? (looksLikePrefix(typed) ? { prefix: typed } : undefined);
-    if (!subject || subject.account || subject.list) throw new FormError(t().guards.which);
+    if (!subject || subject.account || subject.list) throw new FormError(t().protected.which);
     await send('POST', '/v1/guards', { ...subject, note }, { key });
-    ui.say(t().guards.added);
+    ui.say(t().protected.added);
   }
 </script>
 
-<Ask title={t().guards.add} word={t().guards.add} run={add} {onclose}>
-  <p>{t().guards.emptyMore}</p>
+<Ask title={t().protected.add} word={t().protected.add} run={add} {onclose}>
+  <p>{t().protected.emptyMore}</p>
   <TargetPicker bind:target bind:typed />
   <div class="field"><label for="g-note">{t().block.note}</label><input id="g-note" type="text" maxlength="4096" bind:value={note} /></div>
 </Ask>
