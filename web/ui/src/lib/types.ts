@@ -8,6 +8,7 @@ export type VMState = api.VM['state'];
 export type MigrationPhase = api.Migration['phase'];
 export type Move = api.VMMove;
 export type SearchResult = api.Found;
+export type Placement = api.AppPlace;
 export type ProtectedEntry = api.Guard;
 
 /** What a policy did or proposes about an incident. */

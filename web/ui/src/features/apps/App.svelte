@@ -38,8 +38,8 @@
   let act = $state<'' | 'update' | 'variables' | 'scale' | 'domain' | 'restart' | 'edit' | 'delete'>('');
   let domain = $state('');
   let dropping = $state('');
-  let backs = $state<number | null>(1);
-  let fronts = $state<number | null>(1);
+  let appHosts = $state<number | null>(1);
+  let entryHosts = $state<number | null>(1);
   const n = (x: number) => num(x, language.lang);
   const hours = (x: number) => n(Math.round(x * 100) / 100);
 </script>
@@ -54,7 +54,7 @@
         <Do onclick={() => (act = 'update')}><Icon name="upload" />{texts.update}</Do>
         <Do onclick={() => (act = 'edit')}><Icon name="edit" />{t().common.edit}</Do>
         <Do onclick={() => (act = 'variables')}><Icon name="access" />{texts.variables}</Do>
-        <Do onclick={() => { backs = a.backs; fronts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
+        <Do onclick={() => { appHosts = a.backs; entryHosts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do onclick={() => (act = 'restart')}><Icon name="pulse" />{texts.restart}</Do>
         <Do onclick={() => (act = 'delete')}><Icon name="trash" />{t().common.delete}</Do>
@@ -65,7 +65,7 @@
       <section class="panel">
         <header><h2>{texts.way}</h2></header>
         <div class="body stack">
-          {#if a.places.length}<Ways app={a} />{:else}<p class="muted">{texts.noPlaces}</p>{/if}
+          {#if a.places.length}<Ways app={a} />{:else}<p class="muted">{texts.noPlacements}</p>{/if}
           <p class="small"><Icon name="info" /> {texts.readable}</p>
         </div>
       </section>
@@ -119,10 +119,10 @@
     {:else if act === 'edit'}<Edit app={a} onclose={() => (act = '')} />
     {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'scale'}
-      <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: backs ?? a.backs, fronts: fronts ?? a.fronts }, { key })} onclose={() => (act = '')}>
+      <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: appHosts ?? a.backs, fronts: entryHosts ?? a.fronts }, { key })} onclose={() => (act = '')}>
         <p>{texts.scaleMore}</p>
-        <div class="field"><label for="s-backs">{texts.copies}</label><input id="s-backs" type="number" min="1" bind:value={backs} /></div>
-        <div class="field"><label for="s-fronts">{texts.fronts}</label><input id="s-fronts" type="number" min="1" bind:value={fronts} /></div>
+        <div class="field"><label for="s-backs">{texts.copies}</label><input id="s-backs" type="number" min="1" bind:value={appHosts} /></div>
+        <div class="field"><label for="s-fronts">{texts.entryHosts}</label><input id="s-fronts" type="number" min="1" bind:value={entryHosts} /></div>
       </Ask>
     {:else if act === 'domain'}
       <Ask title={texts.addDomain} word={texts.addDomain} scope="operator" run={(key) => send('PUT', path('apps', a.name, 'domains', domain.trim()), undefined, { key })} onclose={() => (act = '')}>

@@ -42,8 +42,8 @@
     {:else}
       <fieldset class="stack">
         <legend class="sr">{texts.role}</legend>
-        <label class="check"><input type="radio" name="role" value="back" bind:group={role} />{texts.backMore}</label>
-        <label class="check"><input type="radio" name="role" value="front" bind:group={role} />{texts.frontMore}</label>
+        <label class="check"><input type="radio" name="role" value="back" bind:group={role} />{texts.appHostMore}</label>
+        <label class="check"><input type="radio" name="role" value="front" bind:group={role} />{texts.entryHostMore}</label>
       </fieldset>
       <div class="field"><label for="h-owner">{texts.owner}</label><input id="h-owner" type="text" maxlength="64" bind:value={owner} /><span class="hint">{texts.ownerHint}</span></div>
       {#if role === 'front'}<div class="field"><label for="h-address">{texts.publicAddress}</label><input id="h-address" type="text" maxlength="45" bind:value={address} /><span class="hint">{texts.publicHint}</span></div>{/if}

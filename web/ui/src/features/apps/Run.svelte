@@ -30,7 +30,7 @@
   let file = $state.raw<File | null>(null);
   let name = $state(untrack(() => fixed));
   let account = $state('');
-  let backs = $state<number | null>(1);
+  let appHosts = $state<number | null>(1);
   let folders = $state('');
   let volumeSize = $state<number | null>(null);
   let dailyCopy = $state(true);
@@ -49,7 +49,7 @@
   const invalid = $derived.by(() => {
     if (!name.trim()) return texts.needName;
     if (taken.includes(name.trim())) return words.nameTaken; // the command for a registry would update that app
-    if (folders.trim() && (backs ?? 1) > 1) return texts.oneReplica;
+    if (folders.trim() && (appHosts ?? 1) > 1) return texts.oneReplica;
     if (badLine !== undefined) return texts.badLine(badLine);
     return command ? '' : words.badCommand;
   });
@@ -61,7 +61,7 @@
   }
   function settings(): AppRequest {
     const body: AppRequest = {};
-    if (!fixed) body.backs = backs ?? 1;
+    if (!fixed) body.backs = appHosts ?? 1;
     if (account.trim()) body.account = account.trim();
     if (env.trim()) body.set_variables = variables;
     const [first, ...more] = folders.split('\n').map((line) => line.trim()).filter(Boolean);
@@ -122,7 +122,7 @@
     {#if !fixed}
       <div class="field"><label for="a-name">{texts.name}</label><input id="a-name" type="text" maxlength="63" autocapitalize="none" spellcheck="false" bind:value={name} /></div>
       <label class="check"><input id="a-worker" type="checkbox" bind:checked={worker} />{words.worker}</label>
-      <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" bind:value={backs} /><span class="hint">{texts.scaleMore} {texts.readable}</span></div>
+      <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" bind:value={appHosts} /><span class="hint">{texts.scaleMore} {texts.readable}</span></div>
       <div class="field"><label for="a-account">{texts.account}</label><input id="a-account" type="text" maxlength="255" bind:value={account} /><span class="hint">{texts.accountHint}</span></div>
       <div class="field">
         <label for="a-folders">{texts.foldersToKeep}</label>

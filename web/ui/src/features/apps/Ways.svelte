@@ -1,23 +1,23 @@
 <script lang="ts">
-  // A picture of which front leads to which copy of an app.
+  // A picture of which entry host leads to which replica of an app.
   import Icon from '../../components/common/Icon.svelte';
   import Name from '../../components/common/Name.svelte';
   import { own } from '../../lib/i18n.svelte';
-  import type { AppPlace, AppStatus } from '../../lib/types';
+  import type { AppStatus, Placement } from '../../lib/types';
   import { en } from './en';
   import State from './State.svelte';
   let { app }: { app: AppStatus } = $props();
   const texts = $derived(own(en));
-  const fronts = $derived(app.places.filter((p) => p.role === 'front'));
-  const backs = $derived(app.places.filter((p) => p.role === 'back'));
-  const runs = (p: AppPlace) => p.state === 'running';
+  const entryHosts = $derived(app.places.filter((p) => p.role === 'front'));
+  const appHosts = $derived(app.places.filter((p) => p.role === 'back'));
+  const runs = (p: Placement) => p.state === 'running';
   /** The middle of the i-th of n boxes, which share the height. */
   const middle = (i: number, n: number) => ((i + 0.5) / n) * 100;
 </script>
 
-{#snippet column(title: string, places: AppPlace[])}
+{#snippet column(title: string, placements: Placement[])}
   <ul aria-label={title}>
-    {#each places as p (p.id)}
+    {#each placements as p (p.id)}
       <li class:runs={runs(p)} title={p.reason}><strong><Name text={p.host_name || p.host} max={24} /></strong><span class="small">{#if p.version && p.version !== app.version}{texts.old}{:else}<State state={p.state} />{/if}</span></li>
     {/each}
   </ul>
@@ -26,13 +26,13 @@
 <div class="ways">
   <p class="visitors small"><Icon name={app.worker ? 'globe' : 'user'} />{app.worker ? texts.network : texts.visitors}</p>
   <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
-    {#each fronts as f, i (f.id)}<line x1="0" y1="50" x2="100" y2={middle(i, fronts.length)} class:runs={runs(f)} />{/each}
+    {#each entryHosts as f, i (f.id)}<line x1="0" y1="50" x2="100" y2={middle(i, entryHosts.length)} class:runs={runs(f)} />{/each}
   </svg>
-  {@render column(texts.fronts, fronts)}
+  {@render column(texts.entryHosts, entryHosts)}
   <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
-    {#each fronts as f, i (f.id)}{#each backs as b, k (b.id)}<line x1="0" y1={middle(i, fronts.length)} x2="100" y2={middle(k, backs.length)} class:runs={runs(f) && runs(b)} />{/each}{/each}
+    {#each entryHosts as f, i (f.id)}{#each appHosts as b, k (b.id)}<line x1="0" y1={middle(i, entryHosts.length)} x2="100" y2={middle(k, appHosts.length)} class:runs={runs(f) && runs(b)} />{/each}{/each}
   </svg>
-  {@render column(texts.backs, backs)}
+  {@render column(texts.appHosts, appHosts)}
 </div>
 
 <style>

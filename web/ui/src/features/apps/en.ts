@@ -12,8 +12,8 @@ export const en = {
   empty: 'No apps yet', emptyMore: 'A container image, saved with "docker save", runs here on machines that others lend. It needs an entry host and an app host first.',
   run: 'Run an app', hosts: 'App hosts and entry hosts', noHosts: 'No app hosts yet', noHostsMore: 'An entry host has a public address and leads visitors to the app hosts. An app host runs apps, and can be behind any router. Invite one of each.',
 
-  about: 'App', port: 'Port in the container', version: 'Version', each: 'Resources per replica', variables: 'Variables', files: 'Files', image: 'Image', way: 'Traffic flow', visitors: 'Visitors', network: 'Network', fronts: 'Entry hosts', backs: 'App hosts',
-  old: 'earlier version', noPlaces: 'It has no app host yet.', where: 'Placement', host: 'Machine', memory: 'Memory', cpuTime: 'CPU time', sent: 'Sent', seconds: 's', cores: (n: string) => `${n} ${/^1$| 1$/.test(n) ? 'core' : 'cores'}`, disk: (s: string) => `${s} of disk`, ram: (s: string) => `${s} of memory`,
+  about: 'App', port: 'Port in the container', version: 'Version', each: 'Resources per replica', variables: 'Variables', files: 'Files', image: 'Image', way: 'Traffic flow', visitors: 'Visitors', network: 'Network', entryHosts: 'Entry hosts', appHosts: 'App hosts',
+  old: 'earlier version', noPlacements: 'It has no app host yet.', where: 'Placement', host: 'Machine', memory: 'Memory', cpuTime: 'CPU time', sent: 'Sent', seconds: 's', cores: (n: string) => `${n} ${/^1$| 1$/.test(n) ? 'core' : 'cores'}`, disk: (s: string) => `${s} of disk`, ram: (s: string) => `${s} of memory`,
   month: 'This month', used: (cores: string, memory: string, sent: string) => `${cores} core-hours, ${memory} GiB-hours of memory, ${sent} sent`,
   versions: 'Versions', present: 'current', backTo: (version: number) => `Roll back to version ${version}`,
   variablesMore: 'The app gets a new version with the same image.',
@@ -79,7 +79,7 @@ export const en = {
   needFile: 'Choose a file.', needName: 'Enter a name.', progress: 'Upload progress', unpacking: 'The node reads the image …', go: 'Run',
 
   invite: 'Invite a machine', role: 'Role', owner: 'Owner', ownerHint: 'A word of your own. Replicas of one app always run on app hosts with different owners.', publicAddress: 'Public address', publicHint: 'Left empty: the one from which it joins.',
-  backMore: 'App host: runs apps. Needs no public address and no open port.', frontMore: 'Entry host: leads visitors to the app hosts, and reads all that passes. It must be yours, or belong to somebody whom you trust.',
+  appHostMore: 'App host: runs apps. Needs no public address and no open port.', entryHostMore: 'Entry host: leads visitors to the app hosts, and reads all that passes. It must be yours, or belong to somebody whom you trust.',
   create: 'Create invitation', type: 'Type this as root on the machine:', once: 'It works once, until', waiting: 'Waiting for the machine …', joined: (n: string) => `${n} has joined.`,
   lends: 'Resource usage', heard: 'Last contact', apps: 'Apps', remove: 'Remove', removeTitle: (n: string) => `Remove ${n}?`, removeAsk: 'Other machines take over its apps first. After 10 minutes it goes in any case, unless it still has the volume of an app.', removeNow: 'At once, without waiting for others',
   deleteVolumes: 'Even if the volumes of apps are lost with it',

@@ -14,18 +14,18 @@ export function look(state: string): string {
 
 const first = ['failed', 'silent', 'blocked', 'leaving', 'paused', 'starting', 'invited', 'running', 'ready', 'gone'];
 
-/** Sorts places: those with a problem come first, and among them those with a reason. */
+/** Sorts placements: those with a problem come first, and among them those with a reason. */
 export function byNeed<T extends { state: string; reason?: string }>(all: T[]): T[] {
   const rank = (x: T) => first.indexOf(x.state) - (x.reason ? 0.5 : 0);
   return all.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** Why an app does not run as requested: its own reason, or else that of one of its places. */
+/** Why an app does not run as requested: its own reason, or else that of one of its placements. */
 export function reason(a: AppStatus): string {
   return a.reason || a.places.find((p) => p.reason)?.reason || '';
 }
 
-/** How many copies of the present version run. */
+/** How many replicas of the present version run. */
 export function running(a: AppStatus): number {
   return a.places.filter((p) => p.role === 'back' && p.state === 'running' && p.version === a.version).length;
 }
