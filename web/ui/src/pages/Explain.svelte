@@ -1,7 +1,7 @@
 <script lang="ts">
   // What happens to a packet, on which node, and why.
   import Do from '../components/forms/Do.svelte';
-  import Holds from '../components/blocks/Holds.svelte';
+  import MatchingBlocks from '../components/blocks/MatchingBlocks.svelte';
   import Icon from '../components/common/Icon.svelte';
   import Name from '../components/common/Name.svelte';
   import Problem from '../components/common/Problem.svelte';
@@ -54,7 +54,7 @@
           <span class="badge {look[n.verdict]}">{t().verdicts[n.verdict] ?? n.verdict}</span>
         </header>
         <p class="body"><bdi>{visible(n.why, 300)}</bdi></p>
-        {#if n.holds.length}<Holds holds={n.holds} />{/if}
+        {#if n.holds.length}<MatchingBlocks holds={n.holds} />{/if}
         {#if n.guards?.length}<ul class="body small muted">{#each n.guards as g, i (i)}<li><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></li>{/each}</ul>{/if}
       </section>
     {/each}
