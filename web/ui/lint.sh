@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs Prettier and ESLint on the page, and on all other JavaScript and TypeScript of the repository. With --fix, they rewrite the files.
-# Files of release 0.5 are skipped: those in .prettierignore, and tap.js.
+# They skip the files in .prettierignore, and tap.js.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 ui=web/ui
