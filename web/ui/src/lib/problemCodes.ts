@@ -1,5 +1,5 @@
 // How each problem is presented. The table is shared with notifications, and too large for the first page.
-import table from '../../../../internal/problemcodes/codes.tsv?raw';
+import table from '../../../../internal/util/problemcodes/codes.tsv?raw';
 import type { Lang } from './languages';
 import type { ProblemGroup } from './problems';
 
