@@ -120,7 +120,7 @@ func TestOutcomeSurvivesTheWire(t *testing.T) {
 	vm := &fsm.VM{ID: "v", Declared: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")},
 		NICs: []fsm.NIC{{MAC: mac, Tap: "t", Addresses: []netip.Addr{addr}}}, Epoch: 1 << 63}
 	node := &fsm.Node{ID: "n", Addresses: []netip.Addr{addr}, MACs: []fsm.MAC{mac}, Guards: []netip.Prefix{netip.MustParsePrefix("fd00::/8")}}
-	guard := &fsm.Guard{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Note: "ü\x00"}
+	guard := &fsm.Protected{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Note: "ü\x00"}
 	for _, r := range []fsm.Result{
 		{Index: 1<<64 - 1, Block: block, Replayed: true},
 		{VM: vm}, {Node: node}, {Guard: guard},

@@ -46,7 +46,7 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 		}
 	}
 	if answers {
-		g := newGuards(v, l)
+		g := newProtectedSet(v, l)
 		for guest := range l.NICs.All() {
 			for _, e := range l.answering(g, guest, "") {
 				held[e] = struct{}{}
@@ -67,7 +67,7 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 }
 
 func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) {
-	if _, guarded := v.GuardedVMs()[vm]; guarded {
+	if _, guarded := v.ProtectedVMs()[vm]; guarded {
 		return id
 	}
 	tapOf := make(map[fsm.MAC]string)
@@ -95,7 +95,7 @@ func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) 
 			if droppedHere(v, l, t, vm)(e.Prefix) {
 				id.prefixes = append(id.prefixes, carved(v, l, e.Prefix)...)
 			}
-		case e.Tap != "" && !guardedLink(v, l, e):
+		case e.Tap != "" && !protectedLink(v, l, e):
 			id.links = append(id.links, e)
 			id.once = append(id.once, e)
 			for _, n := range l.NICs.Get(vm) {
@@ -103,7 +103,7 @@ func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) 
 					tapOf[n.MAC] = n.Tap
 				}
 			}
-		case e.MAC != fsm.MAC{} && e.MAC[0]&1 == 0 && !ambiguous[e.MAC] && !guardedLink(v, l, e):
+		case e.MAC != fsm.MAC{} && e.MAC[0]&1 == 0 && !ambiguous[e.MAC] && !protectedLink(v, l, e):
 			id.links = append(id.links, e)
 			if tapOf[e.MAC] == "" { // a rate limit counts packets at the tap, if there is one
 				id.once = append(id.once, e)
@@ -117,11 +117,11 @@ func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) 
 	return id
 }
 
-func guardedLink(v *fsm.View, l Local, e Element) bool {
-	if _, ok := v.GuardedMACs()[e.MAC]; ok {
+func protectedLink(v *fsm.View, l Local, e Element) bool {
+	if _, ok := v.ProtectedMACs()[e.MAC]; ok {
 		return true
 	}
-	for vm := range v.GuardedVMs() {
+	for vm := range v.ProtectedVMs() {
 		if slices.Contains(elementsOfVM(v, l, vm), e) {
 			return true
 		}
@@ -143,10 +143,10 @@ func carve(v *fsm.View, l Local, p netip.Prefix) []netip.Prefix {
 	}
 	var b netipx.IPSetBuilder
 	b.AddPrefix(p)
-	for _, g := range Guarded(v, l) {
+	for _, g := range Protected(v, l) {
 		b.RemovePrefix(g)
 	}
-	for vm := range v.GuardedVMs() {
+	for vm := range v.ProtectedVMs() {
 		for _, e := range elementsOfVM(v, l, vm) {
 			if g := plain(e.Prefix); g.Bits() > 0 {
 				b.RemovePrefix(g)

@@ -14,7 +14,7 @@ import (
 type Compiler struct {
 	view   *fsm.View
 	local  Local
-	guards *guards
+	guards *protectedSet
 	// parts has the elements of each blocked target. Blocks on one target share them. Parts that are only a prefix are left out: there can
 	// be hundreds of thousands, and their elements follow from the blocks on the prefix alone.
 	parts map[part][]Element
@@ -37,7 +37,7 @@ func NewCompiler() *Compiler {
 // Reset compiles everything anew and returns the difference from before. The compiler keeps l, which must not change afterwards.
 func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	old := c.refs
-	c.view, c.local, c.guards = v, l, newGuards(v, l)
+	c.view, c.local, c.guards = v, l, newProtectedSet(v, l)
 	c.parts, c.refs = make(map[part][]Element), make(map[Element]int, v.CountActive())
 	c.answers, c.pages = 0, 0
 	c.localTaps, c.withFixedTaps = fixedTapsOf(l), make(map[part][]fsm.NIC)
@@ -100,7 +100,7 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 		return c.Reset(v, l)
 	}
 	moved := changedVMs(events, c.local.NICs, l.NICs)
-	if c.touchesGuards(v, events, moved) && !newGuards(v, l).equal(c.guards) {
+	if c.touchesGuards(v, events, moved) && !newProtectedSet(v, l).equal(c.guards) {
 		return c.Reset(v, l)
 	}
 	here := make(map[part]struct{}) // changed guests and bridge ports, which the node may have to know to answer packets
@@ -203,7 +203,7 @@ func changedVMs(events []*fsm.Event, from, to Map[[]fsm.NIC]) map[string]struct{
 // touchesGuards reports whether protected prefixes or VMs may have changed. If not, the caller need not compare all of them.
 func (c *Compiler) touchesGuards(v *fsm.View, events []*fsm.Event, vms map[string]struct{}) bool {
 	for vm := range vms {
-		if _, guarded := v.GuardedVMs()[vm]; guarded {
+		if _, guarded := v.ProtectedVMs()[vm]; guarded {
 			return true
 		}
 	}

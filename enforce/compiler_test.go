@@ -136,8 +136,8 @@ func TestGolden(t *testing.T) {
 	step("a node registers in it and is cut out", node("n2", "10.8.0.1"))
 	step("the same node says the same again: nothing", node("n2", "10.8.0.1"))
 	wide := step("another prefix", blockPrefix("203.0.113.0/24"))[0].Block.ID
-	step("half of it is guarded", fsm.PutGuard{Prefix: prefix("203.0.113.0/25"), Note: "office"})
-	step("the guard goes", fsm.DeleteGuard{Prefix: prefix("203.0.113.0/25")})
+	step("half of it is guarded", fsm.PutProtected{Prefix: prefix("203.0.113.0/25"), Note: "office"})
+	step("the guard goes", fsm.DeleteProtected{Prefix: prefix("203.0.113.0/25")})
 	l = Local{Node: "n1", NICs: l.NICs, Guards: []netip.Prefix{prefix("203.0.113.7/32")}}
 	step("this node guards an address that the fleet does not know of yet")
 	step("lifted with the hole in it", fsm.LiftBlock{ID: wide})
@@ -159,7 +159,7 @@ func TestGolden(t *testing.T) {
 		fsm.AddBlock{Target: fsm.Target{Account: "acct-43"}, Terms: fsm.Terms{Direction: fsm.Out}, StartsAt: time.Unix(1000, 0)})
 	l.Started = map[string]struct{}{"b8": {}}
 	step("this node starts it without a quorum")
-	step("db is guarded: an account's hold passes it by", fsm.PutGuard{VM: "db"})
+	step("db is guarded: an account's hold passes it by", fsm.PutProtected{VM: "db"})
 	step("web may not send mail", fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out,
 		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6000, Last: 6010}, {Protocol: 132}}}})
 	step("web is limited: by its tap alone",

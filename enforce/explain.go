@@ -28,7 +28,7 @@ const (
 // VM's interfaces if the VM is on this node, and otherwise by its addresses. The cost is that of looking up the two addresses, however many
 // blocks there are, two searches in each blocked list, and a look at each VM of this node.
 func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
-	e := explainer{view: v, local: l, packet: p, guards: newGuards(v, l)}
+	e := explainer{view: v, local: l, packet: p, guards: newProtectedSet(v, l)}
 	e.device = e.onDevice(p.Src) || e.onDevice(p.Dst)
 	if p.Src.IsValid() {
 		e.end(p.Src.Unmap(), fsm.Out)
@@ -66,7 +66,7 @@ type explainer struct {
 	view    *fsm.View
 	local   Local
 	packet  fsm.Packet
-	guards  *guards
+	guards  *protectedSet
 	device  bool // the packet is sent or received by a guest here whose network has hooks of its own
 	guarded bool // the address of the end that is being examined is protected
 	muted   bool // that end is a guest here, and what it sends can only be blocked completely
@@ -398,7 +398,7 @@ func (e *explainer) say(guard string) {
 
 func (e *explainer) sayGuards(addr netip.Addr) {
 	before := len(e.exempt)
-	for _, g := range e.view.GuardedPrefixes() {
+	for _, g := range e.view.ProtectedPrefixes() {
 		if plain(g.Prefix).Contains(addr) {
 			e.say(g.Prefix.String() + ": " + g.Why)
 		}

@@ -174,7 +174,7 @@ func TestExplain(t *testing.T) {
 	}
 	do(fsm.DeclareVM{ID: vm(7), Owner: "acct"})
 	do(fsm.DeclareVM{ID: vm(8), Owner: "safe"})
-	do(fsm.PutGuard{VM: vm(8), Note: "mail"})
+	do(fsm.PutProtected{VM: vm(8), Note: "mail"})
 	// b1
 	do(fsm.AddBlock{Target: fsm.Target{VM: vm(1)}, Terms: fsm.Terms{Kind: fsm.Redirect, Direction: fsm.Both}})
 	// b2

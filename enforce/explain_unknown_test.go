@@ -39,7 +39,7 @@ func TestExplainDoubtsAddressesThatABlockedVMMayHave(t *testing.T) {
 		"in our network":       {[]fsm.Op{block, ours("203.0.113.0/24")}, nil, unknown, unknown},
 		"a foreign address":    {[]fsm.Op{block, ours("192.0.2.0/24")}, nil, pass, pass},
 		"a private address":    {[]fsm.Op{block, ours("192.0.2.0/24"), fsm.Network{Prefix: prefix}.Put()}, nil, unknown, unknown},
-		"a protected address":  {[]fsm.Op{block, fsm.PutGuard{Prefix: prefix}}, nil, pass, pass},
+		"a protected address":  {[]fsm.Op{block, fsm.PutProtected{Prefix: prefix}}, nil, pass, pass},
 		"another VM has it":    {[]fsm.Op{block, reported("vm2", address)}, nil, pass, pass},
 		"it has another":       {[]fsm.Op{block, reported("vm1", other[0])}, nil, pass, pass},
 		"its node knows one":   {[]fsm.Op{block}, []fsm.NIC{{Tap: "tap1", Addresses: other}}, pass, pass},

@@ -99,7 +99,7 @@ func (l Local) treat(b *fsm.Block, id identity) []Element {
 
 // answering returns the elements that the kernel needs to answer packets in the place of guests: for a bridge port, the MAC address of the
 // bridge; for a guest on this node, its MAC addresses and taps; for an absent guest, its MAC addresses.
-func (l Local) answering(g *guards, guest, port string) []Element {
+func (l Local) answering(g *protectedSet, guest, port string) []Element {
 	var list []Element
 	if mac, ok := l.Bridges.Lookup(port); ok && port != "" && len(port) <= maxTapBytes {
 		list = append(list, Element{Tap: port, Treatment: Terms{Kind: Bridge, Bridge: mac}.Treatment()})

@@ -29,7 +29,7 @@ type Lists struct {
 	index  uint64
 	held   []heldList // by direction and name
 	holds  []listHold // by id of the block
-	guards *guards
+	guards *protectedSet
 }
 
 // listHold is one block on a list.
@@ -53,7 +53,7 @@ func (l Local) TouchesLists(v *fsm.View, o Local) bool {
 		l.PagePort != o.PagePort {
 		return true
 	}
-	guarded := v.GuardedVMs()
+	guarded := v.ProtectedVMs()
 	for vm := range Changed(l.NICs, o.NICs, fsm.SameNICs) {
 		if _, ok := guarded[vm]; ok {
 			return true
@@ -86,7 +86,7 @@ func CompileLists(v *fsm.View, l Local) *Lists {
 	if len(c.held) == 0 {
 		return c
 	}
-	c.guards = newGuards(v, l)
+	c.guards = newProtectedSet(v, l)
 	slices.SortFunc(c.held, func(a, b heldList) int {
 		return slices.Compare([]string{string(a.direction), a.name}, []string{string(b.direction), b.name})
 	})
@@ -284,7 +284,7 @@ func (c *changer) change(d fsm.Direction, name string, set fsm.PrefixSet) bool {
 }
 
 // difference returns the prefixes that only one of the two protects.
-func (g *guards) difference(o *guards) []netip.Prefix {
+func (g *protectedSet) difference(o *protectedSet) []netip.Prefix {
 	var b netipx.IPSetBuilder
 	b.AddSet(g.addresses)
 	b.RemoveSet(o.addresses)
@@ -297,7 +297,7 @@ func (g *guards) difference(o *guards) []netip.Prefix {
 }
 
 // around returns the first protected range that ends at or after the beginning of p.
-func (g *guards) around(p netip.Prefix) (netipx.IPRange, bool) {
+func (g *protectedSet) around(p netip.Prefix) (netipx.IPRange, bool) {
 	i, _ := slices.BinarySearchFunc(g.ranges, p.Addr(), func(r netipx.IPRange, a netip.Addr) int { return r.To().Compare(a) })
 	if i == len(g.ranges) {
 		return netipx.IPRange{}, false
@@ -306,13 +306,13 @@ func (g *guards) around(p netip.Prefix) (netipx.IPRange, bool) {
 }
 
 // overlaps reports whether a part of p is protected.
-func (g *guards) overlaps(p netip.Prefix) bool {
+func (g *protectedSet) overlaps(p netip.Prefix) bool {
 	r, ok := g.around(p)
 	return ok && r.From().BitLen() == p.Addr().BitLen() && (p.Contains(r.From()) || r.From().Compare(p.Addr()) <= 0)
 }
 
 // carve yields the unprotected parts of p, in order, as prefixes of even length. It returns false if yield did.
-func (g *guards) carve(p netip.Prefix, yield func(netip.Prefix) bool) bool {
+func (g *protectedSet) carve(p netip.Prefix, yield func(netip.Prefix) bool) bool {
 	guarded := g.overlaps(p)
 	if !guarded && p.Bits()%2 == 0 {
 		return yield(p)

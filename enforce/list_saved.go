@@ -80,7 +80,7 @@ func ParseLists(b []byte, index uint64, guarded []netip.Prefix) (*Lists, error) 
 		}
 	}
 	if len(c.held) > 0 {
-		c.guards = &guards{}
+		c.guards = &protectedSet{}
 		c.guards.addresses, _ = ranges.IPSet() // the only error is that of a prefix that is not valid
 		c.guards.ranges = c.guards.addresses.Ranges()
 	}

@@ -120,10 +120,10 @@ func TestListsAgainstModel(t *testing.T) {
 					f.do(t, fsm.LiftBlock{ID: rapid.SampledFrom(ids).Draw(t, "block").ID})
 				}
 			},
-			"guard": func(t *rapid.T) { f.do(t, fsm.PutGuard{Prefix: address.Draw(t, "guard")}) },
+			"guard": func(t *rapid.T) { f.do(t, fsm.PutProtected{Prefix: address.Draw(t, "guard")}) },
 			"unguard": func(t *rapid.T) {
 				for g := range f.store.View().Guards() {
-					f.do(t, fsm.DeleteGuard{Prefix: g.Prefix})
+					f.do(t, fsm.DeleteProtected{Prefix: g.Prefix})
 					return
 				}
 			},
@@ -180,7 +180,7 @@ func TestSomeOfAllIsSpread(t *testing.T) {
 	}
 	set, _ := b.Set()
 	none := &netipx.IPSet{}
-	l := &Lists{held: []heldList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &guards{addresses: none}}
+	l := &Lists{held: []heldList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &protectedSet{addresses: none}}
 	n := 0
 	for range l.Some(100, 7) {
 		n++

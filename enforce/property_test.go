@@ -72,15 +72,15 @@ func genOp() *rapid.Generator[fsm.Op] {
 		case 9:
 			vm := genID("vm").Draw(t, "guarded vm")
 			if rapid.Bool().Draw(t, "put") {
-				return fsm.PutGuard{VM: vm}
+				return fsm.PutProtected{VM: vm}
 			}
-			return fsm.DeleteGuard{VM: vm}
+			return fsm.DeleteProtected{VM: vm}
 		default:
 			p := genPrefix().Draw(t, "guard")
 			if rapid.Bool().Draw(t, "put") {
-				return fsm.PutGuard{Prefix: p}
+				return fsm.PutProtected{Prefix: p}
 			}
-			return fsm.DeleteGuard{Prefix: p}
+			return fsm.DeleteProtected{Prefix: p}
 		}
 	})
 }
@@ -214,13 +214,13 @@ func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View,
 		t.Fatalf("a fresh compiler counts %v, this one %v", scratch.refs, c.refs)
 	}
 	for e := range held {
-		for _, g := range Guarded(v, l) {
+		for _, g := range Protected(v, l) {
 			if e.Prefix.IsValid() && e.Prefix.Overlaps(g) {
 				t.Fatalf("%v is held and overlaps the guarded %v", e, g)
 			}
 		}
 		checkTreatment(t, held, e)
-		for id := range v.GuardedVMs() {
+		for id := range v.ProtectedVMs() {
 			for _, g := range elementsOfVM(v, l, id) {
 				if bare := (Element{Tap: e.Tap, MAC: e.MAC}); bare != (Element{}) && bare == g && !e.helps() {
 					t.Fatalf("%v is held and of the guarded VM %s", e, id)
@@ -230,7 +230,7 @@ func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View,
 				}
 			}
 		}
-		if _, ok := v.GuardedMACs()[e.MAC]; ok {
+		if _, ok := v.ProtectedMACs()[e.MAC]; ok {
 			t.Fatalf("%v is held and guarded", e)
 		}
 	}
@@ -269,10 +269,10 @@ func checkCovered(t *rapid.T, held []Element, v *fsm.View, l Local, p netip.Pref
 	a := p.Addr()
 	for range 8 {
 		covered := slices.ContainsFunc(held, func(e Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
-		for _, g := range Guarded(v, l) {
+		for _, g := range Protected(v, l) {
 			covered = covered || g.Contains(a)
 		}
-		for id := range v.GuardedVMs() {
+		for id := range v.ProtectedVMs() {
 			for _, e := range elementsOfVM(v, l, id) {
 				covered = covered || e.Prefix.IsValid() && plain(e.Prefix).Contains(a)
 			}

@@ -146,7 +146,7 @@ func (v *View) LeftToPeople(op AddBlock) string {
 			// A protected prefix that is wider than the VM's addresses, such as a whole customer network, says nothing about this VM.
 			within := func(p netip.Prefix) bool { return p.Bits() <= g.Prefix.Bits() && p.Contains(g.Prefix.Addr()) }
 			if g.Prefix.IsValid() && slices.ContainsFunc(vm.AllAddresses(), within) {
-				return "its address " + Target{Prefix: g.Prefix}.String() + " can never be blocked (" + oneLine(whoGuards(g.Note)) + ")"
+				return "its address " + Target{Prefix: g.Prefix}.String() + " can never be blocked (" + oneLine(whyProtected(g.Note)) + ")"
 			}
 		}
 	}

@@ -30,7 +30,7 @@ func TestAProgramLeavesAccountsWithAProtectedAddressToPeople(t *testing.T) {
 	log := newLog(s)
 	log.ok(t, DeclareVM{ID: "shop", Owner: "acct-1", Addresses: []netip.Prefix{prefix("192.0.2.7/32"), prefix("2001:db8::7/128")}})
 	log.ok(t, DeclareVM{ID: "test", Owner: "acct-2", Addresses: []netip.Prefix{prefix("192.0.2.8/32")}})
-	log.ok(t, PutGuard{Prefix: prefix("2001:db8::7/128"), Note: "hospital"})
+	log.ok(t, PutProtected{Prefix: prefix("2001:db8::7/128"), Note: "hospital"})
 	for _, target := range []Target{{VM: "shop"}, {Account: "acct-1"}, {VM: "test"}, {Account: "acct-2"}} {
 		why := s.View().LeftToPeople(AddBlock{Target: target, Terms: Terms{Kind: Limit}})
 		if left := target.VM == "shop" || target.Account == "acct-1"; strings.Contains(why, "hospital") != left {

@@ -111,7 +111,7 @@ func TestABatchGivesAResultForEachOp(t *testing.T) {
 	log := newLog(s)
 	batch := Batch{Ops: []Op{
 		onPrefix("198.51.100.7/32"), onVM("v1"), DeclareVM{ID: "v1"}, onVM("v1"), LiftBlock{ID: "b1"},
-		PutGuard{Prefix: prefix("192.0.2.0/24"), Note: ""}, onPrefix("192.0.2.9/32"),
+		PutProtected{Prefix: prefix("192.0.2.0/24"), Note: ""}, onPrefix("192.0.2.9/32"),
 	}}
 	log.key = "k"
 	r := log.ok(t, batch)
@@ -305,23 +305,23 @@ func TestGuards(t *testing.T) {
 	log := newLog(s)
 	log.ok(t, onPrefix("198.51.100.7/32"))
 	log.ok(t, onPrefix("203.0.0.0/16"))
-	log.refusedSaying(t, PutGuard{Prefix: prefix("198.51.100.0/24"), Note: ""}, CodeConflict, "prefix", "b1")
-	log.refused(t, PutGuard{Prefix: prefix("198.51.100.7/32"), Note: ""}, CodeConflict, "prefix")
+	log.refusedSaying(t, PutProtected{Prefix: prefix("198.51.100.0/24"), Note: ""}, CodeConflict, "prefix", "b1")
+	log.refused(t, PutProtected{Prefix: prefix("198.51.100.7/32"), Note: ""}, CodeConflict, "prefix")
 	log.ok(t, LiftBlock{ID: "b1"})
-	log.ok(t, PutGuard{Prefix: prefix("198.51.100.0/24"), Note: "office"})
-	g := log.ok(t, PutGuard{Prefix: prefix("203.0.113.0/24"), Note: ""}).Guard // inside b2, which stays in force
+	log.ok(t, PutProtected{Prefix: prefix("198.51.100.0/24"), Note: "office"})
+	g := log.ok(t, PutProtected{Prefix: prefix("203.0.113.0/24"), Note: ""}).Guard // inside b2, which stays in force
 	if g.Actor != "token:test" || g.Revision != log.index {
 		t.Errorf("guard is %+v", g)
 	}
 	if b, _ := s.View().Block("b2"); b.State != BlockActive {
 		t.Error("a guard lifted a block")
 	}
-	log.refused(t, PutGuard{Prefix: prefix("0.0.0.0/0"), Note: ""}, CodeTooWide, "prefix")
-	log.refused(t, PutGuard{Prefix: netip.Prefix{}, Note: ""}, CodeInvalid, "prefix")
-	log.refused(t, PutGuard{Prefix: prefix("198.51.0.0/16"), Note: "\a"}, CodeInvalid, "note")
-	log.refused(t, DeleteGuard{Prefix: prefix("198.51.100.0/25")}, CodeNotFound, "prefix")
+	log.refused(t, PutProtected{Prefix: prefix("0.0.0.0/0"), Note: ""}, CodeTooWide, "prefix")
+	log.refused(t, PutProtected{Prefix: netip.Prefix{}, Note: ""}, CodeInvalid, "prefix")
+	log.refused(t, PutProtected{Prefix: prefix("198.51.0.0/16"), Note: "\a"}, CodeInvalid, "note")
+	log.refused(t, DeleteProtected{Prefix: prefix("198.51.100.0/25")}, CodeNotFound, "prefix")
 	log.refused(t, onPrefix("198.51.100.7/32"), CodeGuardConflict, "target.prefix")
-	if g := log.ok(t, DeleteGuard{Prefix: prefix("198.51.100.0/24")}).Guard; g.Note != "office" {
+	if g := log.ok(t, DeleteProtected{Prefix: prefix("198.51.100.0/24")}).Guard; g.Note != "office" {
 		t.Errorf("deleted %+v", g)
 	}
 	log.ok(t, onPrefix("198.51.100.7/32"))
@@ -338,17 +338,17 @@ func TestNodesGuardThemselves(t *testing.T) {
 	if len(n.Addresses) != 2 || len(n.MACs) != 2 || n.Revision != 1 {
 		t.Errorf("node is %+v", n)
 	}
-	if why := s.View().GuardedMACs()[MAC{2, 1}]; why != "interface of node n1" {
+	if why := s.View().ProtectedMACs()[MAC{2, 1}]; why != "interface of node n1" {
 		t.Errorf("MAC is guarded as %q", why)
 	}
-	if len(before.GuardedMACs()) != 0 || len(before.GuardedPrefixes()) != len(BuiltinGuards()) {
+	if len(before.ProtectedMACs()) != 0 || len(before.ProtectedPrefixes()) != len(BuiltinProtected()) {
 		t.Error("an earlier view changed")
 	}
-	if got := len(s.View().GuardedPrefixes()); got != len(BuiltinGuards())+2 {
+	if got := len(s.View().ProtectedPrefixes()); got != len(BuiltinProtected())+2 {
 		t.Errorf("%d prefixes are guarded", got)
 	}
 	log.ok(t, PutNode{Node{ID: "n1"}})
-	if len(s.View().GuardedMACs()) != 0 {
+	if len(s.View().ProtectedMACs()) != 0 {
 		t.Error("a node's old MACs are still guarded")
 	}
 	many := make([]netip.Addr, MaxNodeAddresses+1)

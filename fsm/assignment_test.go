@@ -15,14 +15,14 @@ func TestReportedAddressesWeakenNoBlock(t *testing.T) {
 	for source, counts := range map[string]bool{SourceHypervisor: true, SourceBilling: false} {
 		t.Run(source, func(t *testing.T) {
 			d := newDesk(t, Format)
-			d.must(onPrefix(address), PutGuard{VM: "web"}, assign("web", source, address))
+			d.must(onPrefix(address), PutProtected{VM: "web"}, assign("web", source, address))
 			if _, protected := d.View().Protecting(prefix(address)); protected != counts {
 				t.Errorf("the address of a protected VM is protected: %t", protected)
 			}
 
 			d = newDesk(t, Format)
 			d.must(onPrefix(address), assign("web", source, address))
-			if refused := d.do("user:staff", PutGuard{VM: "web"}).Err; (refused != nil) != counts {
+			if refused := d.do("user:staff", PutProtected{VM: "web"}).Err; (refused != nil) != counts {
 				t.Errorf("protecting the VM: %v", refused)
 			}
 

@@ -34,9 +34,9 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "vm.forget", op.ID, nil
 	case PutAccount:
 		return "account.put", op.ID, &op
-	case PutGuard:
+	case PutProtected:
 		return "guard.put", Target{Prefix: op.Prefix, VM: op.VM}.String(), &op
-	case DeleteGuard:
+	case DeleteProtected:
 		return "guard.delete", Target{Prefix: op.Prefix, VM: op.VM}.String(), nil
 	case PutSettings:
 		return "settings.put", "", &op

@@ -207,10 +207,10 @@ func TestTamperingIsFoundAndNamed(t *testing.T) {
 func TestARecordSaysWhoAskedForWhat(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
-	log.ok(t, PutGuard{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: "ours"})
+	log.ok(t, PutProtected{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: "ours"})
 	log.ok(t, AddBlock{Target: Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: "abuse", Note: "a \"b\"\nc\x00"[:7]})
 	log.ok(t, LiftBlock{ID: "b1"})
-	log.ok(t, DeleteGuard{Prefix: netip.MustParsePrefix("192.0.2.0/28")})
+	log.ok(t, DeleteProtected{Prefix: netip.MustParsePrefix("192.0.2.0/28")})
 	log.refused(t, LiftBlock{ID: "b1"}, CodeConflict, "id")
 	log.refused(t, AddBlock{Target: Target{VM: "nobody"}, Note: "why"}, CodeNotFound, "target.vm")
 	long := strings.Repeat("x", MaxNoteBytes*3)
@@ -311,7 +311,7 @@ func TestTheStateKeepsTheNewestOfTheAudit(t *testing.T) {
 	s := newStore(l)
 	log := newLog(s)
 	for i := range 10 {
-		log.ok(t, PutGuard{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: strconv.Itoa(i)})
+		log.ok(t, PutProtected{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: strconv.Itoa(i)})
 	}
 	for _, s := range []*Store{s, restored(t, l, s.View())} {
 		v := s.View()
@@ -339,7 +339,7 @@ func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
 	log := newLog(slow, quick)
 	put := func(n int) {
 		for i := range n {
-			log.ok(t, PutGuard{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: fmt.Sprint(log.index, i)})
+			log.ok(t, PutProtected{Prefix: netip.MustParsePrefix("192.0.2.0/28"), Note: fmt.Sprint(log.index, i)})
 		}
 	}
 	put(10)

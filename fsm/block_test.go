@@ -82,7 +82,7 @@ func TestBlockRefusals(t *testing.T) {
 		ID: "n1", Addresses: []netip.Addr{addr("192.0.2.1"), addr("2001:db8::1")},
 		Gateways: []netip.Addr{addr("192.0.2.254")}, Guards: []netip.Prefix{prefix("100.64.0.0/16")},
 	}})
-	log.ok(t, PutGuard{Prefix: prefix("203.0.113.0/24"), Note: "office\nask Ann"})
+	log.ok(t, PutProtected{Prefix: prefix("203.0.113.0/24"), Note: "office\nask Ann"})
 	for _, c := range []struct {
 		name   string
 		op     AddBlock
@@ -231,8 +231,8 @@ func running(id, node string, epoch uint64, addrs ...string) ObserveVM {
 func TestAGuardWithoutANote(t *testing.T) {
 	log := newLog(NewStore())
 	log.ok(t, DeclareVM{ID: "v1"})
-	log.ok(t, PutGuard{VM: "v1"})
-	log.ok(t, PutGuard{Prefix: prefix("203.0.113.0/24")})
+	log.ok(t, PutProtected{VM: "v1"})
+	log.ok(t, PutProtected{Prefix: prefix("203.0.113.0/24")})
 	for _, target := range []Target{{VM: "v1"}, {Prefix: prefix("203.0.113.7/32")}} {
 		if r := log.do(t, AddBlock{Target: target}); r.Err == nil || !strings.HasSuffix(r.Err.Detail, "can never be blocked (guard)") {
 			t.Errorf("%s: %v", target, r.Err)

@@ -15,7 +15,7 @@ func ops() map[schema.Number]any {
 	return map[schema.Number]any{
 		1: AddBlock{}, 2: LiftBlock{}, 8: PatchBlock{}, 9: FireBlock{}, 10: LiftReason{},
 		3: DeclareVM{}, 4: ObserveVM{}, 53: ForgetVM{}, 100: ArchiveVM{}, 101: ReplaceVM{}, 102: ConfirmVM{},
-		5: PutNode{}, 6: PutGuard{}, 7: DeleteGuard{}, 11: PutAccount{}, 12: PutSettings{},
+		5: PutNode{}, 6: PutProtected{}, 7: DeleteProtected{}, 11: PutAccount{}, 12: PutSettings{},
 		15: Batch{},
 		16: BeginList{}, 17: AddListChunk{}, 18: CommitList{}, 19: AbortList{}, 20: PatchList{}, 21: DeleteList{}, 22: DescribeList{},
 		23: FormFleet{}, 24: CreateJoinToken{}, 25: DeleteJoinToken{}, 26: AdmitNode{}, 27: RenewNode{}, 28: ConfirmNode{},
@@ -38,7 +38,7 @@ type record any
 // records gives each kind of record its number. Numbers are never used again for anything else.
 func records() map[schema.Number]any {
 	return map[schema.Number]any{
-		1: header{}, 2: Node{}, 3: VM{}, 4: Block{}, 5: Guard{}, 9: Account{}, 10: List{}, 11: listBlock{}, 12: uploadRecord{},
+		1: header{}, 2: Node{}, 3: VM{}, 4: Block{}, 5: Protected{}, 9: Account{}, 10: List{}, 11: listBlock{}, 12: uploadRecord{},
 		16: Fleet{}, 17: JoinToken{}, 20: Token{}, 21: User{}, 22: Session{}, 23: Object{}, 24: Exemption{},
 		6: resultRecord{}, 7: itemRecord{}, 8: eventRecord{}, 13: auditLine{}, 15: trailer{},
 	}
@@ -53,7 +53,7 @@ var codec = sync.OnceValue(func() *schema.Schema { //nolint:gochecknoglobals // 
 	schema.Words(s, "state of a VM", []VMState{VMDeclared, VMRunning, VMMigrating, VMStopped, VMLost, VMGone})
 	schema.Words(s, "phase", phases())
 	schema.Words(s, "migration phase", migrationPhases())
-	schema.Words(s, "source guard", sourceGuards())
+	schema.Words(s, "source guard", antiSpoofingModes())
 	schema.Words(s, "use of an address", addressUses())
 	schema.Words(s, "state of a node", nodeStates())
 	schema.Words(s, "state of an authority", caStates())
@@ -64,7 +64,7 @@ var codec = sync.OnceValue(func() *schema.Schema { //nolint:gochecknoglobals // 
 
 	schema.Check(s, func(p *netip.Prefix) error { return refusal(CheckPrefix("", *p)) })
 	schema.Check(s, (*Block).checkStored)
-	schema.Check(s, (*Guard).checkStored)
+	schema.Check(s, (*Protected).checkStored)
 	schema.Check(s, (*List).checkStored)
 	schema.Check(s, (*Fleet).checkStored)
 	schema.Check(s, (*JoinToken).checkStored)
@@ -96,7 +96,7 @@ func (b *Block) checkStored() error {
 	return nil
 }
 
-func (g *Guard) checkStored() error {
+func (g *Protected) checkStored() error {
 	if (g.VM == "") != g.Prefix.IsValid() {
 		return errors.New("has a guard without one prefix or VM")
 	}

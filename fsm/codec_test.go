@@ -137,7 +137,8 @@ func anyAddr(t *rapid.T, name string) netip.Addr {
 // vocabularies returns the possible values of each type that has a fixed set of them, such as Kind.
 func vocabularies() map[reflect.Type][]string {
 	all := map[reflect.Type][]string{}
-	for _, words := range []any{kinds(), directions(), phases(), migrationPhases(), sourceGuards(), addressUses(), nodeStates(), caStates(),
+	for _, words := range []any{kinds(), directions(), phases(), migrationPhases(), antiSpoofingModes(), addressUses(), nodeStates(),
+		caStates(),
 		gossipKeyStates(), epochHows(), Scopes()} {
 		list := reflect.ValueOf(words)
 		for i := range list.Len() {

@@ -113,9 +113,9 @@ type DeclareVM struct {
 	Owner     string         `pb:"3,intern" audit:"owner"`
 	Addresses []netip.Prefix `pb:"4" audit:"declared"`
 	// DoNotBlockUntil also moves the start of pending blocks of ReasonUnpaid on the VM.
-	DoNotBlockUntil time.Time   `pb:"6" audit:"do_not_block_until"`
-	SourceGuard     SourceGuard `pb:"7" audit:"source_guard"` // SourceInherit keeps the VM's value, SourceReset removes it
-	IfRevision      uint64      `pb:"5"`                      // if not zero, must equal the VM's revision
+	DoNotBlockUntil time.Time    `pb:"6" audit:"do_not_block_until"`
+	SourceGuard     AntiSpoofing `pb:"7" audit:"source_guard"` // SourceInherit keeps the VM's value, SourceReset removes it
+	IfRevision      uint64       `pb:"5"`                      // if not zero, must equal the VM's revision
 	// OwnerOnly changes the owner of a known VM and ignores the other fields.
 	OwnerOnly bool `pb:"8,since=4"`
 	// SameCustomer says that Owner is another account of the VM's customer, so the change is not a Sale.
@@ -211,17 +211,17 @@ type PutNode struct {
 	Node Node `pb:"1"`
 }
 
-// PutGuard protects a prefix or a VM (by id or unique name) from blocks, or changes the note of the protection. It is refused with
+// PutProtected protects a prefix or a VM (by id or unique name) from blocks, or changes the note of the protection. It is refused with
 // CodeConflict if there is a pending or active block on that VM, or on a prefix inside the protected addresses. A wider block stays in
 // force, but no longer covers them.
-type PutGuard struct {
+type PutProtected struct {
 	Prefix netip.Prefix `pb:"1" audit:"prefix"`
 	VM     string       `pb:"3" audit:"vm"`
 	Note   string       `pb:"2" audit:"note"`
 }
 
-// DeleteGuard ends the protection of a prefix or a VM.
-type DeleteGuard struct {
+// DeleteProtected ends the protection of a prefix or a VM.
+type DeleteProtected struct {
 	Prefix netip.Prefix `pb:"1"`
 	VM     string       `pb:"2"`
 }
@@ -247,10 +247,10 @@ type Result struct {
 	// Replayed is set if the key was used before. The result is then that of the first command with the key.
 	Replayed bool
 	// At most one of the following is set: the object after the change.
-	Block *Block `pb:"3"`
-	VM    *VM    `pb:"4"`
-	Node  *Node  `pb:"5"`
-	Guard *Guard `pb:"6"`
+	Block *Block     `pb:"3"`
+	VM    *VM        `pb:"4"`
+	Node  *Node      `pb:"5"`
+	Guard *Protected `pb:"6"`
 	// Account is the account after PutAccount. If it was removed, its Revision is 0.
 	Account  *Account  `pb:"7"`
 	Settings *Settings `pb:"8"`

@@ -96,7 +96,7 @@ func TestTheNextCustomerKeepsOnlyWhatWasGrantedToThem(t *testing.T) {
 		next        string
 		late, keeps bool
 	}{{"bob", false, false}, {"bob", true, true}, {"ann", false, true}} {
-		d, grants := newDesk(t, Format), []Op{gracePeriod(Target{VM: "web"}), PutGuard{VM: "web"}}
+		d, grants := newDesk(t, Format), []Op{gracePeriod(Target{VM: "web"}), PutProtected{VM: "web"}}
 		if !c.late {
 			d.must(grants...)
 		}
@@ -107,7 +107,7 @@ func TestTheNextCustomerKeepsOnlyWhatWasGrantedToThem(t *testing.T) {
 			d.must(grants...)
 		}
 		d.must(DeclareVM{ID: "web", Owner: c.next, OwnerOnly: true})
-		_, protected := d.View().GuardedVMs()["web"]
+		_, protected := d.View().ProtectedVMs()["web"]
 		if exempt := len(d.View().MovableExemptions("web")) > 0; protected != c.keeps || exempt != c.keeps {
 			t.Errorf("%+v: protected %t, exempt %t", c, protected, exempt)
 		}

@@ -6,14 +6,14 @@ import (
 
 // Event is one change of one object. An op that changes nothing emits no event.
 type Event struct {
-	Index uint64    `pb:"2"`
-	Time  time.Time `pb:"3"`
-	Type  EventType `pb:"4,required"`
-	Actor string    `pb:"5,intern"`
-	Block *Block    `pb:"6"`
-	VM    *VM       `pb:"7"`
-	Node  *Node     `pb:"8"`
-	Guard *Guard    `pb:"9"`
+	Index uint64     `pb:"2"`
+	Time  time.Time  `pb:"3"`
+	Type  EventType  `pb:"4,required"`
+	Actor string     `pb:"5,intern"`
+	Block *Block     `pb:"6"`
+	VM    *VM        `pb:"7"`
+	Node  *Node      `pb:"8"`
+	Guard *Protected `pb:"9"`
 
 	Account  *Account  `pb:"10"` // Revision 0 if it was removed
 	Settings *Settings `pb:"11"`
@@ -240,7 +240,7 @@ type object interface {
 func (b *Block) auditName() string        { return b.ID }
 func (v *VM) auditName() string           { return v.ID }
 func (n *Node) auditName() string         { return n.ID }
-func (g *Guard) auditName() string        { return Target{Prefix: g.Prefix, VM: g.VM}.String() }
+func (g *Protected) auditName() string    { return Target{Prefix: g.Prefix, VM: g.VM}.String() }
 func (a *Account) auditName() string      { return a.ID }
 func (s *Settings) auditName() string     { return "" }
 func (l *List) auditName() string         { return l.Name }

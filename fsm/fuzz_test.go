@@ -104,7 +104,7 @@ func FuzzRestore(f *testing.F) {
 		for vm := range v.VMs("") {
 			v.Holding(vm)
 		}
-		v.GuardedPrefixes()
+		v.ProtectedPrefixes()
 	})
 }
 
@@ -114,8 +114,8 @@ func seedOps() []Op {
 		DeclareVM{ID: "v1", Name: "web", Owner: "c7"},
 		running("v1", "n1", 1, "203.0.113.5"),
 		onVM("web"), onPrefix("198.51.100.0/24"), onPrefix("2001:db8:1::/48"),
-		LiftBlock{ID: "b1", IfRevision: 4}, PutGuard{Prefix: prefix("203.0.113.0/24"), Note: "office"},
-		DeleteGuard{Prefix: prefix("203.0.113.0/24")},
+		LiftBlock{ID: "b1", IfRevision: 4}, PutProtected{Prefix: prefix("203.0.113.0/24"), Note: "office"},
+		DeleteProtected{Prefix: prefix("203.0.113.0/24")},
 		Batch{Ops: []Op{onVM("v1"), LiftBlock{ID: "b3"}}},
 		forming(), creating("t1", "n2"), admitting("t1", "n2"), RenewNode{ID: "n2", Using: 13, KeyHash: [32]byte{9}},
 		ConfirmNode{ID: "n2", Serial: 14}, StartCA{nextCA("c2")}, FinishCA{"c1"},

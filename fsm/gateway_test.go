@@ -22,6 +22,6 @@ func TestAssignableGatewaysCanBeDeclaredButNotBlocked(t *testing.T) {
 	log.refused(t, onPrefix("2001:db8:22::/64"), CodeGuardConflict, "target.prefix")
 	log.ok(t, declare("2001:db8:22::/64"))
 
-	log.ok(t, PutGuard{Prefix: prefix("2001:db8:22::1/128")})
+	log.ok(t, PutProtected{Prefix: prefix("2001:db8:22::1/128")})
 	log.refused(t, declare("2001:db8:22::1/128"), CodeGuardConflict, "addresses")
 }

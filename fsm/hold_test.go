@@ -157,7 +157,7 @@ func TestWideBlocksNeedConsent(t *testing.T) {
 		log.ok(t, AddBlock{Target: target, Force: true})
 		log.ok(t, AddBlock{Target: target, ConfirmWithin: time.Minute})
 	}
-	log.ok(t, PutGuard{VM: "v3"})
+	log.ok(t, PutProtected{VM: "v3"})
 	log.ok(t, AddBlock{Target: Target{Account: "a"}}) // v3 is protected, so only two of three VMs count
 	// A block on a VM drops its declared addresses on every node, so they count as well.
 	log.ok(t, DeclareVM{ID: "v9", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}})
@@ -184,9 +184,9 @@ func TestGuardedVM(t *testing.T) {
 	log := newLog(NewStore())
 	log.ok(t, DeclareVM{ID: "v1", Name: "billing", Addresses: []netip.Prefix{prefix("198.51.100.7/32")}})
 	b := log.ok(t, onVM("v1")).Block
-	log.refusedSaying(t, PutGuard{VM: "billing"}, CodeConflict, "vm", "is blocked by block "+b.ID)
+	log.refusedSaying(t, PutProtected{VM: "billing"}, CodeConflict, "vm", "is blocked by block "+b.ID)
 	log.ok(t, LiftBlock{ID: b.ID})
-	log.ok(t, PutGuard{VM: "billing"})
+	log.ok(t, PutProtected{VM: "billing"})
 	log.refused(t, onVM("v1"), CodeGuardConflict, "target.vm")
 	log.refused(t, onPrefix("198.51.100.0/24"), CodeGuardConflict, "target.prefix")
 	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.8/32")}}) // allowed, although v1 is protected
@@ -197,11 +197,11 @@ func TestGuardedVM(t *testing.T) {
 		log.refusedSaying(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.8/32"), prefix(more)}},
 			CodeGuardConflict, "addresses", held.ID)
 	}
-	if guards := log.stores[0].View().GuardedPrefixes(); slices.ContainsFunc(guards,
-		func(g GuardedPrefix) bool { return g.Prefix.Overlaps(held.Target.Prefix) }) {
+	if guards := log.stores[0].View().ProtectedPrefixes(); slices.ContainsFunc(guards,
+		func(g ProtectedPrefix) bool { return g.Prefix.Overlaps(held.Target.Prefix) }) {
 		t.Error("a refused declaration has protected an address that is blocked")
 	}
-	log.ok(t, DeleteGuard{VM: "v1"})
+	log.ok(t, DeleteProtected{VM: "v1"})
 	log.ok(t, onVM("v1"))
 }
 
@@ -307,14 +307,14 @@ func TestImpact(t *testing.T) {
 		got.Addresses != 256 || len(got.Guards) != 0 || !slices.Equal(held(got.Overlaps), []string{"b1"}) {
 		t.Errorf("got %+v, %v", got, refused)
 	}
-	log.ok(t, PutGuard{Prefix: prefix("203.0.113.128/25"), Note: "office"})
+	log.ok(t, PutProtected{Prefix: prefix("203.0.113.128/25"), Note: "office"})
 	if got, _ = s.View().Impact(Target{Prefix: prefix("203.0.113.0/24")}); len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
 		t.Errorf("guards are %+v", got.Guards)
 	}
 	log.ok(t, DeclareVM{ID: "v3", Owner: "a", Addresses: []netip.Prefix{prefix("198.51.100.2/32")}})
 	log.ok(t, DeclareVM{ID: "v4", Owner: "a", Addresses: []netip.Prefix{prefix("198.51.100.4/32")}})
-	log.ok(t, PutGuard{Prefix: prefix("198.51.100.2/32"), Note: "its name server"})
-	log.ok(t, PutGuard{VM: "v4"})
+	log.ok(t, PutProtected{Prefix: prefix("198.51.100.2/32"), Note: "its name server"})
+	log.ok(t, PutProtected{VM: "v4"})
 	if got, _ = s.View().Impact(Target{VM: "v3"}); len(got.Guards) != 1 || got.Guards[0].Why != "guard: its name server" {
 		t.Errorf("guards of a VM are %+v", got.Guards)
 	}
@@ -339,7 +339,7 @@ func TestGuardedAddressesAreNotHeld(t *testing.T) {
 		want  []string
 	}{{"", []string{"b1", "b2", "b3"}}, {"203.0.113.5/32", []string{"b2", "b3"}}} {
 		if c.guard != "" {
-			log.ok(t, PutGuard{Prefix: prefix(c.guard)})
+			log.ok(t, PutProtected{Prefix: prefix(c.guard)})
 		}
 		v := s.View()
 		if got := held(v.Holding(v1)); !slices.Equal(got, c.want) || v.HoldCounts()["v1"] != len(c.want) {
@@ -362,7 +362,7 @@ func TestImpactNamesWhatElseHolds(t *testing.T) {
 	if got, _ := s.View().Impact(Target{Prefix: prefix("192.0.2.7/32")}); !slices.Equal(held(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) {
 		t.Errorf("an address overlaps with %v", held(got.Overlaps))
 	}
-	log.ok(t, PutGuard{Prefix: prefix("192.0.2.100/32"), Note: "office"})
+	log.ok(t, PutProtected{Prefix: prefix("192.0.2.100/32"), Note: "office"})
 	got, _ := s.View().Impact(Target{List: "feed"})
 	if !slices.Equal(held(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) || len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
 		t.Errorf("a list overlaps with %v, its guards are %v", held(got.Overlaps), got.Guards)
@@ -416,6 +416,6 @@ func TestManyBlocksOnAList(t *testing.T) {
 	settings.MaxVMs = 1
 	log.ok(t, PutSettings{Settings: settings})
 	log.ok(t, DeclareVM{ID: "v2", Addresses: second.Addresses})
-	log.ok(t, PutGuard{VM: "v2"})
-	refused(DeleteGuard{VM: "v2"})
+	log.ok(t, PutProtected{VM: "v2"})
+	refused(DeleteProtected{VM: "v2"})
 }

@@ -348,7 +348,7 @@ func TestAHeldListDoesNotBecomeWideByItself(t *testing.T) {
 			t.Errorf("it was not refused for %s: %v", what, r.Err)
 		}
 	}
-	log.ok(t, PutGuard{VM: "v2"})
+	log.ok(t, PutProtected{VM: "v2"})
 	log.upload(t, "feed", "10.0.0.0/20")
 	log.refused(t, AddBlock{Target: Target{List: "feed"}}, CodeTooMany, "target")
 	log.upload(t, "feed", "10.0.0.0/24", "192.0.2.1/32", "192.0.2.3/32") // one VM is guarded

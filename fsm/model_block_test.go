@@ -175,7 +175,7 @@ func (m *model) addBlock(op AddBlock) Result {
 			return no(CodeAmbiguous, "target.vm")
 		}
 		target = Target{VM: ids[0]}
-		if _, guarded := m.guards[guardName(Guard{VM: target.VM})]; guarded {
+		if _, guarded := m.guards[guardName(Protected{VM: target.VM})]; guarded {
 			return no(CodeGuardConflict, "target.vm")
 		}
 	case target.Prefix.IsValid() && m.guarded(op.Target.Prefix):
@@ -224,7 +224,7 @@ func (m *model) addBlock(op AddBlock) Result {
 func (m *model) tooMany(t Target) bool {
 	var touched uint64
 	for id, vm := range m.vms {
-		_, guarded := m.guards[guardName(Guard{VM: id})]
+		_, guarded := m.guards[guardName(Protected{VM: id})]
 		hit := t.Account != "" && vm.Owner == t.Account
 		for _, p := range vm.AllAddresses() {
 			hit = hit || t.Prefix.IsValid() && t.Prefix.Overlaps(p)
@@ -238,7 +238,7 @@ func (m *model) tooMany(t Target) bool {
 		size = sizeOf(t.Prefix)
 	}
 	for id, vm := range m.vms {
-		if _, guarded := m.guards[guardName(Guard{VM: id})]; !guarded && vm.State != VMGone &&
+		if _, guarded := m.guards[guardName(Protected{VM: id})]; !guarded && vm.State != VMGone &&
 			(t.VM == id || t.Account != "" && vm.Owner == t.Account) {
 			size = max(size, declared(vm))
 		}

@@ -16,7 +16,7 @@ type model struct {
 	actor      string
 	nodes      map[string]Node
 	vms        map[string]VM
-	guards     map[string]Guard // by guardName
+	guards     map[string]Protected // by guardName
 	accounts   map[string]Account
 	objects    map[[2]string]Object // by kind and id
 	settings   Settings
@@ -38,7 +38,7 @@ type modelResult struct {
 
 func newModel(l limits) *model {
 	return &model{
-		limits: l, nodes: map[string]Node{}, vms: map[string]VM{}, guards: map[string]Guard{}, accounts: map[string]Account{},
+		limits: l, nodes: map[string]Node{}, vms: map[string]VM{}, guards: map[string]Protected{}, accounts: map[string]Account{},
 		objects: map[[2]string]Object{}, settings: DefaultSettings(), access: newModelAccess(),
 		results: map[[2]string]modelResult{}, exemptions: map[Target]Exemption{},
 	}
@@ -165,9 +165,9 @@ func (m *model) op(op Op) Result {
 			vm.DoNotBlockUntil = time.Time{}
 		}
 		if op.SourceGuard != "" {
-			vm.SourceGuard = map[SourceGuard]SourceGuard{"on": "on", "off": "off", "report": "report"}[op.SourceGuard]
+			vm.SourceGuard = map[AntiSpoofing]AntiSpoofing{"on": "on", "off": "off", "report": "report"}[op.SourceGuard]
 		}
-		if _, guarded := m.guards[guardName(Guard{VM: op.ID})]; guarded {
+		if _, guarded := m.guards[guardName(Protected{VM: op.ID})]; guarded {
 			for _, b := range m.blocks {
 				for _, p := range vm.Declared {
 					if !b.State.Over() && inside(b.Target.Prefix, p) && !slices.Contains(old.Declared, p) {
@@ -180,7 +180,7 @@ func (m *model) op(op Op) Result {
 			free := known && declared(old) > limit
 			accountFree := false
 			for _, o := range m.vms {
-				_, guarded := m.guards[guardName(Guard{VM: o.ID})]
+				_, guarded := m.guards[guardName(Protected{VM: o.ID})]
 				accountFree = accountFree || o.Owner == vm.Owner && declared(o) > limit && !guarded && o.State != VMGone
 			}
 			for _, b := range m.blocks {
@@ -198,7 +198,7 @@ func (m *model) op(op Op) Result {
 		return m.observe(op)
 	case ForgetVM:
 		vm, known := m.vms[op.ID]
-		_, guarded := m.guards[guardName(Guard{VM: op.ID})]
+		_, guarded := m.guards[guardName(Protected{VM: op.ID})]
 		switch {
 		case !known:
 			return no(CodeNotFound, "id")
@@ -223,10 +223,10 @@ func (m *model) op(op Op) Result {
 			m.emit(Event{Type: EventNodeChanged, Node: &n})
 		}
 		r.Node = &n
-	case PutGuard:
+	case PutProtected:
 		id := op.VM
 		if id != "" {
-			if _, known := m.guards[guardName(Guard{VM: id})]; !known {
+			if _, known := m.guards[guardName(Protected{VM: id})]; !known {
 				ids := m.resolve(id)
 				switch {
 				case len(ids) == 0:
@@ -237,7 +237,7 @@ func (m *model) op(op Op) Result {
 				id = ids[0]
 			}
 		}
-		guard := Guard{Prefix: op.Prefix, VM: id, Note: op.Note, Actor: m.actor, Revision: m.index}
+		guard := Protected{Prefix: op.Prefix, VM: id, Note: op.Note, Actor: m.actor, Revision: m.index}
 		for _, b := range m.blocks {
 			field := "prefix"
 			held := inside(b.Target.Prefix, op.Prefix)
@@ -259,8 +259,8 @@ func (m *model) op(op Op) Result {
 			m.emit(Event{Type: EventGuardAdded, Guard: &g})
 		}
 		r.Guard = &g
-	case DeleteGuard:
-		name, field := guardName(Guard{Prefix: op.Prefix, VM: op.VM}), "prefix"
+	case DeleteProtected:
+		name, field := guardName(Protected{Prefix: op.Prefix, VM: op.VM}), "prefix"
 		g, known := m.guards[name]
 		if op.VM != "" && !known {
 			field = "vm"
@@ -271,7 +271,7 @@ func (m *model) op(op Op) Result {
 			case len(ids) > 1:
 				return no(CodeAmbiguous, "vm")
 			}
-			name = guardName(Guard{VM: ids[0]})
+			name = guardName(Protected{VM: ids[0]})
 			g, known = m.guards[name]
 		}
 		if !known {
@@ -284,7 +284,7 @@ func (m *model) op(op Op) Result {
 	return r
 }
 
-func guardName(g Guard) string {
+func guardName(g Protected) string {
 	if g.VM != "" {
 		return "vm " + g.VM
 	}
@@ -466,7 +466,7 @@ func (m *model) resolve(ref string) []string {
 
 func (m *model) fixedGuards() []netip.Prefix {
 	var all []netip.Prefix
-	for _, g := range BuiltinGuards() {
+	for _, g := range BuiltinProtected() {
 		all = append(all, g.Prefix)
 	}
 	for _, n := range m.nodes {

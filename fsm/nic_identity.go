@@ -28,7 +28,7 @@ func (v *View) ExclusiveMAC(vm string, n NIC) bool {
 	if n.MAC == (MAC{}) || n.MAC[0]&group != 0 || n.CustomerMAC() || virtualRouterMAC(n.MAC) {
 		return false
 	}
-	if _, found := v.guardSet().nodeMACs[n.MAC]; found {
+	if _, found := v.protectedSet().nodeMACs[n.MAC]; found {
 		return false
 	}
 	for other := range v.VMsWithHardware(n.MAC) {

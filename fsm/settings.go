@@ -22,9 +22,9 @@ type Settings struct {
 	Voters uint32 `pb:"7" audit:"voters"`
 	// ReplaceVoterAfter is how long a voter must be dead before another node replaces it; 0 stands for DefaultReplaceVoterAfter.
 	ReplaceVoterAfter time.Duration `pb:"8" audit:"replace_voter_after"`
-	// SourceGuard turns on anti-spoofing for VMs that have no setting of their own. It does not apply to VMs that are protected from blocks.
+	// AntiSpoofing turns on anti-spoofing for VMs that have no setting of their own. It does not apply to VMs that are protected from blocks.
 	SourceGuard bool `pb:"9" audit:"source_guard"`
-	// SourceReport gives the same VMs the mode SourceReport, unless SourceGuard is set.
+	// SourceReport gives the same VMs the mode SourceReport, unless AntiSpoofing is set.
 	SourceReport bool `pb:"108,since=13" audit:"source_report"`
 	// ForgetVMsAfter is how long a VM stays in the registry after its hypervisor has deleted it; 0 stands for DefaultForgetVMsAfter.
 	ForgetVMsAfter time.Duration `pb:"10,since=2" audit:"forget_vms_after"`
@@ -101,7 +101,7 @@ func (s Settings) VoterPatience() time.Duration {
 }
 
 // SourceMode returns the anti-spoofing mode of VMs that have no setting of their own.
-func (s Settings) SourceMode() SourceGuard {
+func (s Settings) SourceMode() AntiSpoofing {
 	switch {
 	case s.SourceGuard:
 		return SourceOn

@@ -27,7 +27,7 @@ func sampleInFormat(tb testing.TB, format uint32) *Store {
 		Gateways: []netip.Addr{addr("192.0.2.254")}, MACs: []MAC{{2, 1}},
 		Guards: []netip.Prefix{prefix("100.64.0.0/16")}, Version: "v1",
 	}})
-	log.ok(tb, PutGuard{Prefix: prefix("203.0.113.0/24"), Note: "office"})
+	log.ok(tb, PutProtected{Prefix: prefix("203.0.113.0/24"), Note: "office"})
 	log.ok(tb, DeclareVM{ID: "v1", Name: "web", Owner: "c7", Addresses: []netip.Prefix{prefix("198.51.100.0/26")}})
 	log.ok(tb, running("v1", "n1", 1, "198.51.100.65", "2001:db8:1::5"))
 	incoming := running("v1", "n2", 2)
@@ -40,7 +40,7 @@ func sampleInFormat(tb testing.TB, format uint32) *Store {
 	log.key = "k3"
 	log.refused2(tb, onVM("none"), CodeNotFound)
 	log.ok(tb, LiftBlock{ID: "b2"})
-	log.ok(tb, DeleteGuard{Prefix: prefix("203.0.113.0/24")})
+	log.ok(tb, DeleteProtected{Prefix: prefix("203.0.113.0/24")})
 	log.ok(tb, CreateToken{Name: "ci", Scope: ScopeMetrics, Hash: [32]byte{1}})
 	ann := log.ok(tb, PutUser{Name: "ann", Scope: ScopeOperator, Password: testPassword}).User
 	login := session("s1", "ann", ann.Revision, s)
@@ -78,7 +78,7 @@ func TestReloadDoesNotDecodeTheHistory(t *testing.T) {
 	const changes = 200
 	for i := range changes {
 		log.key = strconv.Itoa(i)
-		log.ok(t, Batch{Ops: []Op{PutGuard{Prefix: prefix("203.0.113.0/24"), Note: fmt.Sprint("note ", i)}}})
+		log.ok(t, Batch{Ops: []Op{PutProtected{Prefix: prefix("203.0.113.0/24"), Note: fmt.Sprint("note ", i)}}})
 	}
 	image := snapshot(t, s.View())
 	allocations := func(read func(*Store, io.Reader) error) float64 {

@@ -41,7 +41,7 @@ func addressKey(p netip.Prefix, vm string) []byte {
 // vmGuardKey comes after the keys of all prefixes.
 func vmGuardKey(vm string) []byte { return append([]byte{'v'}, vm...) }
 
-func guardKey(g *Guard) []byte {
+func guardKey(g *Protected) []byte {
 	if g.VM != "" {
 		return vmGuardKey(g.VM)
 	}

@@ -26,9 +26,9 @@ type VM struct {
 	Overruled   []Overruled  `pb:"44,since=10" audit:"overruled"`
 	// DoNotBlockUntil refuses blocks of ReasonUnpaid that would start before it; zero refuses none.
 	DoNotBlockUntil time.Time `pb:"12" audit:"do_not_block_until"`
-	// SourceGuard says whether the VM may only use its registered addresses. With SourceInherit, the settings decide.
-	SourceGuard SourceGuard `pb:"21" audit:"source_guard"`
-	NICs        []NIC       `pb:"6" audit:"nics"` // observed
+	// AntiSpoofing says whether the VM may only use its registered addresses. With SourceInherit, the settings decide.
+	SourceGuard AntiSpoofing `pb:"21" audit:"source_guard"`
+	NICs        []NIC        `pb:"6" audit:"nics"` // observed
 	// Devices are the observed devices besides NICs that can carry traffic.
 	Devices []Device `pb:"40,since=9" audit:"devices"`
 
@@ -129,26 +129,26 @@ func (v *VM) addresses(hints bool) []netip.Prefix {
 	return slices.Compact(all)
 }
 
-// SourceGuard is the anti-spoofing setting of a VM: whether it may send only from its registered addresses and hardware addresses, or from
+// AntiSpoofing is the anti-spoofing setting of a VM: whether it may send only from its registered addresses and hardware addresses, or from
 // any.
-type SourceGuard string
+type AntiSpoofing string
 
-// The values of SourceGuard.
+// The values of AntiSpoofing.
 const (
-	SourceInherit SourceGuard = "" // as Settings say
-	SourceOn      SourceGuard = "on"
-	SourceOff     SourceGuard = "off"
-	SourceReport  SourceGuard = "report" // nodes record what SourceOn would drop, and let it pass
+	SourceInherit AntiSpoofing = "" // as Settings say
+	SourceOn      AntiSpoofing = "on"
+	SourceOff     AntiSpoofing = "off"
+	SourceReport  AntiSpoofing = "report" // nodes record what SourceOn would drop, and let it pass
 	// SourceReset in a DeclareVM restores SourceInherit. No VM has this value.
-	SourceReset SourceGuard = "inherit"
+	SourceReset AntiSpoofing = "inherit"
 )
 
-func sourceGuards() []SourceGuard {
-	return []SourceGuard{SourceInherit, SourceOn, SourceOff, SourceReset, SourceReport}
+func antiSpoofingModes() []AntiSpoofing {
+	return []AntiSpoofing{SourceInherit, SourceOn, SourceOff, SourceReset, SourceReport}
 }
 
-func checkSourceGuard(s SourceGuard) *Error {
-	if slices.Contains(sourceGuards(), s) {
+func checkAntiSpoofing(s AntiSpoofing) *Error {
+	if slices.Contains(antiSpoofingModes(), s) {
 		return nil
 	}
 	return &Error{CodeInvalid, "source_guard", quote(string(s)) + ` is none of "on", "off", "report" and "inherit"`}
@@ -159,11 +159,11 @@ func (v *View) SourceGuarded(vm *VM) bool { return v.SourceMode(vm) == SourceOn 
 
 // SourceMode returns the anti-spoofing mode that applies to a VM: SourceOn, SourceReport or SourceOff. The settings do not apply to VMs
 // that an operator protects from blocks: such a VM may be a router, so only its own setting counts.
-func (v *View) SourceMode(vm *VM) SourceGuard {
+func (v *View) SourceMode(vm *VM) AntiSpoofing {
 	if vm.SourceGuard != SourceInherit {
 		return vm.SourceGuard
 	}
-	if _, protected := v.GuardedVMs()[vm.ID]; protected {
+	if _, protected := v.ProtectedVMs()[vm.ID]; protected {
 		return SourceOff
 	}
 	return v.Settings().SourceMode()

@@ -177,7 +177,7 @@ func TestSameContentChangesNothing(t *testing.T) {
 	declare := DeclareVM{ID: "v1", Name: "web", Addresses: []netip.Prefix{prefix("203.0.113.9/32"), prefix("203.0.113.8/32")}}
 	observe := running("v2", "n1", 1, "203.0.113.5", "203.0.113.4")
 	node := PutNode{Node{ID: "n1", Addresses: []netip.Addr{addr("192.0.2.2"), addr("192.0.2.1")}}}
-	guard := PutGuard{Prefix: prefix("192.0.2.0/24"), Note: "x"}
+	guard := PutProtected{Prefix: prefix("192.0.2.0/24"), Note: "x"}
 	for _, op := range []Op{declare, observe, node, guard} {
 		first := log.ok(t, op)
 		before := s.View()
@@ -299,7 +299,7 @@ func TestVMsAreListed(t *testing.T) {
 func TestSourceGuardOfAVM(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
-	check := func(what string, want SourceGuard, guarded bool) {
+	check := func(what string, want AntiSpoofing, guarded bool) {
 		t.Helper()
 		vm, ok := s.View().VM("v1")
 		if !ok || vm.SourceGuard != want || s.View().SourceGuarded(vm) != guarded {
@@ -318,7 +318,7 @@ func TestSourceGuardOfAVM(t *testing.T) {
 	check("declared again", SourceOff, false)
 	log.ok(t, DeclareVM{ID: "v1", SourceGuard: SourceReset})
 	check("reset", SourceInherit, true)
-	log.ok(t, PutGuard{VM: "v1"})
+	log.ok(t, PutProtected{VM: "v1"})
 	check("never to be blocked", SourceInherit, false)
 	log.ok(t, DeclareVM{ID: "v1", SourceGuard: SourceOn})
 	check("never to be blocked, but asked for", SourceOn, true)

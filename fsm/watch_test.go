@@ -70,7 +70,7 @@ func TestWatchersSeeEveryEventOnce(t *testing.T) {
 			if err := errors.Join(v.WriteSnapshot(&b), restored.Restore(&b)); err != nil {
 				t.Errorf("view %d: %v", v.Index(), err)
 			}
-			v.GuardedPrefixes()
+			v.ProtectedPrefixes()
 			select {
 			case <-done:
 				return
@@ -86,7 +86,7 @@ func TestWatchersSeeEveryEventOnce(t *testing.T) {
 		case 1:
 			op = LiftBlock{ID: FormatBlockID(uint64(i/4 + 1))}
 		case 3:
-			op = PutGuard{Prefix: prefix("192.0.2.0/24"), Note: strconv.Itoa(i)}
+			op = PutProtected{Prefix: prefix("192.0.2.0/24"), Note: strconv.Itoa(i)}
 		}
 		batch = append(batch, Entry{uint64(i + 1), encode(t, Command{Time: log.time, Key: strconv.Itoa(i), Op: op})})
 		if len(batch) > i%17 {

@@ -23,7 +23,7 @@ func TestOnlyOutsideAddressesCanBeBanned(t *testing.T) {
 	s, token := newServer(t, f), tokenWith(f, fsm.ScopeBlocker)
 	f.RunVM("vm-CANARY", "web", "n1", "203.0.113.7")
 	f.Apply(fsm.DeclareVM{ID: "vm-2", Addresses: []netip.Prefix{mustPrefix(t, "2001:db8:1::7/128"), mustPrefix(t, "203.0.113.64/29")}})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.53/32"), Note: "CANARY"})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.53/32"), Note: "CANARY"})
 	f.Apply(fsm.Network{Prefix: mustPrefix(t, "198.51.100.128/25"), Shared: true}.Put())
 	admin := fsm.Administrator{Address: netip.MustParseAddr("198.51.100.9"), Actor: "oidc:CANARY"}
 	remember, _ := f.View().RememberAdministrator(admin, time.Now())

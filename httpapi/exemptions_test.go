@@ -21,7 +21,7 @@ func TestAllFormsOfExemptionsAreInOneList(t *testing.T) {
 	d := newHelpDesk(t)
 	d.support("/b1/unblock", `{"only":{"vm":"web"},"duration":"3d"}`)
 	d.f.Apply(fsm.PutAccount{ID: "alice", DoNotBlockUntil: time.Now().Add(time.Hour)})
-	d.f.Apply(fsm.PutGuard{VM: "shop"})
+	d.f.Apply(fsm.PutProtected{VM: "shop"})
 	d.f.Apply(fsm.PutObject{Kind: "policy", ID: "newsletter", Data: `{"vm":"vm-2","on":["mail"],"mode":"tell"}`})
 	asBilling := d.s.do(d, request{method: http.MethodGet, path: "/v1/exemptions", token: panelToken})
 	if items := decode[wire.Page[wire.Exemption]](d, asBilling, http.StatusOK).Items; len(items) > 0 {

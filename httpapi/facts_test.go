@@ -14,7 +14,7 @@ func TestRefusalsHaveFacts(t *testing.T) {
 	f := newFleet(t)
 	until := time.Now().Add(48 * time.Hour).UTC().Truncate(time.Second)
 	f.Apply(fsm.Batch{Ops: onNode("web", "n1", "52:54:00:00:00:01", "acme", "198.51.100.7")})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.99")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.99")})
 	f.Apply(fsm.PutAccount{ID: "acme", DoNotBlockUntil: until})
 	s := newServer(t, f)
 	limits := f.View().Settings()

@@ -81,7 +81,7 @@ func FuzzBlockBody(f *testing.F) {
 			if err != nil {
 				t.Fatalf("the answer's prefix does not parse: %v", err)
 			}
-			for _, g := range fsm.BuiltinGuards() {
+			for _, g := range fsm.BuiltinProtected() {
 				if g.Prefix.Overlaps(p) {
 					t.Fatalf("%s is blocked", p)
 				}

@@ -14,7 +14,7 @@ import (
 func TestListsFilterBansAndSearch(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.DeclareVM{ID: "kvm-7", Name: "shop.example.org", Owner: "client-7"})
-	f.Apply(fsm.PutGuard{VM: "kvm-7"}) // is listed as an exemption
+	f.Apply(fsm.PutProtected{VM: "kvm-7"}) // is listed as an exemption
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "debtor"}, Reason: fsm.ReasonUnpaid, Duration: time.Hour})
 	for _, prefix := range []string{"203.0.113.9/32", "198.18.0.0/24"} {
 		target := fsm.Target{Prefix: netip.MustParsePrefix(prefix)}

@@ -438,7 +438,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 	wait.Until(t, "the streams", func() bool { return s.shared.Streams.Load() == 2 })
 	f.Apply(fsm.EndSessions{ID: who.Session.ID})
 	f.Apply(fsm.DeleteToken{Name: "short"})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24"), Note: "CANARY"})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.0/24"), Note: "CANARY"})
 	for _, e := range []*sse{session, token} {
 		for e.lines.Scan() {
 			if strings.Contains(e.lines.Text(), "CANARY") {

@@ -42,7 +42,7 @@ func TestNobodyCutsHimselfOff(t *testing.T) {
 		decode[wire.Block](t, s.do(t, add(body)), 201)
 	}
 	f.Apply(fsm.Batch{Ops: onNode("jump", "n1", "52:54:00:00:00:02", "acct-2", "203.0.113.5", "203.0.113.6")})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "203.0.113.5/32"), Note: "office"})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "203.0.113.5/32"), Note: "office"})
 	for target, status := range map[string]int{`{"prefix":"203.0.113.0/30"}`: 201, `{"prefix":"203.0.113.4/30"}`: 409, `{"vm":"jump"}`: 409} {
 		guarded := add(`{"target":` + target + `}`)
 		guarded.from = "203.0.113.5:4711" // protected, but a block on a VM closes its interfaces

@@ -19,7 +19,7 @@ func TestDryRun(t *testing.T) {
 	f.RunVM("vm-2", "db", "n2", "192.0.2.8")
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "acct-42"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse"})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.99")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.99")})
 	s := newServer(t, f)
 	b1, _ := f.View().Block("b1")
 	hash, proposals := f.View().Hash(), len(f.Proposals())

@@ -19,7 +19,7 @@ func TestBlockReceipts(t *testing.T) {
 	if r := get(""); !r.Complete || nodes(r.Receipts) != "n1 n2 n3" || r.Index != 2 || r.EnforcedIndex != 2 || len(r.Unconfirmed) != 0 {
 		t.Errorf("%+v", r)
 	}
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.1")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.1")})
 	f.Set(func() { f.Peers["n2"].Stuck = 2 })
 	f.Apply(fsm.LiftBlock{ID: "b1"})
 	if r := get("?wait=150ms"); r.Complete || nodes(r.Receipts) != "n1 n3" || nodes(r.Unconfirmed) != "n2" ||

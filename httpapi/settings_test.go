@@ -129,7 +129,7 @@ func TestVMGuards(t *testing.T) {
 	declare.body = `{"name":"web","addresses":["203.0.113.0/24"]}`
 	refused(t, s, declare, 409, wire.CodeGuardConflict)
 	decode[wire.VM](t, s.do(t, request{method: "PUT", path: "/v1/vms/vm-1", body: `{"name":"web"}`}), 200)
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.0/24")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.0/24")})
 	for _, all := range []string{"", "&all=true"} {
 		var got []string
 		for next := ""; ; {

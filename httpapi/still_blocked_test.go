@@ -140,13 +140,13 @@ func TestChangesWaitForANode(t *testing.T) {
 // exist.
 func TestARefusalThatIsReplayedSaysSo(t *testing.T) {
 	f, s := liftLab(t)
-	f.Apply(fsm.PutGuard{VM: "web", Note: "the shop"})
+	f.Apply(fsm.PutProtected{VM: "web", Note: "the shop"})
 	add := request{method: "POST", path: "/v1/blocks", body: `{"target":{"vm":"web"}}`,
 		header: map[string]string{"Idempotency-Key": "ticket-4711"}}
 	if p := decode[wire.Problem](t, s.do(t, add), 409); strings.Contains(p.Detail, "first request") {
 		t.Errorf("the first answer says %q", p.Detail)
 	}
-	f.Apply(fsm.DeleteGuard{VM: "web"})
+	f.Apply(fsm.DeleteProtected{VM: "web"})
 	res := s.do(t, add)
 	if p := decode[wire.Problem](t, res, 409); !strings.Contains(p.Detail, "first request with this Idempotency-Key") ||
 		res.Header.Get("Idempotency-Replayed") != "true" {

@@ -92,7 +92,7 @@ func TestEvents(t *testing.T) {
 	f.Apply(fsm.Batch{Ops: []fsm.Op{
 		fsm.DeclareVM{ID: "vm-1", Name: "web"},
 		fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse"},
-		fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.0/24")},
+		fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.0/24")},
 	}})
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Name: "two"}})
 	f.Apply(fsm.LiftBlock{ID: "b1"})
@@ -263,7 +263,7 @@ func TestBillingFollowsItsAccounts(t *testing.T) {
 	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse", Note: "CANARY"})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.0/24"), Note: "CANARY"})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.0/24"), Note: "CANARY"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid})
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
 	f.Apply(fsm.PutAccount{ID: "ann", Note: "CANARY"})

@@ -162,7 +162,7 @@ func TestSyncRefusesSingleLines(t *testing.T) {
 	s.put("", "web", "mail", "shop")
 	s.f.RunVM("vm-5", "mail", "n1", "198.51.100.5") // now two VMs have the name
 	s.f.Apply(fsm.DeclareVM{ID: "vm-6", Owner: "shop"})
-	s.f.Apply(fsm.PutGuard{VM: "vm-4"})
+	s.f.Apply(fsm.PutProtected{VM: "vm-4"})
 	r := s.put("", "web", "mail", "shop", "db", "nobody", "203.0.113.400")
 	var codes []string
 	for _, one := range r.Results {

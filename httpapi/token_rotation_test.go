@@ -52,12 +52,12 @@ func TestAStreamEndsWithItsSecret(t *testing.T) {
 	events := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+operatorToken)
 	defer events.close()
 	f.Apply(fsm.RotateToken{Name: "staff", Hash: [32]byte{1}, Overlap: time.Hour})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.0/24")})
 	if m := events.next(t); m.event != "guard.added" {
 		t.Errorf("during the overlap, the stream has %s", m.event)
 	}
 	f.Apply(fsm.FinishRotation{Name: "staff"})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "198.51.100.0/24")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "198.51.100.0/24")})
 	for events.lines.Scan() {
 		if strings.Contains(events.lines.Text(), "198.51.100.0") {
 			t.Fatal("the stream outlives its secret")

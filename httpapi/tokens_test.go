@@ -86,7 +86,7 @@ func TestAccessIsNotInTheEventsOfOthers(t *testing.T) {
 	s := serve(t, f)
 	first := f.View().Index()
 	f.Apply(fsm.CreateToken{Name: "canary", Scope: api.ScopeViewer, Hash: [32]byte{1}})
-	f.Apply(fsm.PutGuard{Prefix: mustPrefix(t, "192.0.2.0/24")})
+	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.0/24")})
 	for token, want := range map[string]string{viewerToken: "guard.added", operatorToken: "guard.added", adminToken: "token.created"} {
 		e := openEvents(t, s, "/v1/events?from="+strconv.FormatUint(first, 10), "", "Authorization", "Bearer "+token)
 		m := e.next(t)

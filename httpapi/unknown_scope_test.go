@@ -24,7 +24,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse", Note: "canary"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid, Note: "canary"})
 	f.Apply(fsm.DeclareVM{ID: "vm-2"})
-	f.Apply(fsm.PutGuard{VM: "vm-2", Note: "canary"})
+	f.Apply(fsm.PutProtected{VM: "vm-2", Note: "canary"})
 	f.Apply(fsm.DescribeList{Name: "feed", Note: new("canary")})
 	s := newServer(t, f)
 	index := lookup.NewIndex(f)
@@ -45,7 +45,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 		"search": func() (any, error) { return vmRoutes.Search(ctx, &vms.SearchInput{Query: "canary", Limit: 9}) },
 		"status": func() (any, error) { return fleet.New(s.shared).Status(ctx, &api.ReadInput{}) },
 		"list-guards": func() (any, error) {
-			return blockRoutes.ListGuards(ctx, &blocks.ListGuardsInput{PageInput: api.PageInput{Limit: 9}})
+			return blockRoutes.ListProtected(ctx, &blocks.ListProtectedInput{PageInput: api.PageInput{Limit: 9}})
 		},
 	} {
 		out, err := answer()
@@ -61,7 +61,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	}
 
 	unpaid := &fsm.Block{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid}
-	if seen := events.Visible([]*fsm.Event{{VM: &fsm.VM{}}, {Block: unpaid}, {Guard: &fsm.Guard{}}, {Settings: &fsm.Settings{}}},
+	if seen := events.Visible([]*fsm.Event{{VM: &fsm.VM{}}, {Block: unpaid}, {Guard: &fsm.Protected{}}, {Settings: &fsm.Settings{}}},
 		scope); len(seen) > 0 {
 		t.Errorf("%d events are shown", len(seen))
 	}

@@ -27,7 +27,7 @@ func TestAChangeThatWidensABlockIsCheckedLikeANewOne(t *testing.T) {
 			request{method: "PUT", path: "/v1/vms/jump", body: `{"owner":"acct-2"}`},
 		},
 		"the end of a protection": {
-			[]fsm.Op{fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "198.51.100.0/24")}}, fsm.PutGuard{Prefix: mustPrefix(t, office+"/32")}},
+			[]fsm.Op{fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "198.51.100.0/24")}}, fsm.PutProtected{Prefix: mustPrefix(t, office+"/32")}},
 			request{method: "DELETE", path: "/v1/guards/" + office + "/32"},
 		},
 	} {

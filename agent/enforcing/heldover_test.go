@@ -71,7 +71,7 @@ func TestAGuardFromBeforeTheStartFreesWhatIsHeldOver(t *testing.T) {
 	b.formed()
 	b.index = 1_000_000
 	b.apply(fsm.BeginEpoch{Fleet: "f1", Epoch: 2, How: fsm.EpochRecovered, Node: "n1"})
-	b.apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
+	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.block("198.51.100.1/32")
 	b.run()
 	b.eventually("the kernel holds what the state does", func() bool { return b.kernel.Holds("198.51.100.1/32") })
@@ -109,7 +109,7 @@ func TestAKernelOfAnotherFleetKeepsWhatIsUnknown(t *testing.T) {
 	if _, p := b.enforcer.Standing(); !strings.Contains(p, "2 elements of log index 900") || !strings.Contains(p, "203.0.113.0/24") {
 		t.Errorf("problem %q", p)
 	}
-	b.apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
+	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.waitEnforced(b.index)
 	if b.kernel.Holds("203.0.113.0/24") || !b.kernel.Holds("203.0.113.128/25") || !b.kernel.Holds("203.0.113.65/32") {
 		t.Errorf("guarded, the kernel holds %v", b.kernel.Held)
@@ -154,7 +154,7 @@ func TestAGuardFreesWhatIsHeldOver(t *testing.T) {
 	b.run()
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	b.apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
+	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.waitEnforced(b.index)
 	if b.kernel.Holds("203.0.113.0/24") || b.kernel.Holds("203.0.113.0/25") || !b.kernel.Holds("203.0.113.128/25") ||
 		!b.kernel.Holds("203.0.113.65/32") {

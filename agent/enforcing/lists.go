@@ -264,7 +264,7 @@ func (e *Lists) step(ctx context.Context, w *listWork) error {
 	if w.dirty && !remove {
 		guards := local.Guards // a list may name addresses that this node needs to catch up
 		if w.caughtUp {
-			guards = enforce.Guarded(w.view, *local)
+			guards = enforce.Protected(w.view, *local)
 		}
 		if err := e.kernel.Release(ctx, guards); err != nil {
 			return err

@@ -390,8 +390,8 @@ func TestARecoveredFleetKeepsLists(t *testing.T) {
 		t.Errorf("the kernel must keep the list, but the lift of its block is confirmed: %+v", r)
 	}
 	b.apply(fsm.DeclareVM{ID: "v1", Addresses: []netip.Prefix{netip.MustParsePrefix("198.51.100.9/32")}})
-	b.apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("198.51.100.7/32")})
-	b.apply(fsm.PutGuard{VM: "v1"})
+	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("198.51.100.7/32")})
+	b.apply(fsm.PutProtected{VM: "v1"})
 	b.enforced(b.index)
 	b.kernel.mu.Lock()
 	released := b.kernel.released[len(b.kernel.released)-1]

@@ -36,7 +36,7 @@ func openNICs(v *fsm.View, b *fsm.Block, here iter.Seq2[string, []fsm.NIC], loos
 func openDevices(v *fsm.View, b *fsm.Block, l enforce.Local) string {
 	for id, devices := range l.Devices.All() {
 		vm, known := v.VM(id)
-		if _, protected := v.GuardedVMs()[id]; !known || protected || b.Target.VM != "" && b.Target.VM != id {
+		if _, protected := v.ProtectedVMs()[id]; !known || protected || b.Target.VM != "" && b.Target.VM != id {
 			continue
 		}
 		why := vmdevice.Bypass(devices, b)

@@ -76,7 +76,7 @@ func (a *Announcer) rounds(ctx context.Context, macs map[fsm.MAC]struct{}) {
 			return
 		}
 		view := a.view()
-		protected := view.GuardedMACs()
+		protected := view.ProtectedMACs()
 		for vm, nics := range a.kernel.Guests() {
 			for _, n := range nics {
 				if _, freed := macs[n.MAC]; !freed || n.Tap == "" {

@@ -236,7 +236,7 @@ func (y *year) change(s *service, event string) {
 		y.pay(s)
 	case "allowance":
 		y.Apply(fsm.DeclareVM{ID: id, KeepOwner: true, SourceGuard: fsm.SourceOff})
-		y.Apply(shared.Ceilings.Put("vm:"+id, shared.Thresholds{"mail": 1e6}, nil))
+		y.Apply(shared.ThresholdSets.Put("vm:"+id, shared.Thresholds{"mail": 1e6}, nil))
 		s.allowed = true
 	case "sale": // TestASaleKeepsBlocksAndReportsThem has the sale of a blocked VM, which needs a person
 		y.pay(s)

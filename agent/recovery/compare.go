@@ -78,7 +78,7 @@ func Losses(from, to *fsm.View) []Loss {
 // comparison collects the losses between two states.
 type comparison struct {
 	from, to *fsm.View
-	guarded  []fsm.GuardedPrefix // protected only in the restored state
+	guarded  []fsm.ProtectedPrefix // protected only in the restored state
 	out      []Loss
 	// backupIsStale is true if the old state (from) has log entries after the end of the restored one (to).
 	backupIsStale bool

@@ -250,7 +250,7 @@ func TestARefusalIsNoLossOfTheRest(t *testing.T) {
 	now := newLog(t, base()...)
 	now.do(drop(prefix("192.0.2.9/32")))
 	now.do(drop(prefix("192.0.2.10/32")))
-	backup := newLog(t, append(base(), fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"})...)
+	backup := newLog(t, append(base(), fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"})...)
 	losses := Losses(now.view(), backup.view())
 	before := backup.view().Hash()
 	if err := Try(backup.view(), losses); err != nil {

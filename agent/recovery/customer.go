@@ -58,7 +58,7 @@ func (c *comparison) owners() {
 	if !c.backupIsStale {
 		return
 	}
-	protected := c.from.GuardedVMs()
+	protected := c.from.ProtectedVMs()
 	for vm := range c.from.VMs("") {
 		restored, known := c.to.VM(vm.ID)
 		if !known {

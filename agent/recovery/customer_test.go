@@ -143,8 +143,8 @@ func TestAKeptQuotaMatchesTheRestoredBlocksAndVMs(t *testing.T) {
 func TestExceptionsFollowTheirBlockToItsNewID(t *testing.T) {
 	office := prefix("192.0.2.9/32")
 	now, backup := statesInFormat(t, exceptionFormat,
-		[]fsm.Op{fsm.PutGuard{Prefix: office.Prefix}}, []fsm.Op{
-			fsm.DeleteGuard{Prefix: office.Prefix}, drop(office), closePort(25), exception("b3", "vm1"), put(kindForSale, "b3", `{}`)})
+		[]fsm.Op{fsm.PutProtected{Prefix: office.Prefix}}, []fsm.Op{
+			fsm.DeleteProtected{Prefix: office.Prefix}, drop(office), closePort(25), exception("b3", "vm1"), put(kindForSale, "b3", `{}`)})
 	restore(t, now, backup)
 	kept := backup.view().Exceptions()
 	if len(kept) != 1 || kept[0].ID != "b3-vm1" {

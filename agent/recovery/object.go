@@ -17,7 +17,7 @@ const unguard = "after the restore, remove that protection if it is not wanted, 
 // belong to the blocked account, lacks an address or interface, or is protected. A VM that the restored state does not know, and that has
 // only blocks of its own, is left out here, because hold adds it together with these blocks.
 func (c *comparison) vms() {
-	unheld := c.from.GuardedVMs()
+	unheld := c.from.ProtectedVMs()
 	for vm := range c.from.VMs("") {
 		own, owners := slices.Collect(c.from.OpenOn(fsm.Target{VM: vm.ID})), slices.Collect(c.from.OpenOn(fsm.Target{Account: vm.Owner}))
 		blocks := slices.Concat(own, owners)
@@ -74,7 +74,7 @@ func isMAC(lack string) bool { return strings.HasPrefix(lack, lacksMAC) }
 
 // guardOnVM describes the protection that a VM, or one of its addresses, has only in the restored state. It returns "" if there is none.
 func (c *comparison) guardOnVM(vm *fsm.VM) string {
-	if note, guarded := c.to.GuardedVMs()[vm.ID]; guarded {
+	if note, guarded := c.to.ProtectedVMs()[vm.ID]; guarded {
 		if note == "" {
 			return "protected"
 		}
@@ -253,7 +253,7 @@ func (c *comparison) guards() {
 				l.ops = c.declare(vm)
 			}
 		}
-		l.ops = append(l.ops, fsm.PutGuard{Prefix: g.Prefix, VM: g.VM, Note: g.Note})
+		l.ops = append(l.ops, fsm.PutProtected{Prefix: g.Prefix, VM: g.VM, Note: g.Note})
 		c.out = append(c.out, l)
 	}
 }
@@ -272,7 +272,7 @@ func guardsOf(v *fsm.View) map[guardKey]bool {
 	return out
 }
 
-func guardText(g *fsm.Guard) string {
+func guardText(g *fsm.Protected) string {
 	what := "VM " + g.VM
 	if g.VM == "" {
 		what = g.Prefix.String()
@@ -284,12 +284,12 @@ func guardText(g *fsm.Guard) string {
 }
 
 // newlyGuarded returns the prefixes that are protected in the restored state, but not in the old one.
-func newlyGuarded(from, to *fsm.View) (out []fsm.GuardedPrefix) {
+func newlyGuarded(from, to *fsm.View) (out []fsm.ProtectedPrefix) {
 	before := map[netip.Prefix]bool{}
-	for _, g := range from.GuardedPrefixes() {
+	for _, g := range from.ProtectedPrefixes() {
 		before[g.Prefix] = true
 	}
-	for _, g := range to.GuardedPrefixes() {
+	for _, g := range to.ProtectedPrefixes() {
 		if !before[g.Prefix] {
 			out = append(out, g)
 		}

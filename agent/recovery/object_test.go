@@ -77,9 +77,10 @@ func TestWhatWasAgreedIsListed(t *testing.T) {
 		"an interface": {both: []fsm.Op{fsm.PutNode{Node: fsm.Node{ID: "n1"}}, guest("vm1", 1, "203.0.113.1"), drop(fsm.Target{VM: "vm1"})},
 			now:  []fsm.Op{guest("vm1", 9, "203.0.113.1")},
 			lost: []string{"it lacks the hardware address 02:00:00:00:00:09"}},
-		"a guard": {now: []fsm.Op{fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"}},
+		"a guard": {now: []fsm.Op{fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"}},
 			lost: []string{"protection of 192.0.2.9/32 (office): it could be blocked"}, agreed: true},
-		"a guard of a VM": {now: []fsm.Op{owned("vm1", ""), fsm.PutGuard{VM: "vm1"}}, lost: []string{"protection of VM vm1: it could be blocked"},
+		"a guard of a VM": {now: []fsm.Op{owned("vm1", ""), fsm.PutProtected{VM: "vm1"}},
+			lost:   []string{"protection of VM vm1: it could be blocked"},
 			agreed: true},
 		"a promise to a VM": {both: []fsm.Op{owned("vm1", "")}, now: []fsm.Op{fsm.DeclareVM{ID: "vm1", DoNotBlockUntil: later}},
 			lost: []string{"VM vm1 is not to be blocked for unpaid before 1970-04-15"}, agreed: true},
@@ -88,13 +89,13 @@ func TestWhatWasAgreedIsListed(t *testing.T) {
 		"a longer promise in the backup": {now: []fsm.Op{fsm.PutAccount{ID: "acme", DoNotBlockUntil: later}},
 			backup: []fsm.Op{fsm.PutAccount{ID: "acme", DoNotBlockUntil: later.Add(1)}}},
 		"a VM that a guard frees": {both: []fsm.Op{owned("vm1", "acme", "203.0.113.1/32"), account},
-			backup: []fsm.Op{fsm.PutGuard{VM: "vm1", Note: "ours"}},
+			backup: []fsm.Op{fsm.PutProtected{VM: "vm1", Note: "ours"}},
 			lost:   []string{"VM vm1 (vm1), blocked by b1: in the restored state it is protected (ours)"}, unkept: true},
 		"an address that a guard frees": {both: []fsm.Op{owned("vm1", "acme", "203.0.113.1/32"), account},
-			backup: []fsm.Op{fsm.PutGuard{Prefix: netip.MustParsePrefix("203.0.113.0/24")}},
+			backup: []fsm.Op{fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.0/24")}},
 			lost:   []string{"VM vm1 (vm1), blocked by b1: in the restored state it is protected (203.0.113.0/24: guard)"}, unkept: true},
 		"a part of a list that a guard frees": {both: []fsm.Op{patch("bad", "192.0.2.0/24"), drop(fsm.Target{List: "bad"})},
-			backup: []fsm.Op{fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.9/32")}},
+			backup: []fsm.Op{fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.9/32")}},
 			lost:   []string{"list bad, blocked by b1: in the restored state it has a part that is protected (192.0.2.9/32: guard)"}, unkept: true},
 		"a part of a prefix that a node frees": {both: []fsm.Op{drop(prefix("192.0.2.0/24"))},
 			backup: []fsm.Op{fsm.PutNode{Node: fsm.Node{ID: "n1", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.9")}}}},
@@ -151,7 +152,7 @@ func TestANewerBackupLosesNothing(t *testing.T) {
 
 // TestWhatComesBackIsListed: blocks and agreements that ended after the backup was made would come back with it.
 func TestWhatComesBackIsListed(t *testing.T) {
-	guard := fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"}
+	guard := fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.9/32"), Note: "office"}
 	until := time.Unix(9_000_000, 0)
 	ops := []fsm.Op{owned("vm1", ""), guard, fsm.PutAccount{ID: "acme", DoNotBlockUntil: until},
 		fsm.DeclareVM{ID: "vm1", DoNotBlockUntil: until}, fsm.AddBlock{Target: prefix("192.0.2.7/32"), StartsAt: until}}
@@ -159,7 +160,7 @@ func TestWhatComesBackIsListed(t *testing.T) {
 	if got := Returns(now.view(), backup.view()); len(got) != 0 {
 		t.Fatalf("returns between equal states: %v", got)
 	}
-	for _, op := range []fsm.Op{fsm.DeleteGuard{Prefix: guard.Prefix}, fsm.PutAccount{ID: "acme"}, fsm.DeclareVM{ID: "vm1"},
+	for _, op := range []fsm.Op{fsm.DeleteProtected{Prefix: guard.Prefix}, fsm.PutAccount{ID: "acme"}, fsm.DeclareVM{ID: "vm1"},
 		fsm.LiftBlock{ID: "b1"}} {
 		now.do(op)
 	}
@@ -198,7 +199,7 @@ func TestNothingIsLostInSilence(t *testing.T) {
 		case 7:
 			return fsm.LiftBlock{ID: fsm.FormatBlockID(uint64(rapid.IntRange(1, 4).Draw(r, "block")))}
 		}
-		return fsm.PutGuard{Prefix: netip.MustParsePrefix(address.Draw(r, "a"))}
+		return fsm.PutProtected{Prefix: netip.MustParsePrefix(address.Draw(r, "a"))}
 	})
 	local := enforce.Local{Node: "n1"}
 	proptest.Check(t, func(r *rapid.T) {

@@ -14,7 +14,7 @@ func TestATerminalShowsTheNameOfAKindAndAPipeKeepsItsText(t *testing.T) {
 	f.expect(exitOK, "upgrade finish", "")
 	f.expect(exitOK, "incident thresholds --vm web flood_in=7", "")
 	f.Apply(fsm.PutObject{Kind: shared.Incidents.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","began":"2026-01-01T00:00:00Z"}`})
-	f.Apply(fsm.PutObject{Kind: shared.Answers.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","policy":"p","state":"proposed"}`})
+	f.Apply(fsm.PutObject{Kind: shared.Responses.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","policy":"p","state":"proposed"}`})
 	for _, name := range []string{"mass mailing", "a newer kind"} {
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: name[:1], Note: "incident i1: " + name + ", by policy p"})
 	}

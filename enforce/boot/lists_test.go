@@ -32,7 +32,7 @@ func held(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
 		}
 		entries = append(entries, fsm.Entry{Index: uint64(len(entries) + 1), Data: data})
 	}
-	put(fsm.PutGuard{Prefix: netip.MustParsePrefix(guard)})
+	put(fsm.PutProtected{Prefix: netip.MustParsePrefix(guard)})
 	put(fsm.BeginList{Upload: "u", Name: "feed"})
 	seq := uint32(0)
 	for part := range set.Packed(1 << 20) {

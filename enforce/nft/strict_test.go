@@ -350,18 +350,18 @@ func TestGuardedVM(t *testing.T) {
 			ops = append(ops, fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: kind}, Force: true})
 		}
 		held := h.commit(ops...)
-		h.commit(fsm.PutGuard{VM: h.Innocent.Name})
+		h.commit(fsm.PutProtected{VM: h.Innocent.Name})
 		h.checkCut("a guarded VM among those held: "+string(kind), towards(h.Blocked, fsm.Both))
 		h.lift(held)
-		h.commit(fsm.DeleteGuard{VM: h.Innocent.Name})
+		h.commit(fsm.DeleteProtected{VM: h.Innocent.Name})
 	}
-	h.commit(fsm.PutGuard{VM: h.Innocent.Name})
+	h.commit(fsm.PutProtected{VM: h.Innocent.Name})
 	h.local.NICs = h.local.NICs.With("thief", h.local.NICs.Get(h.Innocent.Name))
 	thief := h.commit(fsm.DeclareVM{ID: "thief"}, fsm.AddBlock{Target: fsm.Target{VM: "thief"}})
 	h.checkCut("a thief of its name held", func(*flow) bool { return false })
 	h.lift(thief)
 	h.local.NICs = h.local.NICs.Without("thief")
-	h.commit(fsm.DeleteGuard{VM: h.Innocent.Name})
+	h.commit(fsm.DeleteProtected{VM: h.Innocent.Name})
 	held := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}})
 	h.checkCut("not guarded any more", func(f *flow) bool {
 		return towards(h.Blocked, fsm.Both)(f) || towards(h.Innocent, fsm.Both)(f)

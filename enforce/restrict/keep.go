@@ -35,7 +35,7 @@ func (r *Restriction[T]) merge(wanted []Measure[T], c *Change, now time.Time) (a
 			continue
 		}
 		if m.VM == "" && m.What != "" { // a kept measure must spare VMs that are protected now
-			m.Exempt = slices.AppendSeq(slices.Clone(m.Exempt), maps.Keys(c.View.GuardedVMs()))
+			m.Exempt = slices.AppendSeq(slices.Clone(m.Exempt), maps.Keys(c.View.ProtectedVMs()))
 			slices.Sort(m.Exempt)
 			m.Exempt = slices.Compact(m.Exempt)
 		}
@@ -47,7 +47,7 @@ func (r *Restriction[T]) merge(wanted []Measure[T], c *Change, now time.Time) (a
 // mustStay reports whether a measure that the state lacks stays in force.
 func (r *Restriction[T]) mustStay(m *Measure[T], c *Change, now time.Time) bool {
 	if _, _, lost := KeepUnknown(c.View, m.Index); lost && m.What != "" {
-		_, protected := c.View.GuardedVMs()[m.VM]
+		_, protected := c.View.ProtectedVMs()[m.VM]
 		return !protected
 	}
 	// An earlier process may have started a block without a leader. It must not pause until the leader starts it.

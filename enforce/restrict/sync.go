@@ -114,7 +114,7 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 			return r.Enforces(e.Block)
 		case e.VM != nil:
 			_, here := c.Local.NICs.Lookup(e.VM.ID)
-			_, protected := c.View.GuardedVMs()[e.VM.ID] // its addresses pass gates
+			_, protected := c.View.ProtectedVMs()[e.VM.ID] // its addresses pass gates
 			return here || protected || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID) || touchesGuest(c.View, e.VM, plan.Guests)
 		case e.Node != nil: // a guest may have the MAC address of its gateway
 			return slices.ContainsFunc(e.Node.MACs, func(mac fsm.MAC) bool { return guestHasMAC(c.View, mac, plan.Guests) })

@@ -38,7 +38,7 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *blocksOnAll {
 		return nil
 	}
 	own := view.ExemptionsOf(vm)
-	_, protected := view.GuardedVMs()[vm.ID]
+	_, protected := view.ProtectedVMs()[vm.ID]
 	out := &blocksOnAll{}
 	for _, b := range blocks {
 		one := blockOnAll{Block: b.ID, Exceptions: []fsm.Exception{}}

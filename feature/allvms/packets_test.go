@@ -177,9 +177,9 @@ func TestAVMThatStartedWithoutTheAgentStaysClosed(t *testing.T) {
 
 func TestAKeptBlockSparesProtectedVMs(t *testing.T) {
 	b := newBed(t)
-	b.fleet.Apply(fsm.PutGuard{VM: "bridged"})
+	b.fleet.Apply(fsm.PutProtected{VM: "bridged"})
 	backup := b.fleet.View()
-	b.fleet.Apply(fsm.DeleteGuard{VM: "bridged"})
+	b.fleet.Apply(fsm.DeleteProtected{VM: "bridged"})
 	b.fleet.Apply(closePort(fsm.Out))
 	b.reconcile()
 	featuretest.Sync(t, b.Restriction, featuretest.Current(backup, b.nics))

@@ -71,7 +71,7 @@ func decide(s *restrict.State) (measures []measure) {
 // exempt leaves a VM out of a block's measure, as far as its exemptions go.
 func exempt(view *fsm.View, m *measure, b *fsm.Block, vm *fsm.VM) {
 	own := view.ExemptionsOf(vm)
-	_, protected := view.GuardedVMs()[vm.ID]
+	_, protected := view.ProtectedVMs()[vm.ID]
 	if protected || slices.ContainsFunc(own, func(e *fsm.Exemption) bool { return e.OpensAllOf(b) }) {
 		m.Exempt = append(m.Exempt, vm.ID)
 		return

@@ -360,7 +360,7 @@ func TestAnAnswerSurvivesItsLeader(t *testing.T) {
 func TestWhatIsProtectedIsNotBlocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
-		f.Apply(fsm.PutGuard{VM: "vm-1", Note: "the shop"})
+		f.Apply(fsm.PutProtected{VM: "vm-1", Note: "the shop"})
 		f.policy("spam", spam)
 		_, stop := f.lead()
 		defer stop()
@@ -393,8 +393,8 @@ func TestWhatIsProtectedIsNotBlocked(t *testing.T) {
 func TestPoliciesLeaveToPeopleWhatIsTheirs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
-		f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.1/32"), Note: "our monitoring"})
-		f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("192.0.2.0/24"), Note: "all customers live here"})
+		f.Apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.1/32"), Note: "our monitoring"})
+		f.Apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("192.0.2.0/24"), Note: "all customers live here"})
 		const cut = `{"mode":"act","steps":[{"kind":"sources"},{"kind":"drop"}]}`
 		f.policy("cut", cut)
 		for token, from := range map[string]string{"root": "192.0.2.2", "staff": "203.0.113.1"} {
@@ -438,7 +438,7 @@ func TestOnlySourcesThatAreNotForgedAreDropped(t *testing.T) {
 	for _, found := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFleet(t)
-			f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("203.0.113.4/32"), Note: "a customer's proxy"})
+			f.Apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.4/32"), Note: "a customer's proxy"})
 			f.policy("web", `{"mode":"act","steps":[{"kind":"sources"},{"kind":"limit","rate":{"packets_per_second":1000}}]}`)
 			_, stop := f.lead()
 			defer stop()

@@ -7,5 +7,5 @@ import (
 
 var (
 	kindPolicy = objects.Extend[Policy](shared.Policies)
-	kindAnswer = objects.Extend[Answer](shared.Answers)
+	kindAnswer = objects.Extend[Answer](shared.Responses)
 )

@@ -101,7 +101,7 @@ func TestWhichResponseIsSuggested(t *testing.T) {
 		f.start("all")
 		want(t, "an attack on an account", f.blocks(""), "gate active 10m")
 
-		f.Apply(fsm.PutGuard{VM: "vm-3"})
+		f.Apply(fsm.PutProtected{VM: "vm-3"})
 		f.incident("i3", "vm-3", "udp_flood", false)
 		want(t, "a protected VM", f.suggested("i3"), string(wire.CodeConflict))
 	})

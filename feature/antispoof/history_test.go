@@ -60,7 +60,7 @@ func (b *bed) awaitSources(vm string, labels ...string) (r *nodeReport) {
 func TestReportModePassesAndCountsWhatOnDrops(t *testing.T) {
 	n, b := twoGuests(t)
 	w := newWireTap(t, n.Blocked, n.Innocent)
-	arrivals := func(mode fsm.SourceGuard) int {
+	arrivals := func(mode fsm.AntiSpoofing) int {
 		vm, _ := b.state.View().VM("vnet1")
 		b.state.Apply(fsm.DeclareVM{ID: vm.ID, Addresses: vm.Declared, SourceGuard: mode})
 		b.sync()

@@ -88,7 +88,7 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	click := fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
 	b.Apply(click)
 	returned := []string{b.Apply(abuse).Block.ID}
-	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{Blocks: returned}, 0))
+	b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", shared.Response{Blocks: returned}, 0))
 	expect("")
 	b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
 	expect("", returned)

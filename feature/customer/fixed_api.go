@@ -77,7 +77,7 @@ func mergeClaim(items []fixedClaim, c *fixedClaim) []fixedClaim {
 
 // stillBlocking returns the active blocks that the customer has asked to have lifted. A later block means that the abuse has returned.
 func stillBlocking(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
-	answer, _ := shared.Answers.Get(view, fixed.Incident)
+	answer, _ := shared.Responses.Get(view, fixed.Incident)
 	return slices.DeleteFunc(slices.Concat(answer.Blocks, manualBlocks(view, fixed), []string{fixed.Block}), func(id string) bool {
 		b, known := view.Block(id)
 		return !known || b.State != fsm.BlockActive || b.Index > o.Revision

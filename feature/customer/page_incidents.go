@@ -24,7 +24,7 @@ const checkedAround = 5 * time.Minute
 type answered struct {
 	incident.Incident
 	object     *fsm.Object
-	answer     shared.Answer
+	answer     shared.Response
 	blocks     []*fsm.Block // in force
 	live       bool         // the policy is still in charge
 	overridden bool         // a person has changed one of its blocks
@@ -75,7 +75,7 @@ func (v *visit) addIncidents() (described map[string]bool) {
 
 func (v *visit) readAnswer(i *answered) {
 	if !v.view.WatchOnly() {
-		i.answer, _ = shared.Answers.Get(v.view, i.object.ID)
+		i.answer, _ = shared.Responses.Get(v.view, i.object.ID)
 	}
 	i.live = i.answer.State == "acting" || i.answer.State == "over"
 	for _, id := range i.answer.Blocks {

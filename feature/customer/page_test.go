@@ -230,8 +230,8 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	closed := fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}, Reason: "abuse", EndsAt: now.Add(time.Hour)}
 	blocks := map[string][]string{}
 	answer := func(id string, trialFrom time.Time) {
-		a := shared.Answer{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
-		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, id, a, 0))
+		a := shared.Response{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
+		b.Apply(fsmtest.PutObject(feature.ObjectResponse, id, a, 0))
 	}
 	for kind, c := range map[string]*incident.Case{"mail": nil, "report_mail": {Check: incident.Confirmed, To: now}} {
 		i := incident.Incident{VM: "web", Owner: "alice", Kind: kind, Case: c, Began: now, Peak: 240}
@@ -263,7 +263,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	}
 	b.shows("alice", "You told us", "!<button")
 	for id := range blocks {
-		b.Apply(shared.Answers.Put(id, shared.Answer{State: "acting", Blocks: blocks[id], By: "user:ann"}, nil))
+		b.Apply(shared.Responses.Put(id, shared.Response{State: "acting", Blocks: blocks[id], By: "user:ann"}, nil))
 	}
 	b.shows("alice", "because it sent spam", "!automatically")
 }
@@ -274,13 +274,13 @@ func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
 	now := time.Now().UTC().Truncate(time.Second)
 	b.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
 	for state, hint := range map[string]string{"acting": watches, "over": watches, "stopped": tells} {
-		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", shared.Answer{State: state, OnTrial: true}, 0))
+		b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", shared.Response{State: state, OnTrial: true}, 0))
 		b.shows("alice", hint)
 	}
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", EndsAt: now.Add(time.Hour)}).Block
 	for state, hint := range map[string]string{"acting": lifts, "over": lifts, "stopped": tells} {
-		a := shared.Answer{State: state, Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: now}
-		b.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", a, 0))
+		a := shared.Response{State: state, Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: now}
+		b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", a, 0))
 		b.shows("alice", hint)
 	}
 }

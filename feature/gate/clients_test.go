@@ -74,7 +74,7 @@ func TestAGateStartsFromTheUsualLoad(t *testing.T) {
 func TestAllowedSourcesPassAGate(t *testing.T) {
 	b := gatedBed(t, 1)
 	network := netip.PrefixFrom(b.Outside.V4, 23).Masked()
-	b.apply(fsm.PutGuard{Prefix: network})
+	b.apply(fsm.PutProtected{Prefix: network})
 	b.apply(fsm.GrantExemption{
 		Subject: fsm.Target{Prefix: netip.PrefixFrom(b.Outside.V6, 128)}, From: fsm.Cause{Reason: fsm.ReasonAttack}, Duration: time.Hour,
 	})
@@ -83,7 +83,7 @@ func TestAllowedSourcesPassAGate(t *testing.T) {
 	b.passes(b.Outside, true, 200)
 	b.limits(b.Innocent)
 	b.Host.NS.ReloadRuleset()
-	b.apply(fsm.DeleteGuard{Prefix: network})
+	b.apply(fsm.DeleteProtected{Prefix: network})
 	b.sync()
 	b.limits(b.Outside)
 }

@@ -111,7 +111,7 @@ func entries(t *testing.T, s *listsAPI, path string) []string {
 func TestAListIsPutAndRead(t *testing.T) {
 	f := apitest.New(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	f.Apply(fsm.PutGuard{Prefix: netip.MustParsePrefix("198.51.100.1/32")})
+	f.Apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("198.51.100.1/32")})
 	s := newAPI(t, f)
 	text := "# feed\n192.0.2.0/24\n192.0.2.9 ; nested\n198.51.100.0/24\n2001:db8::/32\n"
 	proposed := len(f.Proposals())

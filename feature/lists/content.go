@@ -79,7 +79,7 @@ func compare(v *fsm.View, old, set fsm.PrefixSet) wire.ListResult {
 		}
 	}
 	protected := make(map[netip.Prefix]bool)
-	for _, g := range v.GuardedPrefixes() {
+	for _, g := range v.ProtectedPrefixes() {
 		if around, ok := set.Covering(g.Prefix); ok {
 			protected[around] = true
 			continue

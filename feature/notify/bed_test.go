@@ -129,8 +129,8 @@ func (b *bed) attack(from, count int) {
 // propose writes that a policy waits for a decision about an incident, as feature/answer does.
 func (b *bed) propose(incident, vm, why string) {
 	b.t.Helper()
-	p := shared.Answer{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
-	b.Apply(fsmtest.PutObject(feature.ObjectAnswer, incident, p, 0))
+	p := shared.Response{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
+	b.Apply(fsmtest.PutObject(feature.ObjectResponse, incident, p, 0))
 }
 
 func (b *bed) incident(i int, peak float64, ended *time.Time) fsm.PutObject {

@@ -295,7 +295,7 @@ func openHashes(view *fsm.View) map[uint32]bool {
 			out[hash(e.key)] = true
 		}
 	}
-	for o := range shared.Answers.Objects(view) {
+	for o := range shared.Responses.Objects(view) {
 		if e := decisionOf(view, o); e != nil {
 			out[hash(e.key)] = true
 		}

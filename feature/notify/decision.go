@@ -17,10 +17,10 @@ const proposed = "proposed"
 
 // decisionOf returns an event if the object says that a policy waits for somebody's decision, otherwise nil.
 func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
-	if o.Kind != feature.ObjectAnswer {
+	if o.Kind != feature.ObjectResponse {
 		return nil
 	}
-	p, ok := shared.Answers.Decode(o)
+	p, ok := shared.Responses.Decode(o)
 	if !ok || p.State != proposed {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (e *Occurrence) setAnswer(view *fsm.View) {
 		return
 	}
 	e.setLink(view)
-	answer, _ := shared.Answers.Get(view, e.Incident)
+	answer, _ := shared.Responses.Get(view, e.Incident)
 	e.Starts = answer.Deadline
 	var done []string
 	for _, id := range answer.Blocks {

@@ -34,7 +34,7 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 	facts, id := &customerFacts{}, e.Incident
 	switch e.Type {
 	case incidentBegun:
-		answer, _ := shared.Answers.Get(view, id)
+		answer, _ := shared.Responses.Get(view, id)
 		for _, block := range answer.Blocks {
 			if b, known := view.Block(block); known && b.State == fsm.BlockActive && !b.Target.Prefix.IsValid() && !view.WatchOnly() {
 				facts.blocks = append(facts.blocks, b)

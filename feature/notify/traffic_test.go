@@ -34,7 +34,7 @@ func TestReportsReadTheLedgerWhileItCounts(t *testing.T) {
 	b.Set(func() { b.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer} })
 	check(Bytes{In: 7, Out: 3}, "traffic is missing from n1")
 
-	b.Apply(fsm.PutObject{Kind: shared.Ceilings.Name(), ID: "fleet", Data: `{"traffic_day":1}`})
+	b.Apply(fsm.PutObject{Kind: shared.ThresholdSets.Name(), ID: "fleet", Data: `{"traffic_day":1}`})
 	check(Bytes{In: 8001, Out: 80}, "")
 	now = now.Add(22 * time.Hour) // the message at midnight has the whole day
 	check(Bytes{In: 96001, Out: 960}, "")

@@ -38,7 +38,7 @@ func TestSlowBillsCountEachLedgerOnce(t *testing.T) {
 	}
 	f := apitest.New(t, "n2")
 	f.Form()
-	f.Apply(fsm.PutObject{Kind: shared.Ceilings.Name(), ID: "fleet", Data: `{"traffic_day":1}`})
+	f.Apply(fsm.PutObject{Kind: shared.ThresholdSets.Name(), ID: "fleet", Data: `{"traffic_day":1}`})
 	a := run(t, f, s.config(), "n1", t.TempDir(), false)
 	wait.Until(t, "the unreadable ledger is a problem", func() bool { return strings.Contains(a.problem("record_held"), "public-traffic") })
 

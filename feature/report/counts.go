@@ -44,7 +44,7 @@ func spansOf(view *fsm.View, open []storedCase, now time.Time) map[string]map[st
 
 // blocked reports whether a policy has blocked the VM of a case that a measurement has confirmed.
 func blocked(view *fsm.View, c *storedCase) bool {
-	answer, _ := shared.Answers.Get(view, c.id)
+	answer, _ := shared.Responses.Get(view, c.id)
 	return c.Case.Check == incident.Confirmed && len(answer.Blocks) > 0
 }
 

@@ -92,7 +92,7 @@ func expect(ctx context.Context, f api.Fleet, in *expectInput) (*feature.Output[
 		record.Expected.Destination = grant.From.Remote.String()
 	}
 	ops := []fsm.Op{grant, kindRecord.Put(in.ID, record, stored)}
-	response, _ := shared.Answers.Get(view, in.ID)
+	response, _ := shared.Responses.Get(view, in.ID)
 	for _, id := range response.Blocks {
 		if b, known := view.Block(id); known && !b.State.Over() && b.EndsAt.Equal(response.Until) { // else a person has changed it
 			ops = append(ops, fsm.LiftBlock{ID: id})

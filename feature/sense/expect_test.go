@@ -28,7 +28,7 @@ func TestAnOperatorExpectsTraffic(t *testing.T) {
 	for _, end := range []time.Time{until, until.Add(time.Hour)} { // a person has extended the second block
 		s.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 100}}, EndsAt: end})
 	}
-	s.fleet.Apply(shared.Answers.Put(s.latest().ID, shared.Answer{VM: "vm-1", Blocks: []string{"b1", "b2"}, Until: until}, nil))
+	s.fleet.Apply(shared.Responses.Put(s.latest().ID, shared.Response{VM: "vm-1", Blocks: []string{"b1", "b2"}, Until: until}, nil))
 	s.expect("look", `{}`, http.StatusForbidden)
 	s.expect("staff", `{"duration":"1y"}`, http.StatusForbidden)
 	for _, bad := range []string{`{"rate":0}`, `{"duration":"long"}`, `{"destination":"0.0.0.0/0"}`} {

@@ -6,6 +6,6 @@ import (
 )
 
 var (
-	kindCeilings = objects.Extend[Ceilings](shared.Ceilings)
+	kindCeilings = objects.Extend[Ceilings](shared.ThresholdSets)
 	kindRecord   = objects.Extend[Record](shared.Incidents)
 )

@@ -74,7 +74,7 @@ func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
 // closedForAll returns the ports of mail and logins to which a VM can't connect because of blocks on all VMs.
 func closedForAll(view *fsm.View, vm *fsm.VM) (ports []uint16) {
 	for b := range view.ActiveOn(fsm.Target{AllVMs: true}) {
-		_, protected := view.GuardedVMs()[vm.ID]
+		_, protected := view.ProtectedVMs()[vm.ID]
 		_, watchOnly := view.Passive(vm.Node)
 		if b.Direction == fsm.In || protected || watchOnly {
 			continue

@@ -47,9 +47,9 @@ func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
 	}
 	l.blocks = slices.Collect(b.view.OpenOn(fsm.Target{VM: gone.ID}))
 	b.declare(&l, gone, heir)
-	if note, protected := b.view.GuardedVMs()[gone.ID]; protected {
-		if _, has := b.view.GuardedVMs()[heir.ID]; !has {
-			l.settings, l.ops = append(l.settings, "protection"), append(l.ops, fsm.PutGuard{VM: heir.ID, Note: note})
+	if note, protected := b.view.ProtectedVMs()[gone.ID]; protected {
+		if _, has := b.view.ProtectedVMs()[heir.ID]; !has {
+			l.settings, l.ops = append(l.settings, "protection"), append(l.ops, fsm.PutProtected{VM: heir.ID, Note: note})
 		}
 	}
 	if len(b.view.MovableExemptions(gone.ID)) > 0 {

@@ -56,7 +56,7 @@ func TestEveryFieldOfAVMFollowsOrNot(t *testing.T) {
 func TestSettingsOfFeaturesFollow(t *testing.T) {
 	run(t, func(b *bed) {
 		b.see("142", "web", 1, "192.0.2.1")
-		b.Apply(fsm.PutGuard{VM: "142", Note: "resolver"})
+		b.Apply(fsm.PutProtected{VM: "142", Note: "resolver"})
 		for _, o := range [][3]string{
 			{"ceilings", "vm:142", `{"mail":5}`}, {"ceilings", "account:142", `{"mail":6}`},
 			{"policy", "own", `{"later":1,"vm":"142"}`}, {"policy", "142", `{"account":"142"}`}, {"incident", "i1", `{"vm":"142"}`},
@@ -79,7 +79,7 @@ func TestSettingsOfFeaturesFollow(t *testing.T) {
 				t.Errorf("%s %s is %s, want %s", o[0], o[1], got, o[2])
 			}
 		}
-		if note, heir := b.View().GuardedVMs()["new"], shared.LastReplacement(b.View(), "142"); note != "resolver" || heir != "new" {
+		if note, heir := b.View().ProtectedVMs()["new"], shared.LastReplacement(b.View(), "142"); note != "resolver" || heir != "new" {
 			t.Errorf("the successor is %q, and its protection %q", heir, note)
 		}
 	})

@@ -38,7 +38,7 @@ func soldWhileBlocked(view *fsm.View) string {
 
 // renewedByPolicy reports whether a case's block still has the policy's own note, so that its changes are not a person's.
 func renewedByPolicy(view *fsm.View, b *fsm.Block) bool {
-	for o, a := range shared.Answers.Each(shared.Answers.OfVM(view, b.Target.VM)) {
+	for o, a := range shared.Responses.Each(shared.Responses.OfVM(view, b.Target.VM)) {
 		if incident.IsReport(a.Kind) && b.Note == causes.PolicyNote(o.ID, incident.KindOf(a.Kind).Name, a.Policy) {
 			return true
 		}

@@ -9,7 +9,7 @@ import (
 
 func TestStaffAreToldIfAVMTakesPermissionToSpoofToAnotherClient(t *testing.T) {
 	const told = "VM web went from ann to bob with its service, and has kept its anti-spoofing setting"
-	for setting, want := range map[fsm.SourceGuard]string{
+	for setting, want := range map[fsm.AntiSpoofing]string{
 		fsm.SourceOff: told, fsm.SourceReport: told, fsm.SourceOn: "", fsm.SourceInherit: "",
 	} {
 		state := fsmtest.New(t)

@@ -31,13 +31,13 @@ func TestAServiceThatPassesToAPreparedVM(t *testing.T) {
 	otherService := func(state string) func(*bed) {
 		return func(b *bed) { b.bind(syncstate.Service{ID: "2", State: state, VM: "old"}) }
 	}
-	antiSpoofing := func(mode fsm.SourceGuard) func(*bed) {
+	antiSpoofing := func(mode fsm.AntiSpoofing) func(*bed) {
 		return func(b *bed) { b.Apply(fsm.DeclareVM{ID: "old", SourceGuard: mode}) }
 	}
 	abuse := func(b *bed) {
 		b.block("user:staff", fsm.AddBlock{Target: fsm.Target{VM: "old"}, Reason: fsm.ReasonAbuse})
 	}
-	thresholds := func(b *bed) { b.Apply(shared.Ceilings.Put("vm:old", shared.Thresholds{"spam": 9}, nil)) }
+	thresholds := func(b *bed) { b.Apply(shared.ThresholdSets.Put("vm:old", shared.Thresholds{"spam": 9}, nil)) }
 	openCase := func(b *bed) {
 		c := incident.Incident{VM: "old", Kind: "report_phishing", Began: time.Now(), Case: &incident.Case{ConfirmedBy: "user:staff"}}
 		b.Apply(shared.Incidents.Put(incident.CaseID(c.Began, c.VM, c.Kind), c, nil))

@@ -238,7 +238,7 @@ func TestWhatCannotFollow(t *testing.T) {
 		b.block("token:staff", fsm.AddBlock{Target: fsm.Target{VM: "old"}})
 		b.remove("old")
 		b.Apply(fsm.DeclareVM{ID: "new"})
-		b.Apply(fsm.PutGuard{VM: "new", Note: "router"})
+		b.Apply(fsm.PutProtected{VM: "new", Note: "router"})
 		b.see("new", "b", 2, "192.0.2.4")
 		if text := b.problem(); !strings.Contains(text, "router") {
 			t.Errorf("the problem is %q", text)

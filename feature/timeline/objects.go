@@ -16,7 +16,7 @@ func readerOf(kind string) func(m *Moment, id string, c *change) {
 	switch kind {
 	case shared.Incidents.Name():
 		return (*Moment).ofIncident
-	case shared.Answers.Name():
+	case shared.Responses.Name():
 		return (*Moment).ofAnswer
 	case shared.Links.Name():
 		return (*Moment).ofLink
@@ -67,8 +67,8 @@ func (m *Moment) ofIncident(id string, c *change) {
 
 // ofAnswer describes what a policy does about an incident: each step, and that it is only proposed, stopped or refused.
 func (m *Moment) ofAnswer(id string, c *change) {
-	after, _ := read(shared.Answers, c.After)
-	before, _ := read(shared.Answers, c.Before)
+	after, _ := read(shared.Responses, c.After)
+	before, _ := read(shared.Responses, c.Before)
 	switch after.State {
 	case "acting":
 		if after.Taken <= before.Taken {

@@ -118,7 +118,7 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindMark.Name(), kindLimit.Name(), feature.ObjectAnswer, fsm.ObjectPassive}, e.Object.Kind)
+		return slices.Contains([]string{kindMark.Name(), kindLimit.Name(), feature.ObjectResponse, fsm.ObjectPassive}, e.Object.Kind)
 	}
 	return e.Block != nil && (e.Block.State.Over() || e.Block.Override != nil)
 }

@@ -167,7 +167,7 @@ func TestARouterDiscardsWhatABlockStops(t *testing.T) {
 	f.Apply(fsm.LiftBlock{ID: one.ID}) // the block on the VM still needs the route
 	f.Apply(fsm.LiftBlock{ID: dns.ID})
 	has(t, r, "203.0.113.7/32", "203.0.113.8/32")
-	f.Apply(fsm.PutGuard{Prefix: single("203.0.113.8")})
+	f.Apply(fsm.PutProtected{Prefix: single("203.0.113.8")})
 	has(t, r, "203.0.113.7/32")
 	f.Apply(fsm.LiftBlock{ID: whole.ID})
 	has(t, r)
@@ -181,7 +181,7 @@ func TestWhatIsNotAnnounced(t *testing.T) {
 	if code := f.call("root", http.MethodPut, "/v1/upstream", `{"max_routes":1}`, nil); code != http.StatusOK {
 		t.Fatalf("the limit can't be set: %d", code)
 	}
-	f.Apply(fsm.PutGuard{Prefix: single("203.0.113.9")})
+	f.Apply(fsm.PutProtected{Prefix: single("203.0.113.9")})
 	for body, want := range map[string]string{
 		`{"target":{"prefix":"203.0.113.0/24"},"upstream":true}`:                                        "needs a single address or a VM",
 		`{"target":{"prefix":"198.51.100.1"},"upstream":true}`:                                          "no VM has the address 198.51.100.1",
@@ -279,7 +279,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	}
 	inForce := func(id, vm, parameter string) {
 		steps := []feature.StepInForce{{Kind: stepKind, Parameter: parameter}}
-		f.Apply(fsmtest.PutObject(feature.ObjectAnswer, id, map[string]any{"vm": vm, "in_force": steps}, 0))
+		f.Apply(fsmtest.PutObject(feature.ObjectResponse, id, map[string]any{"vm": vm, "in_force": steps}, 0))
 	}
 	want := func(what, want string) {
 		t.Helper()
@@ -306,7 +306,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	want("another VM has a single address", "203.0.113.8/32, 203.0.113.9/32 udp")
 	put("i2", "udp_flood", "vm-2", &incident.Summary{})
 	want("its node could not look at the packets", "203.0.113.8/32, 203.0.113.9/32 udp")
-	f.Apply(fsmtest.PutObject(feature.ObjectAnswer, "i1", map[string]any{"vm": "vm-1"}, 0))
+	f.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", map[string]any{"vm": "vm-1"}, 0))
 	want("after the end of the first", "203.0.113.9/32 udp")
 
 	k := &announcer{node: f.node}
@@ -323,7 +323,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 			t.Errorf("%s at the limit: %v, want %q", parameter, err, why)
 		}
 	}
-	f.Apply(fsm.PutGuard{VM: "vm-1"})
+	f.Apply(fsm.PutProtected{VM: "vm-1"})
 	if err := k.take(t.Context(), "i1", "vm-1", ""); err == nil || !strings.Contains(err.Error(), "no address that may be blocked") {
 		t.Errorf("of a protected VM: %v", err)
 	}

@@ -154,8 +154,8 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipt
 	return out
 }
 
-// WireGuard converts a protected prefix or VM for the API.
-func WireGuard(g *fsm.Guard) wire.Guard {
+// WireProtected converts a protected prefix or VM for the API.
+func WireProtected(g *fsm.Protected) wire.Guard {
 	out := wire.Guard{VM: g.VM, Note: g.Note, Actor: g.Actor, Revision: g.Revision, Removed: g.Revision == 0}
 	if g.VM == "" {
 		out.Prefix = PrefixText(g.Prefix)
@@ -374,7 +374,9 @@ func WireSettings(s *fsm.Settings) wire.Settings {
 func WireImpact(v *fsm.View, i *fsm.Impact, block string) *wire.Impact {
 	out := &wire.Impact{
 		VMs: append([]string{}, i.VMs...), CountVMs: i.CountVMs, Nodes: append([]string{}, i.Nodes...), Addresses: i.Addresses,
-		Guards:   Each(i.Guards, func(g fsm.GuardedPrefix) wire.Guarded { return wire.Guarded{Prefix: PrefixText(g.Prefix), Why: g.Why} }),
+		Guards: Each(i.Guards, func(g fsm.ProtectedPrefix) wire.Guarded {
+			return wire.Guarded{Prefix: PrefixText(g.Prefix), Why: g.Why}
+		}),
 		Overlaps: []wire.Block{}, Holder: wireHolder(i.Holder),
 	}
 	for _, id := range out.VMs {

@@ -133,13 +133,13 @@ func PresentResult(v *fsm.View, r fsm.Result) fsm.Result {
 }
 
 // presentGuard returns the present state of a guard. A removed guard has no revision.
-func presentGuard(v *fsm.View, g *fsm.Guard) *fsm.Guard {
+func presentGuard(v *fsm.View, g *fsm.Protected) *fsm.Protected {
 	for now := range v.Guards() {
 		if now.Prefix == g.Prefix && now.VM == g.VM {
 			return now
 		}
 	}
-	return &fsm.Guard{Prefix: g.Prefix, VM: g.VM}
+	return &fsm.Protected{Prefix: g.Prefix, VM: g.VM}
 }
 
 // PresentBlock returns the present state of a block. A block that the state has forgotten is over, because the state keeps all others.

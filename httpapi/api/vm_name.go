@@ -15,12 +15,12 @@ func withVMs(op fsm.Op, of func(ref string) string) fsm.Op {
 			op.Target.VM = of(op.Target.VM)
 			return op
 		}
-	case fsm.PutGuard:
+	case fsm.PutProtected:
 		if op.VM != "" {
 			op.VM = of(op.VM)
 			return op
 		}
-	case fsm.DeleteGuard:
+	case fsm.DeleteProtected:
 		if op.VM != "" {
 			op.VM = of(op.VM)
 			return op

@@ -23,7 +23,7 @@ func (in *WriteInput) With(force ForceInput) WriteInput {
 // canWiden reports whether an op can make existing blocks apply to more addresses.
 func canWiden(op fsm.Op) bool {
 	switch op := op.(type) {
-	case fsm.DeclareVM, fsm.DeleteGuard, fsm.UndoUnblock, fsm.ResumeBlock, fsm.EndExemption:
+	case fsm.DeclareVM, fsm.DeleteProtected, fsm.UndoUnblock, fsm.ResumeBlock, fsm.EndExemption:
 		return true
 	case fsm.PutObject:
 		return op.Kind == fsm.ObjectNetwork

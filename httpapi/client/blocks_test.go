@@ -99,7 +99,7 @@ func TestAccountsSettingsAndGuards(t *testing.T) {
 	if g, err := c.AddGuard(x, client.GuardRequest{VM: "web"}, client.Write{}); err != nil || g.VM != "vm-1" {
 		t.Errorf("%v: %+v", err, g)
 	}
-	if err := c.RemoveVMGuard(x, "web", client.Write{}); err != nil || len(f.View().GuardedVMs()) != 0 {
+	if err := c.RemoveVMGuard(x, "web", client.Write{}); err != nil || len(f.View().ProtectedVMs()) != 0 {
 		t.Errorf("%v", err)
 	}
 }

@@ -49,10 +49,10 @@ func TestObjectsEndAsTheirKindsDeclare(t *testing.T) {
 		for vm := range f.View().VMs("") {
 			put(shared.Exceptions.Put(vm.ID, fsm.Exception{Block: block, VM: vm.ID, Owner: "ann"}, nil))
 			put(shared.Quotas.Put(objects.OfVM+vm.ID, shared.Quota{}, nil))
-			put(shared.Ceilings.Put(objects.OfVM+vm.ID, shared.Thresholds{}, nil))
+			put(shared.ThresholdSets.Put(objects.OfVM+vm.ID, shared.Thresholds{}, nil))
 			put(shared.Policies.Put(vm.ID, shared.Policy{VM: vm.ID}, nil))
 		}
-		put(shared.Ceilings.Put("fleet", shared.Thresholds{}, nil))
+		put(shared.ThresholdSets.Put("fleet", shared.Thresholds{}, nil))
 		put(shared.Exceptions.Put("timed", fsm.Exception{Block: block, Account: "ann", EndsAt: time.Now().Add(time.Minute)}, nil))
 		put(shared.Exceptions.Put("late", fsm.Exception{Block: "b99", Account: "ann"}, nil))
 		put(fsm.PutObject{Kind: fsm.ObjectException, ID: "unreadable", Data: `{"block":7}`})

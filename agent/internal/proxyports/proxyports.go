@@ -52,7 +52,7 @@ func decide(s *restrict.State) (measures []restrict.Measure[terms]) {
 		return nil
 	}
 	for _, vm := range s.VMs {
-		if _, protected := s.View.GuardedVMs()[vm.ID]; protected || !slices.ContainsFunc(s.Local.Devices.Get(vm.ID), isProxy) {
+		if _, protected := s.View.ProtectedVMs()[vm.ID]; protected || !slices.ContainsFunc(s.Local.Devices.Get(vm.ID), isProxy) {
 			continue
 		}
 		for _, b := range s.BlocksOf(vm) {

@@ -22,8 +22,8 @@ type Step struct {
 	Take func(ctx context.Context, incident, vm, parameter string) error
 }
 
-// ObjectAnswer is the kind of the objects that say what policies do about incidents. feature/answer writes them.
-const ObjectAnswer = shared.AnswerName
+// ObjectResponse is the kind of the objects that say what policies do about incidents. feature/answer writes them.
+const ObjectResponse = shared.ResponseName
 
 // StepInForce is a step that a policy has taken for a VM.
 type StepInForce struct {
@@ -50,7 +50,7 @@ type TakenStep struct{ Incident, VM, Parameter string }
 // TakenSteps is StepsInForce with the incidents.
 func TakenSteps(view *fsm.View, kind string) iter.Seq[TakenStep] {
 	return func(yield func(TakenStep) bool) {
-		for o, a := range shared.Answers.All(view) {
+		for o, a := range shared.Responses.All(view) {
 			for _, s := range a.InForce {
 				if s.Kind == kind && !yield(TakenStep{o.ID, a.VM, s.Parameter}) {
 					return

@@ -25,7 +25,7 @@ func IsAbuse(kind string) bool { return incident.KindOf(kind).FromVM && !inciden
 // IsAutomatic reports whether a block was set without a person's decision. A policy's proposal that staff have accepted is not automatic.
 func IsAutomatic(view *fsm.View, b *fsm.Block) bool {
 	origin := causes.OriginOf(view, b)
-	answer, _ := shared.Answers.Get(view, origin.Incident)
+	answer, _ := shared.Responses.Get(view, origin.Incident)
 	return causes.IsOfQuota(b) || origin.Policy != "" && answer.By == ""
 }
 

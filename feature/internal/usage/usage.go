@@ -49,7 +49,7 @@ func StopCounting(view *fsm.View) (op fsm.Op, ok bool) {
 
 // HasCeilings reports whether any ceiling is set for the traffic of a day or a month.
 func HasCeilings(view *fsm.View) bool {
-	for _, set := range shared.Ceilings.All(view) {
+	for _, set := range shared.ThresholdSets.All(view) {
 		if set[incident.TrafficDay] > 0 || set[incident.TrafficMonth] > 0 {
 			return true
 		}

@@ -1,7 +1,7 @@
 // Package schema encodes Go structs by the tags of their fields: as protobuf messages for the log, the state hash and
 // snapshots, and as JSON for the audit. The struct is the only description of a message.
 //
-//	type Guard struct {
+//	type Protected struct {
 //		Prefix netip.Prefix `pb:"1" audit:"prefix"`
 //		Note   string       `pb:"2" audit:"note"`
 //		Actor  string       `pb:"3,intern" audit:"actor"`

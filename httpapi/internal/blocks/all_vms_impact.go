@@ -15,7 +15,7 @@ const maxImpactVMs = 1000
 // allVMsImpact returns the VMs that a block on all VMs restricts, except those that one of its duplicates restricts too.
 func allVMsImpact(v *fsm.View, b *fsm.Block, duplicates []*fsm.Block) *wire.Impact {
 	impact := fsm.Impact{Overlaps: slices.Collect(v.OpenOn(b.Target))}
-	protected, nodes := v.GuardedVMs(), map[string]bool{}
+	protected, nodes := v.ProtectedVMs(), map[string]bool{}
 	for vm := range v.VMs("") {
 		if _, isProtected := protected[vm.ID]; isProtected || vm.State == fsm.VMGone || vm.Archived() {
 			continue

@@ -129,11 +129,11 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 	shown.Restriction.Details = q.Details(shown.Restriction.Verdict)
 	out := wire.Explanation{VM: vm.ID, GuardedSource: shown.GuardedSource, SynProxy: shown.SynProxy, Details: shown.Details,
 		Restriction: &shown.Restriction, NotInForce: shown.Restriction.NotInForce, NotLifted: shown.Restriction.NotLifted}
-	note, guarded := v.GuardedVMs()[vm.ID]
+	note, guarded := v.ProtectedVMs()[vm.ID]
 	if guarded {
 		out.Guards = append(out.Guards, strings.TrimSuffix("VM "+vm.ID+": guard: "+note, ": "))
 	}
-	for _, g := range v.GuardedPrefixes() {
+	for _, g := range v.ProtectedPrefixes() {
 		for _, p := range vm.AllAddresses() {
 			if !guarded && g.Prefix.Overlaps(p) {
 				out.Guards = append(out.Guards, api.PrefixText(g.Prefix)+": "+g.Why)

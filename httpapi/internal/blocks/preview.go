@@ -82,9 +82,9 @@ func (s *Resource) outcome(
 	}
 	out := wire.Outcome{Status: http.StatusOK}
 	switch op.(type) {
-	case fsm.AddBlock, fsm.PutGuard, fsm.GrantExemption:
+	case fsm.AddBlock, fsm.PutProtected, fsm.GrantExemption:
 		out.Status = http.StatusCreated
-	case fsm.DeleteGuard, fsm.DeleteList, fsm.ForgetVM:
+	case fsm.DeleteProtected, fsm.DeleteList, fsm.ForgetVM:
 		out.Status = http.StatusNoContent
 	}
 	if res.Block != nil {
@@ -117,7 +117,7 @@ func (s *Resource) outcome(
 		out.VM = new(s.WireVM(v, res.VM, api.CallerOf(ctx).Scope, members))
 	}
 	if res.Guard != nil {
-		out.Guard = new(api.WireGuard(res.Guard))
+		out.Guard = new(api.WireProtected(res.Guard))
 	}
 	if res.Account != nil {
 		out.Account = new(api.WireAccount(v, res.Account, api.CallerOf(ctx).Scope))
@@ -146,9 +146,9 @@ func targetOfOp(v *fsm.View, op fsm.Op) (fsm.Target, bool) {
 		if b, ok := v.Block(subject(op)); ok {
 			return b.Target, true
 		}
-	case fsm.PutGuard:
+	case fsm.PutProtected:
 		return fsm.Target{VM: op.VM, Prefix: op.Prefix}, true
-	case fsm.DeleteGuard:
+	case fsm.DeleteProtected:
 		return fsm.Target{VM: op.VM, Prefix: op.Prefix}, true
 	case fsm.DeclareVM:
 		return fsm.Target{VM: op.ID}, true

@@ -216,7 +216,7 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Ev
 		}
 		out.Node = new(s.WireNode(e.Node, member, nil))
 	case e.Guard != nil:
-		out.Guard = new(api.WireGuard(e.Guard))
+		out.Guard = new(api.WireProtected(e.Guard))
 	case e.Incident != nil:
 		out.Incident = new(wireIncident(e.Incident))
 	case e.Object != nil:

@@ -45,7 +45,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 		}
 	}
 	before := view.Settings()
-	mode := cmp.Or(fsm.SourceGuard(in.Body.SourceGuard), before.SourceMode())
+	mode := cmp.Or(fsm.AntiSpoofing(in.Body.SourceGuard), before.SourceMode())
 	share := in.Body.MinListShare
 	switch share {
 	case 0:

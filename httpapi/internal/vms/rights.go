@@ -66,7 +66,7 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, api.Covering(api.ScopeAdmin)); p != nil && !op.KeepDoNotBlock {
 		return p
 	}
-	if _, guarded := v.GuardedVMs()[op.ID]; guarded && !op.KeepAddresses {
+	if _, guarded := v.ProtectedVMs()[op.ID]; guarded && !op.KeepAddresses {
 		return mayGuard(c, vm.Declared, op.Addresses)
 	}
 	return nil
@@ -124,7 +124,7 @@ func sameAddresses(a, b []netip.Prefix) bool {
 }
 
 // mayBind refuses a change of source_guard by a caller without the scope admin, which is also needed to change this setting for the fleet.
-func mayBind(c *api.Caller, before, after fsm.SourceGuard) *wire.Problem {
+func mayBind(c *api.Caller, before, after fsm.AntiSpoofing) *wire.Problem {
 	if after == "" || after == cmp.Or(before, fsm.SourceReset) || api.Allows(c.Scope, api.ScopeAdmin) {
 		return nil
 	}

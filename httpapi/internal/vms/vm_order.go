@@ -170,7 +170,7 @@ func (h *holdCount) of(vm *fsm.VM) int {
 
 func (h *holdCount) count(vm *fsm.VM) int {
 	const few = 256
-	if _, guarded := h.view.GuardedVMs()[vm.ID]; guarded {
+	if _, guarded := h.view.ProtectedVMs()[vm.ID]; guarded {
 		return 0
 	}
 	if h.all == nil {

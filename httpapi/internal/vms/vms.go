@@ -215,7 +215,7 @@ func (s *Resource) declare(ctx context.Context, in *putVMInput, kept fsm.Declare
 	}
 	op := fsm.DeclareVM{
 		ID: id, Name: in.Body.Name, Owner: text.Trim(in.Body.Owner), DoNotBlockUntil: in.Body.DoNotBlockUntil,
-		SourceGuard: fsm.SourceGuard(in.Body.SourceGuard), IfRevision: rev, Addresses: make([]netip.Prefix, 0, len(in.Body.Addresses)),
+		SourceGuard: fsm.AntiSpoofing(in.Body.SourceGuard), IfRevision: rev, Addresses: make([]netip.Prefix, 0, len(in.Body.Addresses)),
 		SameCustomer: in.Body.SameCustomer, KeepOwner: kept.KeepOwner, KeepAddresses: kept.KeepAddresses, KeepDoNotBlock: kept.KeepDoNotBlock,
 	}
 	if op.SameCustomer && op.Owner == "" {

@@ -53,7 +53,7 @@ func OnAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
 	if len(blocks) == 0 {
 		return nil
 	}
-	guarded := view.GuardedVMs()
+	guarded := view.ProtectedVMs()
 	for _, b := range blocks {
 		bound := slices.DeleteFunc(slices.Clone(vms), func(vm *fsm.VM) bool {
 			_, protected := guarded[vm.ID]

@@ -54,13 +54,13 @@ func OriginOf(view *fsm.View, b *fsm.Block) Origin {
 }
 
 func (o *Origin) addIncident(view *fsm.View, b *fsm.Block) {
-	answers := shared.Answers.OfVM(view, b.Target.VM)
+	answers := shared.Responses.OfVM(view, b.Target.VM)
 	if b.Target.VM == "" {
-		answers = shared.Answers.OfAccount(view, b.Target.Account)
+		answers = shared.Responses.OfAccount(view, b.Target.Account)
 	}
 	// An answer lists a block only a moment after the block is made. Until then, the note links them.
 	noted, _ := ReadPolicyNote(b.Note)
-	for stored, a := range shared.Answers.Each(answers) {
+	for stored, a := range shared.Responses.Each(answers) {
 		if stored.ID != noted && !slices.Contains(a.Blocks, b.ID) {
 			continue
 		}

@@ -16,7 +16,7 @@ func TestWhatEndsABlock(t *testing.T) {
 	fleet.Form()
 	for block, state := range map[string]string{"b1": "acting", "b2": "over"} {
 		answer := map[string]any{"vm": "web", "state": state, "blocks": []string{block}, "until": end}
-		fleet.Apply(fsmtest.PutObject(feature.ObjectAnswer, state, answer, 0))
+		fleet.Apply(fsmtest.PutObject(feature.ObjectResponse, state, answer, 0))
 	}
 	for name, c := range map[string]struct {
 		block          fsm.Block

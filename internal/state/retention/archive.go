@@ -44,7 +44,7 @@ func (p *Policy) surplus(capacity int) []*fsm.VM {
 	}
 	all, class := slices.Collect(p.view.ArchivedVMs()), map[*fsm.VM]int{}
 	for _, vm := range all {
-		if _, protected := p.view.GuardedVMs()[vm.ID]; protected || Blocked(p.view, vm) {
+		if _, protected := p.view.ProtectedVMs()[vm.ID]; protected || Blocked(p.view, vm) {
 			class[vm] = 2
 		} else if p.HasSettings(vm) {
 			class[vm] = 1
@@ -59,8 +59,8 @@ func drop(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
 	for b := range view.OpenOn(fsm.Target{VM: vm.ID}) {
 		ops = append(ops, fsm.LiftBlock{ID: b.ID})
 	}
-	if _, protected := view.GuardedVMs()[vm.ID]; protected {
-		ops = append(ops, fsm.DeleteGuard{VM: vm.ID})
+	if _, protected := view.ProtectedVMs()[vm.ID]; protected {
+		ops = append(ops, fsm.DeleteProtected{VM: vm.ID})
 	}
 	return append(ops, fsm.ForgetVM{ID: vm.ID, IfRevision: vm.Revision})
 }

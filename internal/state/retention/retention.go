@@ -29,7 +29,7 @@ func New(view *fsm.View) *Policy { return &Policy{view: view} }
 // back. A VM with settings stays because libvirt can't tell a transient domain that is powered off from a deleted one. That is only safe
 // with a UUID: an id such as pve-142 may go to the next customer, who must not inherit the settings.
 func (p *Policy) Keeps(vm *fsm.VM) bool {
-	if _, protected := p.view.GuardedVMs()[vm.ID]; protected || p.view.Format() >= ArchiveFormat {
+	if _, protected := p.view.ProtectedVMs()[vm.ID]; protected || p.view.Format() >= ArchiveFormat {
 		return true
 	}
 	for range p.view.OpenOn(fsm.Target{Account: vm.Owner}) {

@@ -22,11 +22,11 @@ func TestEverySettingKeepsItsVM(t *testing.T) {
 	vm := fsm.VM{ID: "9c3353bb-874c-471e-a72c-25e9be7a7813", State: fsm.VMGone}
 	for op, want := range map[fsm.PutObject]bool{
 		shared.Quotas.Put("vm:"+vm.ID, shared.Quota{}, nil):           true,
-		shared.Ceilings.Put("vm:"+vm.ID, shared.Thresholds{}, nil):    true,
+		shared.ThresholdSets.Put("vm:"+vm.ID, shared.Thresholds{}, nil):  true,
 		shared.Exceptions.Put("b1-x", fsm.Exception{VM: vm.ID}, nil):  true,
 		shared.Policies.Put("own", shared.Policy{VM: vm.ID}, nil):     true,
 		shared.Policies.Put("other", shared.Policy{VM: "other"}, nil): false,
-		shared.Answers.Put("i1", shared.Answer{VM: vm.ID}, nil):       false,
+		shared.Responses.Put("i1", shared.Response{VM: vm.ID}, nil):   false,
 	} {
 		view := fsm.NewStore().View().After(fsm.Command{Actor: "test", Time: time.Unix(1, 0), Op: op, Format: ArchiveFormat - 1})
 		if got := New(view).Keeps(&vm); got != want {

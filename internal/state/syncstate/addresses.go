@@ -129,7 +129,7 @@ func (c *AddressCheck) refuse(p netip.Prefix, vm *fsm.VM) error {
 		}
 		return errors.New("it is outside the networks that are ours")
 	}
-	if _, protected := c.view.GuardedVMs()[vm.ID]; protected {
+	if _, protected := c.view.ProtectedVMs()[vm.ID]; protected {
 		return fmt.Errorf("VM %s is protected, so only a declaration can give it an address", vm.ID)
 	}
 	if _, protected := c.view.Protecting(p); protected {

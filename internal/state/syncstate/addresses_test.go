@@ -50,8 +50,8 @@ func TestWhichAddressesCount(t *testing.T) {
 		"not ours":              {nil, "203.0.113.7", "[]", "outside"},
 		"internal ones":         {nil, "10.0.0.7 fe80::7 100.64.0.7", "[]", ""},
 		"private, but ours":     {nil, "172.16.0.7", "[172.16.0.7/32]", ""},
-		"a protected VM":        {[]fsm.Op{fsm.PutGuard{VM: "web"}}, address, "[]", "VM web is protected"},
-		"a protected prefix":    {[]fsm.Op{fsm.PutGuard{Prefix: seven[0]}}, "198.51.100.0/28", "[]", "protected"},
+		"a protected VM":        {[]fsm.Op{fsm.PutProtected{VM: "web"}}, address, "[]", "VM web is protected"},
+		"a protected prefix":    {[]fsm.Op{fsm.PutProtected{Prefix: seven[0]}}, "198.51.100.0/28", "[]", "protected"},
 		"a gateway": {[]fsm.Op{fsm.PutNode{Node: fsm.Node{ID: "n1", Gateways: []netip.Addr{seven[0].Addr()}}}},
 			address, "[]", "gateway"},
 

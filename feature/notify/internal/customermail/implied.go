@@ -28,7 +28,7 @@ func impliedBlocks(view *fsm.View) map[string][]*fsm.Block {
 			}
 		}
 	}
-	for o, a := range shared.Answers.All(view) {
+	for o, a := range shared.Responses.All(view) {
 		for _, step := range a.InForce {
 			if step.Kind == "upstream" && step.Parameter == "" {
 				byVM[a.VM] = append(byVM[a.VM], &fsm.Block{

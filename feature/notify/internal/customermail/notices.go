@@ -97,7 +97,7 @@ func (c *collector) addVM(vm *fsm.VM, implied []*fsm.Block) {
 		}
 		effects = append(effects, e)
 	}
-	_, protected := c.view.GuardedVMs()[vm.ID]
+	_, protected := c.view.ProtectedVMs()[vm.ID]
 	for _, e := range effects {
 		if protected || vm.State == fsm.VMGone && e.Block.Target.VM == "" { // an absent VM may well be deleted
 			continue
@@ -141,7 +141,7 @@ func (c *collector) addBlock(n *notice, b *fsm.Block) {
 	origin, f := causes.OriginOf(c.view, b), &n.Facts
 	f.Type, f.Effects, f.Starts, f.Ends = started, []effect{effectOf(b)}, b.Since(), origin.EndsAt
 	f.Automatic, f.Ongoing = origin.Source != "block" || b.IsBan(), origin.Ends == causes.EndsWithIncident
-	answer, _ := shared.Answers.Get(c.view, origin.Incident)
+	answer, _ := shared.Responses.Get(c.view, origin.Incident)
 	n.redated = slices.Contains(answer.Blocks, b.ID) && !answer.Until.Equal(b.EndsAt)
 	n.permanent, f.Approved = b.EndsAt.IsZero(), origin.Policy != "" && !customers.IsAutomatic(c.view, b)
 	if b.State == fsm.BlockPending {
@@ -245,7 +245,7 @@ func (c *collector) addIncident(o *fsm.Object, i *incident.Incident) {
 		}
 		n.Service = serviceOf(vm, vm.HeldAddresses())
 	}
-	answer, _ := shared.Answers.Get(c.view, o.ID)
+	answer, _ := shared.Responses.Get(c.view, o.ID)
 	topic := o.ID
 	switch {
 	case i.Kind == incident.QuotaNear, i.Kind == incident.QuotaUsed:

@@ -65,7 +65,7 @@ func TestWhichIncidentsAreMailed(t *testing.T) {
 			b := newBed(t)
 			b.Apply(shared.Incidents.Put("i1", c.incident, nil))
 			if c.deadline {
-				b.Apply(shared.Answers.Put("i1", shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(time.Hour)}, nil))
+				b.Apply(shared.Responses.Put("i1", shared.Response{VM: "a1", State: "acting", Deadline: b.now.Add(time.Hour)}, nil))
 			}
 			b.want(0, c.want)
 		})
@@ -81,7 +81,7 @@ func TestWhichBlockedVMsAreNamed(t *testing.T) {
 		after  time.Duration
 		want   string
 	}{
-		"protected":              {alice, func(b *bed) { b.Apply(fsm.PutGuard{VM: "a1"}) }, 0, "a2"},
+		"protected":              {alice, func(b *bed) { b.Apply(fsm.PutProtected{VM: "a1"}) }, 0, "a2"},
 		"absent":                 {alice, remove, 0, "a2"},
 		"absent, blocked itself": {a1, remove, 0, "a1"},
 		"deleted":                {a1, remove, fsm.DefaultForgetVMsAfter + time.Hour, ""},
@@ -195,7 +195,7 @@ func TestAVMThatIsLeftOutOfABlockedNetworkIsNotRestricted(t *testing.T) {
 func TestStepsThatOnlyFilterOrMoveAreNotMailed(t *testing.T) {
 	b := newBed(t)
 	steps := `[{"kind":"upstream","parameter":"udp/53"},{"kind":"move"}]`
-	b.Apply(fsm.PutObject{Kind: shared.AnswerName, ID: "i1", Data: `{"vm":"b1","kind":"udp_flood","in_force":` + steps + `}`})
+	b.Apply(fsm.PutObject{Kind: shared.ResponseName, ID: "i1", Data: `{"vm":"b1","kind":"udp_flood","in_force":` + steps + `}`})
 	b.want(0, "")
 }
 
@@ -242,7 +242,7 @@ func TestAMailSaysWhatWasMeasuredAndWhoHasDecided(t *testing.T) {
 		b := newBed(t)
 		i := incident.Incident{VM: "a1", Owner: c.owner, Kind: "report_mail", Peak: 500, Case: &incident.Case{Check: incident.Confirmed}}
 		b.Apply(shared.Incidents.Put("c1", i, nil))
-		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", By: c.acceptedBy, Blocks: []string{b.block(closeSMTP(i.Kind))}}, nil))
+		b.Apply(shared.Responses.Put("c1", shared.Response{VM: "a1", By: c.acceptedBy, Blocks: []string{b.block(closeSMTP(i.Kind))}}, nil))
 		b.want(0, "alice started")
 		if f := b.mails[0].Facts; f.Amount != c.amount || f.Approved != (c.acceptedBy != "") || f.Ongoing {
 			t.Errorf("%s: %+v, want the amount %.0f", name, f, c.amount)

@@ -263,7 +263,7 @@ func TestImpliedRestrictionsAreMailed(t *testing.T) {
 	b.want(0, "alice started")
 	b.as("user:ann", fsm.Unblock{ID: id, Duration: time.Hour, Only: []fsm.Target{{VM: "a1"}}})
 	b.want(0, "alice paused")
-	b.Apply(fsm.PutObject{Kind: shared.AnswerName, ID: "i1", Data: `{"vm":"b1","kind":"udp_flood","in_force":[{"kind":"upstream"}]}`})
+	b.Apply(fsm.PutObject{Kind: shared.ResponseName, ID: "i1", Data: `{"vm":"b1","kind":"udp_flood","in_force":[{"kind":"upstream"}]}`})
 	b.want(0, "bob started")
 }
 
@@ -271,11 +271,11 @@ func TestACaseThatStaffMustClosePromisesNoEnd(t *testing.T) {
 	b := newBed(t)
 	b.report("c1", "report_phishing", "user:ann")
 	b.want(0, "alice abuse")
-	answer := shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(time.Minute), Until: b.now.Add(time.Hour).Truncate(time.Second)}
-	b.Apply(shared.Answers.Put("c1", answer, nil))
+	answer := shared.Response{VM: "a1", State: "acting", Deadline: b.now.Add(time.Minute), Until: b.now.Add(time.Hour).Truncate(time.Second)}
+	b.Apply(shared.Responses.Put("c1", answer, nil))
 	b.want(0, "alice abuse")
 	answer.Blocks = []string{b.block(fsm.AddBlock{Incident: "report_phishing", EndsAt: answer.Until})}
-	b.Apply(shared.Answers.Put("c1", answer, nil))
+	b.Apply(shared.Responses.Put("c1", answer, nil))
 	b.want(0, "alice started")
 	if text := b.lastText(); !strings.Contains(text, "until further notice") {
 		t.Error(text)

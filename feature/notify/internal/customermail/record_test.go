@@ -72,7 +72,7 @@ func TestACaseIsMailedOnceWhetherItsVMIsReinstalledBeforeOrAfter(t *testing.T) {
 			i.Case.ConfirmedBy = "user:ann"
 			put("alice abuse")
 		}
-		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a2", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+		b.Apply(shared.Responses.Put("c1", shared.Response{VM: "a2", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
 		b.want(0, "alice abuse")
 	}
 }
@@ -82,12 +82,12 @@ func TestANewEndOfAPolicysBlockIsMailedOnlyIfAPersonSetIt(t *testing.T) {
 	op := closeSMTP("mail")
 	op.EndsAt = b.now.Add(time.Hour).Truncate(time.Second)
 	id := b.block(op)
-	answer := shared.Answer{VM: "a1", State: "acting", Until: op.EndsAt, Blocks: []string{id}}
-	b.Apply(shared.Answers.Put("i1", answer, nil))
+	answer := shared.Response{VM: "a1", State: "acting", Until: op.EndsAt, Blocks: []string{id}}
+	b.Apply(shared.Responses.Put("i1", answer, nil))
 	b.want(0, "alice started")
 	answer.Until = answer.Until.Add(time.Hour)
 	b.as("policy:spam", fsm.PatchBlock{ID: id, EndsAt: &answer.Until})
-	b.Apply(shared.Answers.Put("i1", answer, nil))
+	b.Apply(shared.Responses.Put("i1", answer, nil))
 	b.want(0, "")
 	b.as("user:ann", fsm.PatchBlock{ID: id, EndsAt: new(b.now.Add(720 * time.Hour))})
 	b.want(0, "alice changed")
@@ -125,7 +125,7 @@ func TestAnOpenCaseIsMailedAgainOnlyForItsFirstDeadline(t *testing.T) {
 	b.report("c1", "report_phishing", "user:ann")
 	b.want(0, "alice abuse")
 	for _, mails := range []string{"alice abuse", ""} {
-		b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+		b.Apply(shared.Responses.Put("c1", shared.Response{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
 		b.want(time.Hour, mails)
 	}
 
@@ -133,7 +133,7 @@ func TestAnOpenCaseIsMailedAgainOnlyForItsFirstDeadline(t *testing.T) {
 	b.report("c1", "report_phishing", "user:ann")
 	b.block(fsm.AddBlock{Incident: "report_phishing"})
 	b.want(0, "alice started")
-	b.Apply(shared.Answers.Put("c1", shared.Answer{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
+	b.Apply(shared.Responses.Put("c1", shared.Response{VM: "a1", State: "acting", Deadline: b.now.Add(24 * time.Hour)}, nil))
 	b.want(0, "") // the VM is restricted already
 }
 
@@ -194,7 +194,7 @@ func TestAPolicyMovesTheEndOfItsBlockWithoutAMail(t *testing.T) {
 	end := b.now.Add(2 * time.Hour).Truncate(time.Second)
 	b.as("policy:spam", fsm.PatchBlock{ID: id, EndsAt: &end})
 	b.want(0, "")
-	b.Apply(shared.Answers.Put("i1", shared.Answer{VM: "a1", Until: end, Blocks: []string{id}}, nil))
+	b.Apply(shared.Responses.Put("i1", shared.Response{VM: "a1", Until: end, Blocks: []string{id}}, nil))
 	b.want(0, "")
 }
 

@@ -42,7 +42,7 @@ func decide(s *restrict.State) (measures []measure) {
 		measures = append(measures, measure{Terms: ruleTerms{Networks: networks}})
 	}
 	for _, vm := range s.VMs {
-		if _, protected := s.View.GuardedVMs()[vm.ID]; protected {
+		if _, protected := s.View.ProtectedVMs()[vm.ID]; protected {
 			continue
 		}
 		for _, b := range s.BlocksOf(vm) {
@@ -92,7 +92,7 @@ func (m *Meter) reads(s *restrict.State, o *fsm.Object) bool {
 	if part, isJournal := state.KindJournal.Decode(o); isJournal {
 		changed = part.Quota
 	} else if o.Kind != fsm.ObjectQuota {
-		return o.Kind == shared.Ceilings.Name() || o.Kind == shared.CountingSetting.Name() || o.Kind == shared.CountingBegun.Name()
+		return o.Kind == shared.ThresholdSets.Name() || o.Kind == shared.CountingSetting.Name() || o.Kind == shared.CountingBegun.Name()
 	}
 	for id := range s.Local.NICs.All() {
 		if vm, known := s.View.VM(id); known && (changed == objects.OfVM+id || changed == state.AccountID(vm.Owner)) {

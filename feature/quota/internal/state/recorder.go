@@ -51,7 +51,7 @@ type Recorder struct {
 func (r *Recorder) Run(ctx context.Context) error {
 	r.read.Store(0)
 	kinds := []string{
-		fsm.ObjectQuota, shared.SuccessionName, KindProgress.Name(), shared.Ceilings.Name(), shared.CountingSetting.Name(),
+		fsm.ObjectQuota, shared.SuccessionName, KindProgress.Name(), shared.ThresholdSets.Name(), shared.CountingSetting.Name(),
 		shared.CountingBegun.Name(),
 	}
 	return reconcile.Loop{Node: &r.Node, Kinds: kinds, Events: r.concerns, Pause: 100 * time.Millisecond, Reconcile: r.round}.Run(ctx)

@@ -38,8 +38,8 @@ func IncidentKinds() (ids []string) {
 // Thresholds has, by the kind of incident, the value at which traffic becomes an incident.
 type Thresholds = map[string]float64
 
-// Ceilings has the thresholds of the fleet, of accounts and of VMs. feature/sense writes them.
-var Ceilings = objects.Declare(objects.Spec[Thresholds]{
+// ThresholdSets has the thresholds of the fleet, of accounts and of VMs. feature/sense writes them.
+var ThresholdSets = objects.Declare(objects.Spec[Thresholds]{
 	Name:      "ceilings",
 	Limit:     25_000,
 	Owner:     objects.OwnerInID[Thresholds],
@@ -94,8 +94,8 @@ func (p *Policy) hasPublicOnly() bool {
 	return slices.ContainsFunc(p.Steps, func(s PolicyStep) bool { return s.PublicOnly })
 }
 
-// Answer is what a policy did, or proposes to do, about one incident.
-type Answer struct {
+// Response is what a policy did, or proposes to do, about one incident.
+type Response struct {
 	VM        string    `json:"vm"`
 	Account   string    `json:"account,omitempty"` // set if the incident is about all VMs of this account
 	Kind      string    `json:"kind"`              // of the incident
@@ -117,12 +117,12 @@ type Answer struct {
 	} `json:"in_force,omitempty"`
 }
 
-// AnswerName is the name of Answers, for the constant that package feature exports.
-const AnswerName = "answer"
+// ResponseName is the name of Answers, for the constant that package feature exports.
+const ResponseName = "answer"
 
-// Answers have the ids of their incidents. feature/answer writes them.
-var Answers = objects.Declare(objects.Spec[Answer]{
-	Name:  AnswerName,
+// Responses have the ids of their incidents. feature/answer writes them.
+var Responses = objects.Declare(objects.Spec[Response]{
+	Name:  ResponseName,
 	Limit: incident.MaxObjects,
-	Owner: func(_ string, a *Answer) objects.Owner { return objects.Owner{VM: a.VM, Account: a.Account} },
+	Owner: func(_ string, a *Response) objects.Owner { return objects.Owner{VM: a.VM, Account: a.Account} },
 })

@@ -10,8 +10,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// guards has the prefixes and VMs that no kernel may block, for one view and one node.
-type guards struct {
+// protectedSet has the prefixes and VMs that no kernel may block, for one view and one node.
+type protectedSet struct {
 	addresses *netipx.IPSet
 	ranges    []netipx.IPRange // of addresses, sorted, for lookups
 	macs      map[fsm.MAC]string
@@ -22,11 +22,11 @@ type guards struct {
 	vmTaps map[string]struct{}
 }
 
-func newGuards(v *fsm.View, l Local) *guards {
-	g := &guards{macs: v.GuardedMACs(), vms: v.GuardedVMs(), vmMACs: make(map[fsm.MAC]struct{}), vmTaps: make(map[string]struct{})}
+func newProtectedSet(v *fsm.View, l Local) *protectedSet {
+	g := &protectedSet{macs: v.ProtectedMACs(), vms: v.ProtectedVMs(), vmMACs: make(map[fsm.MAC]struct{}), vmTaps: make(map[string]struct{})}
 	g.gateways = l.GatewayMACs
 	var b netipx.IPSetBuilder
-	for _, p := range Guarded(v, l) {
+	for _, p := range Protected(v, l) {
 		b.AddPrefix(p)
 	}
 	for id := range g.vms {
@@ -44,21 +44,21 @@ func newGuards(v *fsm.View, l Local) *guards {
 	return g
 }
 
-// Guarded returns the prefixes that a node never drops, in no particular order. They may overlap.
-func Guarded(v *fsm.View, l Local) []netip.Prefix {
+// Protected returns the prefixes that a node never drops, in no particular order. They may overlap.
+func Protected(v *fsm.View, l Local) []netip.Prefix {
 	var list []netip.Prefix
 	put := func(p netip.Prefix) {
 		if p = plain(p); p.IsValid() {
 			list = append(list, p)
 		}
 	}
-	for _, g := range v.GuardedPrefixes() {
+	for _, g := range v.ProtectedPrefixes() {
 		put(g.Prefix)
 	}
 	for _, g := range l.Guards {
 		put(g)
 	}
-	for id := range v.GuardedVMs() {
+	for id := range v.ProtectedVMs() {
 		for _, e := range elementsOfVM(v, l, id) {
 			put(e.Prefix)
 		}
@@ -66,13 +66,13 @@ func Guarded(v *fsm.View, l Local) []netip.Prefix {
 	return list
 }
 
-func (g *guards) equal(o *guards) bool {
+func (g *protectedSet) equal(o *protectedSet) bool {
 	return g.addresses.Equal(o.addresses) && maps.Equal(g.macs, o.macs) && maps.Equal(g.vms, o.vms) &&
 		maps.Equal(g.vmMACs, o.vmMACs) && maps.Equal(g.vmTaps, o.vmTaps)
 }
 
 // without appends to list the parts of p that are not protected.
-func (g *guards) without(list []Element, p netip.Prefix) []Element {
+func (g *protectedSet) without(list []Element, p netip.Prefix) []Element {
 	if p = plain(p); p.Bits() <= 0 {
 		return list
 	}
@@ -100,7 +100,7 @@ func plain(p netip.Prefix) netip.Prefix {
 
 // allows reports whether a hardware address may be blocked. Not allowed are those of nodes, gateways and protected VMs, and multicast and
 // broadcast, which would cut off everyone.
-func (g *guards) allows(m fsm.MAC) bool {
+func (g *protectedSet) allows(m fsm.MAC) bool {
 	const group = 1
 	_, guarded := g.macs[m]
 	_, ofVM := g.vmMACs[m]
@@ -108,7 +108,7 @@ func (g *guards) allows(m fsm.MAC) bool {
 }
 
 // allowsTap reports whether a tap may be blocked: not if it belongs to a protected VM, or if its name is not valid.
-func (g *guards) allowsTap(tap string) bool {
+func (g *protectedSet) allowsTap(tap string) bool {
 	_, guarded := g.vmTaps[tap]
 	return !guarded && tap != "" && len(tap) <= maxTapBytes
 }

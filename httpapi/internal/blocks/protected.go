@@ -13,15 +13,15 @@ import (
 	"github.com/palisade/palisade/internal/util/text"
 )
 
-// ListGuardsInput is the request of GET /v1/guards.
-type ListGuardsInput struct {
+// ListProtectedInput is the request of GET /v1/guards.
+type ListProtectedInput struct {
 	api.ReadInput
 	api.PageInput
 	All string `query:"all" enum:"true,false" doc:"true: also prefixes that are protected because they are reserved, or belong to nodes, each with the reason"`
 }
 
-// ListGuards answers GET /v1/guards.
-func (s *Resource) ListGuards(ctx context.Context, in *ListGuardsInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
+// ListProtected answers GET /v1/guards.
+func (s *Resource) ListProtected(ctx context.Context, in *ListProtectedInput) (*api.StateOutput[wire.Page[wire.Guard]], error) {
 	after, err := api.DecodeCursor("guard", in.Cursor)
 	if err != nil {
 		return nil, err
@@ -35,13 +35,13 @@ func (s *Resource) ListGuards(ctx context.Context, in *ListGuardsInput) (*api.St
 	// reason.
 	guards := map[string]wire.Guard{}
 	if in.All == "true" {
-		for _, g := range v.GuardedPrefixes() {
+		for _, g := range v.ProtectedPrefixes() {
 			text := api.PrefixText(g.Prefix)
 			guards[cursorText(text+" "+g.Why)] = wire.Guard{Prefix: text, Why: g.Why}
 		}
 	}
 	for g := range v.Guards() {
-		w := api.WireGuard(g)
+		w := api.WireProtected(g)
 		if in.All == "true" {
 			if g.VM == "" {
 				continue // already among the prefixes
@@ -54,17 +54,17 @@ func (s *Resource) ListGuards(ctx context.Context, in *ListGuardsInput) (*api.St
 		}
 		guards[id] = w
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(guards), compareGuards) {
+	for _, id := range slices.SortedFunc(maps.Keys(guards), compareProtected) {
 		// The guard in the cursor may have been removed since the last page.
-		if compareGuards(id, after) > 0 && !p.Add(id, func() wire.Guard { return guards[id] }) {
+		if compareProtected(id, after) > 0 && !p.Add(id, func() wire.Guard { return guards[id] }) {
 			break
 		}
 	}
 	return &api.StateOutput[wire.Page[wire.Guard]]{ReadHeaders: h, Body: p.Wire()}, nil
 }
 
-// compareGuards defines the order of the ids in ListGuards: first the prefixes, then the VMs. An empty id comes before all others.
-func compareGuards(a, b string) int {
+// compareProtected defines the order of the ids in ListProtected: first the prefixes, then the VMs. An empty id comes before all others.
+func compareProtected(a, b string) int {
 	prefixA, restA, _ := strings.Cut(a, " ")
 	prefixB, restB, _ := strings.Cut(b, " ")
 	switch {
@@ -83,16 +83,16 @@ func compareGuards(a, b string) int {
 // cursorText limits an id to the length that a cursor may have.
 func cursorText(s string) string { return s[:min(len(s), fsm.MaxNameBytes)] }
 
-type addGuardInput struct {
+type addProtectedInput struct {
 	api.WriteInput
 	Body wire.GuardRequest
 }
 
-func (s *Resource) addGuard(ctx context.Context, in *addGuardInput) (*api.ObjectOutput[wire.Guard], error) {
+func (s *Resource) addProtected(ctx context.Context, in *addProtectedInput) (*api.ObjectOutput[wire.Guard], error) {
 	in.Body.VM = text.Trim(in.Body.VM)
 	fields := api.Fields{"prefix": api.At("body.prefix", in.Body.Prefix), "vm": api.At("body.vm", in.Body.VM), "note": api.At("body.note",
 		nil)}
-	op := fsm.PutGuard{VM: in.Body.VM, Note: in.Body.Note}
+	op := fsm.PutProtected{VM: in.Body.VM, Note: in.Body.Note}
 	hasPrefix, hasVM := in.Body.Prefix != "", in.Body.VM != ""
 	if hasPrefix == hasVM {
 		return nil, api.RefuseField("body", in.Body, "want exactly one of prefix and vm")
@@ -108,38 +108,38 @@ func (s *Resource) addGuard(ctx context.Context, in *addGuardInput) (*api.Object
 	if err != nil {
 		return nil, err
 	}
-	return &api.ObjectOutput[wire.Guard]{WriteHeaders: api.Wrote(res, 0), Body: api.WireGuard(res.Guard)}, nil
+	return &api.ObjectOutput[wire.Guard]{WriteHeaders: api.Wrote(res, 0), Body: api.WireProtected(res.Guard)}, nil
 }
 
-type removeGuardInput struct {
+type removeProtectedInput struct {
 	api.WriteInput
 	api.ForceInput
 	api.MatchInput
 	Prefix string `path:"prefix" maxLength:"64" example:"192.0.2.0/24"`
 }
 
-func (s *Resource) removeGuard(ctx context.Context, in *removeGuardInput) (*api.DeletedOutput, error) {
+func (s *Resource) removeProtected(ctx context.Context, in *removeProtectedInput) (*api.DeletedOutput, error) {
 	fields := api.Fields{"prefix": api.At("path.prefix", in.Prefix)}
 	p, ferr := api.ParsePrefix("prefix", strings.TrimSuffix(in.Prefix, "/"))
 	if ferr != nil {
 		return nil, api.Refusal(ferr, fields)
 	}
-	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, fsm.DeleteGuard{Prefix: p}, fields)
+	return s.deleteProtected(ctx, in.With(in.ForceInput), in.MatchInput, fsm.DeleteProtected{Prefix: p}, fields)
 }
 
-type removeVMGuardInput struct {
+type removeProtectedVMInput struct {
 	api.WriteInput
 	api.ForceInput
 	api.MatchInput
 	VM string `path:"vm" maxLength:"255" doc:"VM id, or a name that only one VM has"`
 }
 
-func (s *Resource) removeVMGuard(ctx context.Context, in *removeVMGuardInput) (*api.DeletedOutput, error) {
-	op := fsm.DeleteGuard{VM: text.Trim(in.VM)}
-	return s.deleteGuard(ctx, in.With(in.ForceInput), in.MatchInput, op, api.Fields{"vm": api.At("path.vm", in.VM)})
+func (s *Resource) removeProtectedVM(ctx context.Context, in *removeProtectedVMInput) (*api.DeletedOutput, error) {
+	op := fsm.DeleteProtected{VM: text.Trim(in.VM)}
+	return s.deleteProtected(ctx, in.With(in.ForceInput), in.MatchInput, op, api.Fields{"vm": api.At("path.vm", in.VM)})
 }
 
-func (s *Resource) deleteGuard(ctx context.Context, in api.WriteInput, match api.MatchInput, op fsm.DeleteGuard,
+func (s *Resource) deleteProtected(ctx context.Context, in api.WriteInput, match api.MatchInput, op fsm.DeleteProtected,
 	fields api.Fields) (*api.DeletedOutput, error) {
 	if match.IfMatch != "" {
 		// An ignored condition would be worse than an error.
