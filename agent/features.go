@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +88,7 @@ type featureParts struct {
 	needed    []func(*fsm.View) map[string][]string
 	screens   []func(fsm.Op) (fsm.Op, *fsm.Error, error)
 	samples   []func(*feature.Samples)
-	arrivals  []func(context.Context, feature.Guest) error // see feature.Parts.Arriving
+	arrivals  []func(context.Context, feature.Guest) error // see feature.Tunnels
 	answers   answers
 	steps     []feature.Step
 	past      api.Past
@@ -178,23 +177,17 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 	maps.Copy(out.answers, w.reports.Answers())
 	loops := reconcile.NewMonitor(w.metrics)
 	out.checks = append(out.checks, loops.Problem())
+	extras := w.nodeExtras(out, h, t)
 	var all []*supervisor.Feature
 	for _, f := range append([]feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys())}, w.cfg.Features...) {
 		node := feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,
-			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports, Voters: out.backups.voters, Backups: out.backups,
+			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports, Voters: out.backups.voters,
 			Doubt: w.doubt, Leaderless: m.cluster.Leaderless,
-			ConfirmedNow: m.clock.Confirmed, Distance: m.cluster.Distance(),
-			Guests: h.enforcer.Guests, Links: h.links, Logged: w.logged, Publish: publish,
-			Discarded: func(ctx context.Context, vm string) ([]feature.Discarded, error) {
-				byBlocks, err := h.enforcer.Discarded(ctx, vm)
-				byFeatures, failed := out.discarded(ctx, vm)
-				return append(byBlocks, byFeatures...), errors.Join(err, failed)
-			},
-			Tables: t.forFeatures(), Connections: t.declared.Connections(), Proxied: t.declared.Proxied(),
-			Hypervisor: &out.host,
-			Steps:      func() []feature.Step { return out.steps }, // called after the start, so all features are known by then
+			Distance: m.cluster.Distance(),
+			Guests:   h.enforcer.Guests, Links: h.links, Publish: publish,
+			Tables: t.forFeatures(), Extras: extras,
 		}
 		supervised := supervisor.New(ctx, f, supervisor.Options{
 			Node: node, Loops: loops, AsLeader: m.asLeader,
@@ -205,7 +198,9 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 		p := supervised.Parts() //nolint:contextcheck // callbacks without a context have their own deadlines
 		maps.Copy(out.answers, p.Answers)
 		w.reports.Add(p.Reported)
-		out.files.Add(p.Stores, p.Blobs) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
+		out.addExtras(f.Name, p.Extras)
+		blobs := feature.Find[feature.Hosting](p.Extras).Blobs
+		out.files.Add(p.Stores, blobs) //nolint:contextcheck // reading a file has no context, so its repair has its own timeout
 		out.routes = append(out.routes, p.Routes...)
 		out.steps = append(out.steps, p.Steps...)
 		if p.Screen != nil {
@@ -216,30 +211,6 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 		}
 		if p.Discarded != nil {
 			out.discards = append(out.discards, p.Discarded)
-		}
-		if p.Arriving != nil {
-			out.arrivals = append(out.arrivals, func(ctx context.Context, g feature.Guest) error {
-				if err := p.Arriving(ctx, g); err != nil {
-					return fmt.Errorf("%s: %w", f.Name, err)
-				}
-				return nil
-			})
-		}
-		if p.Callers != nil {
-			out.callers = append(out.callers, callersOf{p.Callers, f.Name, p.Listen})
-		}
-		out.customers = cmp.Or(p.Customers, out.customers)
-		if p.Services != nil {
-			out.services = append(out.services, p.Services)
-		}
-		if p.NeededBy != nil {
-			out.needed = append(out.needed, p.NeededBy)
-		}
-		if p.Past != nil {
-			out.past = p.Past
-		}
-		if p.Upstream != nil {
-			out.routers = p.Upstream
 		}
 		if p.VMDetail != nil {
 			out.details[f.Name] = p.VMDetail

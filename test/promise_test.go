@@ -209,8 +209,8 @@ func detectAndAnswer(t *testing.T) {
 	node := featuretest.Node(fleet, feature.Node{
 		Log: slog.New(slog.NewTextHandler(os.Stdout, nil)), DataDir: t.TempDir(),
 		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(nics) },
-		Steps:  func() []feature.Step { return nil },
-		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }}, Proxied: tables.Proxied(),
+		Extras: feature.Extras{feature.Responding{Proxied: tables.Proxied(), Steps: func() []feature.Step { return nil }}},
+		Tables: feature.Tables{New: func(name string) feature.Table { return tables.Open(name) }},
 	})
 	ctx, end := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -91,7 +91,7 @@ type Options struct {
 	Links    *links.Monitor
 	Networks func() map[string]string // returns the kind of network of each interface of this node
 	// Arriving is called for every guest that migrates to this node, while the node checks that its kernel enforces the guest's blocks; see
-	// feature.Parts.Arriving. from is the id of the other node on which the state shows the guest, "" if there is none. May be nil.
+	// feature.Tunnels.Arriving. from is the id of the other node on which the state shows the guest, "" if there is none. May be nil.
 	Arriving func(ctx context.Context, vm inventory.VM, from string) error
 	Distance wan.Distance
 	Logger   *slog.Logger

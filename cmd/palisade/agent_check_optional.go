@@ -34,10 +34,10 @@ func checkOptionalParts(ctx context.Context, cfg agent.Config) (failed error) {
 	}
 	note("api.listen", portInUse(ctx, cfg.API.Listen))
 	for _, f := range cfg.Features {
-		parts := f.New(feature.Node{})
-		note(f.Name+".listen", portInUse(ctx, parts.Listen))
-		if parts.Customers != nil {
-			note(f.Name+".listen", portInUse(ctx, parts.Customers.Address))
+		extras := f.New(feature.Node{}).Extras
+		note(f.Name+".listen", portInUse(ctx, feature.Find[feature.Hosting](extras).Listen))
+		if site := feature.Find[feature.CustomerSite](extras).Customers; site != nil {
+			note(f.Name+".listen", portInUse(ctx, site.Address))
 		}
 	}
 	return failed

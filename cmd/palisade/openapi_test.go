@@ -22,17 +22,18 @@ func withFeatures(t *testing.T, o api.Options) api.Options {
 	t.Helper()
 	o.VMDetails = map[string]*api.VMDetail{}
 	for _, f := range features() {
-		node := feature.Node{Now: time.Now, Steps: func() []feature.Step { return nil }} // routes call these functions
-		if f.Name == "report" {                                                          // it keeps what it is sent on the node's disk
+		// Routes call these functions.
+		node := feature.Node{Now: time.Now, Extras: feature.Extras{feature.Responding{Steps: func() []feature.Step { return nil }}}}
+		if f.Name == "report" { // it keeps what it is sent on the node's disk
 			node.ID, node.DataDir, node.View, node.Watch = "n1", t.TempDir(), o.Backend.View, o.Backend.Watch
 		}
 		p := f.New(node)
 		o.Routes = append(o.Routes, p.Routes...)
-		if p.Callers != nil {
-			o.Callers = append(o.Callers, p.Callers)
+		if feature.Find[feature.Hosting](p.Extras).Callers != nil {
+			o.Callers = append(o.Callers, feature.Find[feature.Hosting](p.Extras).Callers)
 		}
-		if p.Past != nil {
-			o.Past = p.Past
+		if feature.Find[feature.History](p.Extras).Past != nil {
+			o.Past = feature.Find[feature.History](p.Extras).Past
 		}
 		if p.VMDetail != nil {
 			o.VMDetails[f.Name] = p.VMDetail

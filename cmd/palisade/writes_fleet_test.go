@@ -61,8 +61,8 @@ func newWriteWalk(t *testing.T) *writeWalk {
 		if f.Name == "billing" {
 			o.VMDetails[f.Name] = p.VMDetail
 		}
-		if p.Callers != nil {
-			o.Callers = append(o.Callers, p.Callers)
+		if feature.Find[feature.Hosting](p.Extras).Callers != nil {
+			o.Callers = append(o.Callers, feature.Find[feature.Hosting](p.Extras).Callers)
 		}
 		if p.Screen != nil {
 			screens = append(screens, p.Screen)

@@ -37,11 +37,11 @@ func New() feature.Feature {
 				Advice: "A policy drops sources of an attack on a VM, and this node can't. Limit what reaches the VM (palisade block add VM --direction in --rate 5000pps), or move it.",
 				Look:   sources.problem,
 			}},
-			Routes: routes(n.Steps),
-			Reconcilers: []feature.Reconciler{{
+			Routes: routes(feature.Find[feature.Responding](n.Extras).Steps),
+			Extras: feature.Extras{feature.Reconcilers{{
 				Tables: "synproxy", Title: "SYN proxy", Reconcile: p.Reconcile, Check: p.Check, Count: p.Count,
 				Empty: func() bool { return len(p.services) == 0 },
-			}},
+			}}},
 			Restrictions: []restrict.Any{sources},
 			Discarded:    sources.Discarded,
 			Answers:      map[string]fsm.Answerer{topic: can, moved: connections},

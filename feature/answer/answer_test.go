@@ -101,7 +101,7 @@ func (f *fleet) incident(id, vm, kind string, ended bool) {
 func (f *fleet) lead() (w *worker, stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	w = &worker{node: featuretest.Node(f, feature.Node{Log: slog.New(slog.NewTextHandler(f.t.Output(), nil)),
-		Steps: steps})}
+		Extras: feature.Extras{feature.Responding{Steps: steps}}})}
 	done := make(chan error)
 	go func() { done <- w.Run(ctx) }()
 	return w, func() {

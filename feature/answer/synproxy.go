@@ -41,7 +41,7 @@ type proxy struct {
 }
 
 func newProxy(n feature.Node) *proxy {
-	k := &synTable{table: n.Tables.Open("synproxy"), proxied: n.Proxied}
+	k := &synTable{table: n.Tables.Open("synproxy"), proxied: feature.Find[feature.Responding](n.Extras).Proxied}
 	return &proxy{node: n, table: k, dirty: true, arrived: map[string]time.Time{}, left: map[string]time.Time{}}
 }
 

@@ -31,7 +31,8 @@ type fakeKernel struct {
 }
 
 func (k *fakeKernel) node(n feature.Node) feature.Node {
-	n.Tables, n.Proxied = feature.Tables{New: func(string) feature.Table { return k }}, k
+	n.Tables = feature.Tables{New: func(string) feature.Table { return k }}
+	n.Extras = feature.Extras{feature.Responding{Proxied: k}}
 	return n
 }
 

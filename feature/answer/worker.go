@@ -290,7 +290,7 @@ func (w *worker) proxy(ctx context.Context, a *Answer, ports []wire.Port) {
 // takeAdded takes a step of a feature, or adds to the answer why it is not possible.
 func (w *worker) takeAdded(ctx context.Context, incident string, a *Answer, request *StepRequest) {
 	err := errors.New("the version of the leader does not have it")
-	if step := stepOf(w.node.Steps(), request.Kind); step != nil {
+	if step := stepOf(feature.Find[feature.Responding](w.node.Extras).Steps(), request.Kind); step != nil {
 		err = step.Take(ctx, incident, a.VM, request.Parameter)
 	}
 	if err != nil {

@@ -64,7 +64,6 @@ func New() feature.Feature {
 			Restrictions: []restrict.Any{s.linker.Restriction()},
 			Answers:      answers,
 			Reported:     nodereport.Contribution{Sections: []nodereport.Section{live.Section()}},
-			Blobs:        []filestore.Blobs{s.blobs()},
 			Problems: []feature.Problem{{
 				Code: "app_short", Severity: fsm.Warning, After: time.Minute, Advice: "Find the reason with palisade app show. Then start the unreachable machines in palisade host ls, add app hosts, or scale the app down.",
 				Look: func(time.Time) string { return s.placer.Problem() },
@@ -85,11 +84,14 @@ func New() feature.Feature {
 				Look: func(time.Time) string { return s.issuer.Problem() },
 			}},
 			Routes:   s.routes(),
-			Callers:  &api.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
-			Listen:   cfg.Listen,
 			Screen:   s.screen,
 			Screened: []string{state.Apps.Name()},
-			Services: &api.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
+			Extras: feature.Extras{feature.Hosting{
+				Blobs:    []filestore.Blobs{s.blobs()},
+				Services: &api.Services{Kind: state.Apps.Name(), Of: s.services, Running: s.running, Change: describeChange},
+				Callers:  &api.Callers{Kind: "host", Find: findHost, Routes: s.hostRoutes()},
+				Listen:   cfg.Listen,
+			}},
 		}
 	}}
 }

@@ -85,7 +85,7 @@ func (j *job) encrypt(ctx context.Context, out io.Writer) (*backup.Content, erro
 	if err != nil {
 		return nil, err
 	}
-	write, err := j.node.Backups.Backup([]string{courier.Recipient()})
+	write, err := feature.Find[feature.Backups](j.node.Extras).Backup([]string{courier.Recipient()})
 	if err != nil {
 		return nil, err
 	}

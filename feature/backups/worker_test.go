@@ -49,7 +49,8 @@ func withVoter(t *testing.T, test func(f *fixture)) {
 		}
 		f := &fixture{t: t, fleet: apitest.New(t), key: key, release: make(chan struct{})}
 		f.fleet.Form()
-		f.node = featuretest.Node(f.fleet, feature.Node{Backups: f, Now: f.now, Doubt: f.doubt, Voters: f.voters})
+		f.node = featuretest.Node(f.fleet,
+			feature.Node{Extras: feature.Extras{feature.Backups{Backups: f}}, Now: f.now, Doubt: f.doubt, Voters: f.voters})
 		f.monitor = &monitor{node: &f.node}
 		f.monitor.leading.Store(true)
 		f.start()

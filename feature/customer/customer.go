@@ -45,10 +45,12 @@ func New() feature.Feature {
 		topic, sign := askLink.By(s.Link)
 		tokens := newTokenChecker(n)
 		return feature.Parts{
-			Loops:     []feature.Loop{{Name: "tokens", Run: tokens.Run}},
-			Answers:   map[string]fsm.Answerer{topic: sign},
-			Routes:    append(slices.Concat(linkRoutes(n.Now), tokenRoutes(), languageRoutes()), fixedRoute()),
-			Customers: &api.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+			Loops:   []feature.Loop{{Name: "tokens", Run: tokens.Run}},
+			Answers: map[string]fsm.Answerer{topic: sign},
+			Routes:  append(slices.Concat(linkRoutes(n.Now), tokenRoutes(), languageRoutes()), fixedRoute()),
+			Extras: feature.Extras{feature.CustomerSite{
+				Customers: &api.Customers{Page: p.serve, Find: tokens.find, Address: cfg.Listen, TLSCert: cfg.TLSCert, TLSKey: cfg.TLSKey},
+			}},
 		}
 	}}
 }

@@ -56,8 +56,9 @@ func newBed(t *testing.T) *bed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts.Customers.Listener, b.site = ln, "http://"+ln.Addr().String()
-	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
+	feature.Find[feature.CustomerSite](parts.Extras).Customers.Listener, b.site = ln, "http://"+ln.Addr().String()
+	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes,
+		Customers: feature.Find[feature.CustomerSite](parts.Extras).Customers})
 	if err != nil {
 		t.Fatal(err)
 	}

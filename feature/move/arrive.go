@@ -26,7 +26,7 @@ const (
 	minHearTime = 1500 * time.Millisecond
 )
 
-// Arriving implements feature.Parts.Arriving: it returns nil once the guest can reach its home segments from this node.
+// Arriving implements feature.Tunnels.Arriving: it returns nil once the guest can reach its home segments from this node.
 func (m *mover) Arriving(ctx context.Context, g feature.Guest) error {
 	if vm, known := m.node.View().VM(g.ID); g.From == "" && known && state.Runs(vm) && vm.Node != m.node.ID {
 		g.From = vm.Node // this node's state was behind when it first saw the guest

@@ -41,7 +41,7 @@ func (m *mover) tracked(ctx context.Context, id string) *protocol.Tracked {
 	if len(addresses) == 0 {
 		return &protocol.Tracked{}
 	}
-	entries, err := m.node.Connections.List(ctx, addresses)
+	entries, err := m.conntrack().List(ctx, addresses)
 	if err != nil {
 		m.node.Log.Warn("connections of a VM that migrates can't be listed", "vm", id, "err", err)
 	}
@@ -149,7 +149,11 @@ func (m *mover) copy(ctx context.Context, vm, from string, replace bool) {
 	if err != nil || len(a.Entries) == 0 {
 		return // the next round is another chance
 	}
-	if err := m.node.Connections.Add(ctx, a.Entries, replace); err != nil {
+	if err := m.conntrack().Add(ctx, a.Entries, replace); err != nil {
 		m.node.Log.Warn("connections of a VM that migrates may break", "vm", vm, "from", from, "err", err)
 	}
+}
+
+func (m *mover) conntrack() feature.Connections {
+	return feature.Find[feature.Migration](m.node.Extras).Connections
 }

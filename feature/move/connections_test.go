@@ -67,7 +67,8 @@ func TestConnectionsAreCopiedBeforeAGuestArrives(t *testing.T) {
 				f.Peers["a"].Answers, f.Peers["a"].Hangs = map[string]fsm.Answerer{topic: answer}, c.sourceHangs
 				added, log := &addedConnections{}, slog.New(slog.DiscardHandler)
 				m := &mover{
-					node:     featuretest.Node(f, feature.Node{ID: "b", Links: links.New(log), Connections: added, Log: log}),
+					node: featuretest.Node(f, feature.Node{ID: "b", Links: links.New(log),
+						Extras: feature.Extras{feature.Migration{Connections: added}}, Log: log}),
 					outcomes: map[string]outcome{}, busy: map[string]bool{},
 				}
 				m.free = sync.NewCond(&m.mu)

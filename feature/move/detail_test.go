@@ -64,7 +64,7 @@ func TestShownLinks(t *testing.T) {
 			}
 			c.change(f)
 			parts := New().New(feature.Node{Tables: feature.Tables{New: func(string) feature.Table { return nil }}})
-			s, err := httpapi.New(api.Options{Backend: f, NeededBy: parts.NeededBy,
+			s, err := httpapi.New(api.Options{Backend: f, NeededBy: feature.Find[feature.Tunnels](parts.Extras).NeededBy,
 				VMDetails: map[string]*api.VMDetail{"move": parts.VMDetail}})
 			if err != nil {
 				t.Fatal(err)

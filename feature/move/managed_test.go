@@ -25,7 +25,7 @@ func (oneConnection) List(context.Context, []netip.Prefix) ([][]byte, error) {
 
 func TestNeutronsConnectionsAreNotCopied(t *testing.T) {
 	f := apitest.New(t, "a")
-	m := &mover{node: featuretest.Node(f, feature.Node{Connections: oneConnection{}})}
+	m := &mover{node: featuretest.Node(f, feature.Node{Extras: feature.Extras{feature.Migration{Connections: oneConnection{}}}})}
 	for manager, want := range map[string]int{"": 1, "proxmox": 1, "openstack": 0} {
 		observeManaged(f, "vm", manager, fsm.PhaseRunning)
 		if got := len(m.tracked(t.Context(), "vm").Entries); got != want {

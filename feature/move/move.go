@@ -93,8 +93,8 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		VMDetail: api.Detail(homeapi.Detail),
 		Routes:   append(migrate.Routes(m.node), homeapi.Route(m.node)),
 
-		Steps:    []feature.Step{policystep.New(m.node)},
-		NeededBy: neededBy,
+		Steps:  []feature.Step{policystep.New(m.node)},
+		Extras: feature.Extras{feature.Tunnels{NeededBy: neededBy}},
 	}
 	answer := func(topic string, by fsm.Answerer) { p.Answers[topic] = by }
 	answer(migrate.AskMigrate.By(moves.Can))
@@ -117,7 +117,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 		{Name: "paths of links", Run: m.watchPaths}, {Name: "migrations", Run: moves.Run},
 		{Name: "firewall and links", Run: m.watchFirewall}, {Name: "gateways of second addresses", Run: m.standInForRouters},
 	}
-	p.Arriving = m.Arriving
+	p.Extras = feature.Extras{feature.Tunnels{NeededBy: neededBy, Arriving: m.Arriving}}
 	p.Problems = []feature.Problem{{
 		Code: "vm_not_connected", Severity: fsm.Critical, After: 2 * time.Second,
 		Advice: "Check that the VM's home node runs, and that the nodes reach each other at the UDP port move.port (docs/guides/move.md).",

@@ -12,10 +12,11 @@ func TestANodeWithoutLinksServesTheFleet(t *testing.T) {
 	f := New()
 	f.Config.(*Config).Mode = off
 	p := f.New(feature.Node{})
-	if len(p.Leading) == 0 || len(p.Steps) == 0 || p.VMDetail == nil || p.NeededBy == nil || len(p.Routes) == 0 {
+	if len(p.Leading) == 0 || len(p.Steps) == 0 || p.VMDetail == nil || feature.Find[feature.Tunnels](p.Extras).NeededBy == nil ||
+		len(p.Routes) == 0 {
 		t.Errorf("the parts are %+v", p)
 	}
-	if len(p.Loops) > 0 || p.Arriving != nil {
+	if len(p.Loops) > 0 || feature.Find[feature.Tunnels](p.Extras).Arriving != nil {
 		t.Error("the node makes links")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/internal/customermail"
@@ -39,8 +40,9 @@ func newCustomerBed(t *testing.T) *customerBed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts.Customers.Listener, b.answers = listener, parts.Answers
-	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, Customers: parts.Customers})
+	feature.Find[feature.CustomerSite](parts.Extras).Customers.Listener, b.answers = listener, parts.Answers
+	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes,
+		Customers: feature.Find[feature.CustomerSite](parts.Extras).Customers})
 	if err != nil {
 		t.Fatal(err)
 	}

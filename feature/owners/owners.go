@@ -35,7 +35,7 @@ func New() feature.Feature {
 				Advice: "Lift the block. If it is meant for the new holder too, add it again first. If the VM has no owner yet, set it.",
 				Look:   inherited.problem,
 			}},
-			Past:     p,
+			Extras:   feature.Extras{feature.History{Past: p}},
 			VMDetail: api.Detail(p.detail),
 			Routes: []api.Route{api.Get(
 				"/v1/owners", "owners", "Show who had an address or a VM, and when", api.ScopeViewer, p.list, wire.CodeAmbiguous,

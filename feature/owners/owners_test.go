@@ -37,7 +37,8 @@ func newBed(t *testing.T) *bed {
 	b := &bed{Fleet: apitest.New(t), t: t}
 	parts := New().New(feature.Node{})
 	s, err := httpapi.New(api.Options{
-		Backend: b, Routes: parts.Routes, Past: parts.Past, VMDetails: map[string]*api.VMDetail{"owners": parts.VMDetail},
+		Backend: b, Routes: parts.Routes, Past: feature.Find[feature.History](parts.Extras).Past,
+		VMDetails: map[string]*api.VMDetail{"owners": parts.VMDetail},
 	})
 	if err != nil {
 		t.Fatal(err)

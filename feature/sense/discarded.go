@@ -103,7 +103,7 @@ const askDiscarded fsm.Question[[]string, map[string][]feature.Discarded] = "dis
 func (d *detector) Discarded(ctx context.Context, vms []string) *map[string][]feature.Discarded {
 	all := map[string][]feature.Discarded{}
 	for _, vm := range vms {
-		if list, err := d.node.Discarded(ctx, vm); err == nil {
+		if list, err := feature.Find[feature.Evidence](d.node.Extras).Discarded(ctx, vm); err == nil {
 			all[vm] = list
 		}
 	}
@@ -125,7 +125,7 @@ const staleReading = 5 * step
 // readDiscarded reads once a second how many packets to attacked VMs were discarded, until ctx ends. It is a loop of its own, because
 // judging must not wait for the answers.
 func (d *detector) readDiscarded(ctx context.Context) error {
-	if d.node.Discarded == nil {
+	if feature.Find[feature.Evidence](d.node.Extras).Discarded == nil {
 		return nil
 	}
 	readings := map[discardCounter]discardReading{}

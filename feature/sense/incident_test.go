@@ -359,9 +359,9 @@ func TestTheHomeNodeDiscardsToo(t *testing.T) {
 		fleet.Apply(fsmtest.PutObject(feature.ObjectLink, "7", link, 0))
 		node := func(id string, rate float64) *detector {
 			return newDetector(featuretest.Node(fleet, feature.Node{ID: id,
-				Discarded: func(context.Context, string) ([]feature.Discarded, error) {
+				Extras: feature.Extras{feature.Evidence{Discarded: func(context.Context, string) ([]feature.Discarded, error) {
 					return []feature.Discarded{{Kind: fsm.Gate, Direction: fsm.In, Packets: uint64(rate * time.Since(began).Seconds())}}, nil
-				}}), nil)
+				}}}}), nil)
 		}
 		topic, answer := askDiscarded.By(node("home", 4_400).Discarded)
 		fleet.Peers["home"].Answers = map[string]fsm.Answerer{topic: answer}

@@ -87,9 +87,9 @@ func (n *node) wire(log *slog.Logger) {
 	checks := []feature.Problem{{Code: "files_not_copied", Severity: fsm.Warning, Look: files.Problem}}
 	self := featuretest.Node(n, feature.Node{
 		ID: n.id, DataDir: n.dir, Log: log, Links: links.New(log), Secrets: plainSecrets{}, Publish: n.publish, Reports: reports,
-		Guests:    func() iter.Seq2[string, []fsm.NIC] { return maps.All(n.nics) },
-		Tables:    feature.Tables{New: func(string) feature.Table { return &fakeTables{} }},
-		Discarded: func(context.Context, string) ([]feature.Discarded, error) { return nil, nil },
+		Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(n.nics) },
+		Tables: feature.Tables{New: func(string) feature.Table { return &fakeTables{} }},
+		Extras: feature.Extras{feature.Evidence{Discarded: func(context.Context, string) ([]feature.Discarded, error) { return nil, nil }}},
 		Leaderless: func(uint64, time.Duration) iter.Seq2[time.Time, time.Time] {
 			return maps.All(map[time.Time]time.Time{})
 		},
@@ -100,7 +100,7 @@ func (n *node) wire(log *slog.Logger) {
 		n.parts[f.Name] = p
 		maps.Copy(n.answers, p.Answers)
 		reports.Add(p.Reported)
-		files.Add(p.Stores, p.Blobs)
+		files.Add(p.Stores, feature.Find[feature.Hosting](p.Extras).Blobs)
 		checks, restrictions = append(checks, p.Problems...), append(restrictions, p.Restrictions...)
 		if n.id == leaderID {
 			p.Loops = append(p.Loops, p.Leading...)

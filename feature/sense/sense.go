@@ -72,8 +72,8 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 			n.Publish(all)
 		}
 		s.attacks = attackReporter{victims: d.victims, publish: n.Publish, now: n.Now}
-		if n.Logged != nil {
-			d.logs = &logReader{node: n.ID, agent: n.Logged, kernel: readKernelLog}
+		if logged := feature.Find[feature.Evidence](n.Extras).Logged; logged != nil {
+			d.logs = &logReader{node: n.ID, agent: logged, kernel: readKernelLog}
 		}
 		u.busiest = func(in bool) (string, Rates) {
 			id, rates := s.busiest(in)

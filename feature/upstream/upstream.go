@@ -29,7 +29,7 @@ func New() feature.Feature {
 				Look:   k.problem,
 			}},
 			Routes:   routes(),
-			Upstream: routers{},
+			Extras:   feature.Extras{feature.Routers{Upstream: routers{}}},
 			Steps:    []feature.Step{k.step()},
 			VMDetail: api.Detail(detail),
 		}

@@ -54,7 +54,7 @@ func newFleet(t *testing.T, cfg *Config) *fleet {
 	parts := upstream.New(f.node)
 	f.Set(func() { f.Peers["n1"].Answers = parts.Answers })
 	s, err := httpapi.New(api.Options{
-		Backend: f.Fleet, Version: "test", Routes: parts.Routes, Upstream: parts.Upstream,
+		Backend: f.Fleet, Version: "test", Routes: parts.Routes, Upstream: feature.Find[feature.Routers](parts.Extras).Upstream,
 		VMDetails: map[string]*api.VMDetail{"upstream": parts.VMDetail},
 	})
 	if err != nil {

@@ -98,7 +98,7 @@ func triggerInAgent(ctx context.Context, n *feature.Node, f api.Fleet, callback 
 	case "Reported":
 		n.Reports.Changed(name)
 	case "Discarded":
-		_, _ = n.Discarded(ctx, "vm101")
+		_, _ = feature.Find[feature.Evidence](n.Extras).Discarded(ctx, "vm101")
 	case "Samples":
 		n.Publish(&feature.Samples{})
 	case "Past":
@@ -115,7 +115,7 @@ func triggerInAgent(ctx context.Context, n *feature.Node, f api.Fleet, callback 
 			}
 		}
 	case "Steps":
-		for _, s := range n.Steps() {
+		for _, s := range feature.Find[feature.Responding](n.Extras).Steps() {
 			if s.Kind == name && s.Check("") == nil {
 				_ = s.Take(ctx, "", "", "")
 			}

@@ -35,6 +35,12 @@ func callbacksIn(path string, t reflect.Type) (paths []string) {
 		t = reflect.TypeFor[restrict.Definition[int]]()
 	case reflect.TypeFor[filestore.Store]():
 		t = reflect.TypeFor[filestore.Spec]()
+	case reflect.TypeFor[feature.Extras]():
+		paths = callbacksIn("Reconcilers", reflect.TypeFor[feature.Reconcilers]())
+		for _, e := range []any{feature.History{}, feature.Routers{}, feature.CustomerSite{}, feature.Hosting{}, feature.Tunnels{}} {
+			paths = append(paths, callbacksIn("", reflect.TypeOf(e))...)
+		}
+		return paths
 	case reflect.TypeFor[net.Listener](): // the agent sets it
 		return nil
 	case reflect.TypeFor[api.Route](), reflect.TypeFor[api.VMDetail]():

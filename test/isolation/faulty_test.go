@@ -88,14 +88,6 @@ func (f *faulty) allParts() feature.Parts {
 	return feature.Parts{
 		Loops: f.loops("Loops.Run"), Leading: f.loops("Leading.Run"),
 		Restrictions: []restrict.Any{f.restriction()},
-		Reconcilers: []feature.Reconciler{{
-			Tables: f.name, Title: f.name,
-			Reconcile: func(context.Context, feature.State) error { return f.noError("Reconcilers.Reconcile") },
-			Check:     func(context.Context) error { return f.noError("Reconcilers.Check") },
-			Empty:     func() bool { return after(f, "Reconcilers.Empty", true) },
-			Count:     func(context.Context) { f.hit("Reconcilers.Count") },
-			Receipt:   func(context.Context, *fsm.Block, *fsm.BlockReport) { f.hit("Reconcilers.Receipt") },
-		}},
 		Stores: []*filestore.Store{f.node.Store(filestore.Spec{
 			Name: f.name,
 			Limits: filestore.Limits{
@@ -106,11 +98,6 @@ func (f *faulty) allParts() feature.Parts {
 			Flush:  func(context.Context) { f.hit("Stores.Flush") },
 			Wanted: func() []string { return after(f, "Stores.Wanted", []string{}) },
 		})},
-		Blobs: []filestore.Blobs{{
-			Name:   f.name,
-			Wanted: func() []string { return after(f, "Blobs.Wanted", []string{strings.Repeat("0", 64)}) },
-			Open:   func(context.Context, string) (*os.File, error) { return nil, after(f, "Blobs.Open", os.ErrNotExist) },
-		}},
 		Answers: map[string]fsm.Answerer{f.name: func(context.Context, []byte) ([]byte, error) { return nil, f.noError("Answers") }},
 		Reported: nodereport.Contribution{
 			Sections: []nodereport.Section{nodereport.While(func(*fsm.View) bool { return after(f, "Reported.Sections", true) }, fsm.Query{})},
@@ -121,33 +108,58 @@ func (f *faulty) allParts() feature.Parts {
 		VMDetail: api.Detail(func(context.Context, api.Fleet, *fsm.VM) *wire.Target {
 			return after(f, "VMDetail", &wire.Target{})
 		}),
-		Past: f, Upstream: f,
-		Services: &api.Services{
-			Kind:    f.name,
-			Of:      func(string) []wire.AccountService { return after(f, "Services.Of", []wire.AccountService{}) },
-			Running: func(context.Context, string) []string { return after(f, "Services.Running", []string{}) },
-			Change:  func(_, _ string) (api.ServiceEvent, string) { return "", after(f, "Services.Change", "") },
-		},
 		Steps: []feature.Step{{
 			Kind:  f.name,
 			Check: func(string) error { return f.noError("Steps.Check") },
 			Take:  func(context.Context, string, string, string) error { return f.noError("Steps.Take") },
 		}},
-		Callers: &api.Callers{
-			Kind: f.name, Routes: f.routes("Callers.Routes", ""),
-			Find: func(*fsm.View, [sha256.Size]byte) string { return after(f, "Callers.Find", "anyone") },
-		},
-		Customers: &api.Customers{
-			Address: customersAddress,
-			Page:    func(api.Fleet, http.ResponseWriter, *http.Request) { f.hit("Customers.Page") },
-			Find:    func(*fsm.View, [sha256.Size]byte) string { return after(f, "Customers.Find", "anyone") },
-		},
-		NeededBy:  func(*fsm.View) map[string][]string { return after(f, "NeededBy", map[string][]string{}) },
 		Discarded: func(context.Context, string) ([]feature.Discarded, error) { return nil, f.noError("Discarded") },
 		Samples:   func(*feature.Samples) { f.hit("Samples") },
-		// The agent calls Arriving again for as long as it fails.
-		Arriving: func(context.Context, feature.Guest) error { return after(f, "Arriving", os.ErrNotExist) },
-		Screen:   func(fsm.Op) (fsm.Op, *fsm.Error, error) { return nil, nil, f.noError("Screen") },
+		Screen:    func(fsm.Op) (fsm.Op, *fsm.Error, error) { return nil, nil, f.noError("Screen") },
+		Extras:    f.allExtras(),
+	}
+}
+
+func (f *faulty) allExtras() feature.Extras {
+	return feature.Extras{
+		feature.Reconcilers{{
+			Tables: f.name, Title: f.name,
+			Reconcile: func(context.Context, feature.State) error { return f.noError("Reconcilers.Reconcile") },
+			Check:     func(context.Context) error { return f.noError("Reconcilers.Check") },
+			Empty:     func() bool { return after(f, "Reconcilers.Empty", true) },
+			Count:     func(context.Context) { f.hit("Reconcilers.Count") },
+			Receipt:   func(context.Context, *fsm.Block, *fsm.BlockReport) { f.hit("Reconcilers.Receipt") },
+		}},
+		feature.History{Past: f}, feature.Routers{Upstream: f},
+		feature.Hosting{
+			Blobs: []filestore.Blobs{{
+				Name:   f.name,
+				Wanted: func() []string { return after(f, "Blobs.Wanted", []string{strings.Repeat("0", 64)}) },
+				Open:   func(context.Context, string) (*os.File, error) { return nil, after(f, "Blobs.Open", os.ErrNotExist) },
+			}},
+			Services: &api.Services{
+				Kind:    f.name,
+				Of:      func(string) []wire.AccountService { return after(f, "Services.Of", []wire.AccountService{}) },
+				Running: func(context.Context, string) []string { return after(f, "Services.Running", []string{}) },
+				Change:  func(_, _ string) (api.ServiceEvent, string) { return "", after(f, "Services.Change", "") },
+			},
+			Callers: &api.Callers{
+				Kind: f.name, Routes: f.routes("Callers.Routes", ""),
+				Find: func(*fsm.View, [sha256.Size]byte) string { return after(f, "Callers.Find", "anyone") },
+			},
+		},
+		feature.CustomerSite{
+			Customers: &api.Customers{
+				Address: customersAddress,
+				Page:    func(api.Fleet, http.ResponseWriter, *http.Request) { f.hit("Customers.Page") },
+				Find:    func(*fsm.View, [sha256.Size]byte) string { return after(f, "Customers.Find", "anyone") },
+			},
+		},
+		feature.Tunnels{
+			NeededBy: func(*fsm.View) map[string][]string { return after(f, "NeededBy", map[string][]string{}) },
+			// The agent calls Arriving again for as long as it fails.
+			Arriving: func(context.Context, feature.Guest) error { return after(f, "Arriving", os.ErrNotExist) },
+		},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
@@ -55,19 +56,18 @@ func (f *Feature) perform(ctx context.Context, c callback, do func(context.Conte
 // the restrictions and reconcilers, see Enforcing. Call it once.
 func (f *Feature) Parts() feature.Parts {
 	p := feature.Parts{
-		Stores: f.stores, Blobs: f.blobs(), Answers: f.answers(), Reported: f.reported(), Problems: f.checks(), Steps: f.steps(),
-		Screen: f.screen(), Listen: f.shape.Listen,
+		Stores: f.stores, Answers: f.answers(), Reported: f.reported(), Problems: f.checks(), Steps: f.steps(),
+		Screen: f.screen(), Extras: f.extras(),
 	}
-	f.addHTTP(&p)
-	f.addLookups(&p)
+	p.Routes = f.routes(func(p *feature.Parts) []api.Route { return p.Routes })
+	if f.shape.VMDetail != nil {
+		p.VMDetail = f.shape.VMDetail.Intercepted(f.describeVM)
+	}
 	if f.shape.Discarded != nil {
 		p.Discarded = f.discarded
 	}
 	if f.shape.Samples != nil {
 		p.Samples = f.samples
-	}
-	if f.shape.Arriving != nil && !f.opts.Disabled {
-		p.Arriving = f.arriving
 	}
 	return p
 }
@@ -87,7 +87,7 @@ func (f *Feature) samples(s *feature.Samples) {
 // arriving fails closed: a guest must not migrate to a node that can't prepare its network.
 func (f *Feature) arriving(ctx context.Context, g feature.Guest) error {
 	return f.perform(ctx, callback{name: "Arriving", takes: supervise.UntilCanceled},
-		func(ctx context.Context, p *feature.Parts) error { return p.Arriving(ctx, g) })
+		func(ctx context.Context, p *feature.Parts) error { return tunnels(p).Arriving(ctx, g) })
 }
 
 func (f *Feature) answers() map[string]fsm.Answerer {

@@ -45,14 +45,14 @@ func (i *instance) limitsOf(spec filestore.Spec) filestore.Limits {
 }
 
 func (f *Feature) blobs() (all []filestore.Blobs) {
-	for n, b := range f.shape.Blobs {
+	for n, b := range hosting(&f.shape).Blobs {
 		c := callback{name: "Open of " + b.Name, takes: supervise.UntilCanceled, standby: true}
-		b.Wanted = f.wanted(b.Name, func(p *feature.Parts) []string { return p.Blobs[n].Wanted() })
+		b.Wanted = f.wanted(b.Name, func(p *feature.Parts) []string { return hosting(p).Blobs[n].Wanted() })
 		b.Open = func(ctx context.Context, name string) (*os.File, error) {
 			return call(ctx, f, c, func(ctx context.Context, p *feature.Parts) (*os.File, error) {
 				ctx, done := supervise.Watch(ctx, c.name, 0) // a backup's context never ends; each piece of a download is progress
 				defer done()
-				return p.Blobs[n].Open(ctx, name)
+				return hosting(p).Blobs[n].Open(ctx, name)
 			})
 		}
 		all = append(all, b)

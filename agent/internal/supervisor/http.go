@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
@@ -20,27 +19,6 @@ const request = "a request for "
 func isRequest(name string) bool { return strings.HasPrefix(name, request) }
 
 type keyHash = [sha256.Size]byte
-
-// addHTTP adds the feature's own routes and callers.
-func (f *Feature) addHTTP(p *feature.Parts) {
-	p.Routes = f.routes(func(p *feature.Parts) []api.Route { return p.Routes })
-	if c := f.shape.Callers; c != nil {
-		p.Callers = &api.Callers{
-			Kind: c.Kind, Routes: f.routes(func(p *feature.Parts) []api.Route { return p.Callers.Routes }),
-			TryFind: func(v *fsm.View, hash keyHash) (string, error) {
-				return try(f, callback{name: request + "Callers.Find"}, func(p *feature.Parts) string { return p.Callers.Find(v, hash) })
-			},
-		}
-	}
-	if c := f.shape.Customers; c != nil {
-		p.Customers = &api.Customers{
-			Address: c.Address, TLSCert: c.TLSCert, TLSKey: c.TLSKey, Page: f.customerPage,
-			TryFind: func(v *fsm.View, hash keyHash) (string, error) {
-				return try(f, callback{name: request + "Customers.Find"}, func(p *feature.Parts) string { return p.Customers.Find(v, hash) })
-			},
-		}
-	}
-}
 
 func (f *Feature) routes(of func(*feature.Parts) []api.Route) (all []api.Route) {
 	for n, route := range of(&f.shape) {
@@ -55,7 +33,7 @@ func (f *Feature) routes(of func(*feature.Parts) []api.Route) (all []api.Route) 
 
 func (f *Feature) customerPage(fleet api.Fleet, w http.ResponseWriter, r *http.Request) {
 	err := f.serve(r.Context(), callback{name: request + "the customer page"}, func(ctx context.Context, p *feature.Parts) {
-		p.Customers.Page(fleet, w, r.WithContext(ctx))
+		customerSite(p).Customers.Page(fleet, w, r.WithContext(ctx))
 	})
 	if err != nil { // the visitor is not authenticated, so the node is not named
 		http.Error(w, "This page is temporarily unavailable.", http.StatusServiceUnavailable)

@@ -22,7 +22,7 @@ func (f *Feature) Enforcing(restrictionLoop func(restrict.Any) Runner, reconcile
 		restrictions = append(restrictions, proxy)
 		loops = append(loops, feature.Loop{Name: r.Names().Table, Run: restrictionLoop(proxy)})
 	}
-	for n, r := range f.shape.Reconcilers {
+	for n, r := range reconcilers(&f.shape) {
 		loops = append(loops, feature.Loop{Name: r.Tables, Run: reconcilerLoop(f.reconciler(n))})
 	}
 	if len(loops) == 0 {
@@ -139,13 +139,13 @@ func (r *restriction) Receipt(ctx context.Context, b *fsm.Block, report *fsm.Blo
 
 // reconciler returns the proxy of the feature's n-th reconciler.
 func (f *Feature) reconciler(n int) feature.Reconciler {
-	proxy := f.shape.Reconcilers[n]
+	proxy := reconcilers(&f.shape)[n]
 	name := "the reconciler " + proxy.Tables
 	var empty atomic.Bool // Empty has no context by which to find its instance, so it is read after each of the other calls
 	run := func(ctx context.Context, do func(*feature.Reconciler) error) error {
 		return inLoop(ctx, name, func(p *feature.Parts) error {
-			err := do(&p.Reconcilers[n])
-			empty.Store(p.Reconcilers[n].Empty())
+			err := do(&reconcilers(p)[n])
+			empty.Store(reconcilers(p)[n].Empty())
 			return err
 		})
 	}
@@ -164,7 +164,9 @@ func (f *Feature) reconciler(n int) feature.Reconciler {
 	}
 	if proxy.Receipt != nil {
 		proxy.Receipt = func(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
-			f.receipt(ctx, report, func(ctx context.Context, p *feature.Parts, to *fsm.BlockReport) { p.Reconcilers[n].Receipt(ctx, b, to) })
+			f.receipt(ctx, report, func(ctx context.Context, p *feature.Parts, to *fsm.BlockReport) {
+				reconcilers(p)[n].Receipt(ctx, b, to)
+			})
 		}
 	}
 	return proxy

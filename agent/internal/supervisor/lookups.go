@@ -15,27 +15,6 @@ import (
 // askTime is the time for a callback that asks other nodes during a request to one of the core's routes.
 const askTime = 5 * time.Second
 
-// addLookups adds the callbacks that the core's own routes use.
-func (f *Feature) addLookups(p *feature.Parts) {
-	if f.shape.Past != nil {
-		p.Past = past{f}
-	}
-	if f.shape.Upstream != nil {
-		p.Upstream = upstream{f}
-	}
-	if f.shape.Services != nil {
-		p.Services = f.services()
-	}
-	if f.shape.NeededBy != nil {
-		p.NeededBy = func(v *fsm.View) map[string][]string {
-			return lookUp(f, "NeededBy", func(p *feature.Parts) map[string][]string { return p.NeededBy(v) })
-		}
-	}
-	if f.shape.VMDetail != nil {
-		p.VMDetail = f.shape.VMDetail.Intercepted(f.describeVM)
-	}
-}
-
 // lookUp runs a callback that only reads the feature's data, which stays while the feature is off. It fails open, because blocks and
 // unblocks must not depend on it.
 func lookUp[T any](f *Feature, name string, do func(*feature.Parts) T) T {
@@ -56,19 +35,19 @@ func (f *Feature) services() *api.Services {
 		account string
 	}
 	return &api.Services{
-		Kind: f.shape.Services.Kind,
+		Kind: hosting(&f.shape).Services.Kind,
 		Of: func(account string) []wire.AccountService {
-			return lookUp(f, "Services.Of", func(p *feature.Parts) []wire.AccountService { return p.Services.Of(account) })
+			return lookUp(f, "Services.Of", func(p *feature.Parts) []wire.AccountService { return hosting(p).Services.Of(account) })
 		},
 		Running: func(ctx context.Context, account string) []string {
 			return orZero(call(ctx, f, callback{name: "Services.Running", takes: askTime},
 				func(ctx context.Context, p *feature.Parts) ([]string, error) {
-					return p.Services.Running(ctx, account), nil
+					return hosting(p).Services.Running(ctx, account), nil
 				}))
 		},
 		Change: func(before, after string) (api.ServiceEvent, string) {
 			c := lookUp(f, "Services.Change", func(p *feature.Parts) (c change) {
-				c.event, c.account = p.Services.Change(before, after)
+				c.event, c.account = hosting(p).Services.Change(before, after)
 				return c
 			})
 			return c.event, c.account
@@ -80,15 +59,15 @@ func (f *Feature) services() *api.Services {
 type past struct{ f *Feature }
 
 func (x past) Had(v *fsm.View, prefix netip.Prefix) []wire.Tenancy {
-	return lookUp(x.f, "Past.Had", func(p *feature.Parts) []wire.Tenancy { return p.Past.Had(v, prefix) })
+	return lookUp(x.f, "Past.Had", func(p *feature.Parts) []wire.Tenancy { return ownerHistory(p).Past.Had(v, prefix) })
 }
 
 func (x past) ChangedHands(v *fsm.View, t fsm.Target) []wire.Tenancy {
-	return lookUp(x.f, "Past.ChangedHands", func(p *feature.Parts) []wire.Tenancy { return p.Past.ChangedHands(v, t) })
+	return lookUp(x.f, "Past.ChangedHands", func(p *feature.Parts) []wire.Tenancy { return ownerHistory(p).Past.ChangedHands(v, t) })
 }
 
 func (x past) FormerOwners(v *fsm.View, at time.Time) map[string]string {
-	return lookUp(x.f, "Past.FormerOwners", func(p *feature.Parts) map[string]string { return p.Past.FormerOwners(v, at) })
+	return lookUp(x.f, "Past.FormerOwners", func(p *feature.Parts) map[string]string { return ownerHistory(p).Past.FormerOwners(v, at) })
 }
 
 func (x past) Then(v *fsm.View, vm string, at time.Time) (wire.Tenancy, bool) {
@@ -97,7 +76,7 @@ func (x past) Then(v *fsm.View, vm string, at time.Time) (wire.Tenancy, bool) {
 		known   bool
 	}
 	r := lookUp(x.f, "Past.Then", func(p *feature.Parts) (r result) {
-		r.tenancy, r.known = p.Past.Then(v, vm, at)
+		r.tenancy, r.known = ownerHistory(p).Past.Then(v, vm, at)
 		return r
 	})
 	return r.tenancy, r.known
@@ -109,7 +88,7 @@ type upstream struct{ f *Feature }
 func (u upstream) Check(ctx context.Context, fleet api.Fleet, op fsm.AddBlock) error {
 	refusal, err := call(ctx, u.f, callback{name: "Upstream.Check", takes: askTime},
 		func(ctx context.Context, p *feature.Parts) (refusal, _ error) {
-			return p.Upstream.Check(ctx, fleet, op), nil
+			return routers(p).Upstream.Check(ctx, fleet, op), nil
 		})
 	if err != nil {
 		return api.RefuseField("body.upstream", true, "is not possible now: %s", err)
@@ -119,12 +98,12 @@ func (u upstream) Check(ctx context.Context, fleet api.Fleet, op fsm.AddBlock) e
 
 func (u upstream) Announce(ctx context.Context, fleet api.Fleet, b *fsm.Block) error {
 	return u.f.perform(ctx, callback{name: "Upstream.Announce", takes: supervise.UntilCanceled},
-		func(ctx context.Context, p *feature.Parts) error { return p.Upstream.Announce(ctx, fleet, b) })
+		func(ctx context.Context, p *feature.Parts) error { return routers(p).Upstream.Announce(ctx, fleet, b) })
 }
 
 func (u upstream) Routes(ctx context.Context, fleet api.Fleet, b *fsm.Block, wait time.Duration) []wire.UpstreamRoute {
 	return orZero(call(ctx, u.f, callback{name: "Upstream.Routes", takes: wait + askTime, standby: true},
 		func(ctx context.Context, p *feature.Parts) ([]wire.UpstreamRoute, error) {
-			return p.Upstream.Routes(ctx, fleet, b, wait), nil
+			return routers(p).Upstream.Routes(ctx, fleet, b, wait), nil
 		}))
 }

@@ -92,9 +92,6 @@ type Node struct {
 	// Now returns the time by the voters' clocks, as far as it is known. Take the times that you put into the state from Now: other nodes act
 	// by them, and this node's own clock may be wrong.
 	Now func() time.Time
-	// ConfirmedNow is like Now, but never falls back to this node's clock. It returns false from the agent's start until a majority of the
-	// voters first agrees on the time. Use it for records that a wrong date would spoil for good.
-	ConfirmedNow func() (time.Time, bool)
 	// CaughtUp is closed once this node has caught up with the leader's state. Before that, the state may lack changes that this node itself
 	// has proposed.
 	CaughtUp <-chan struct{}
@@ -107,26 +104,16 @@ type Node struct {
 	// Guests iterates over the VMs on this node: id and network interfaces.
 	Guests func() iter.Seq2[string, []fsm.NIC]
 	// Links knows this node's network interfaces and reports their changes.
-	Links *links.Monitor
-	// Logged iterates over the newest lines of the agent's log from a time on, oldest first, without secrets.
-	Logged func(since time.Time) iter.Seq2[time.Time, string]
+	Links  *links.Monitor
 	Tables Tables
-	// Discarded returns what blocks and features have discarded of a VM's packets on this node. The numbers grow until a block ends.
-	Discarded func(ctx context.Context, vm string) ([]Discarded, error)
-	// Connections gives access to the connection tracking (conntrack) of this node, and Proxied only to the connections that its SYN proxy has
-	// accepted for a VM.
-	Connections, Proxied Connections
-	Hypervisor           Hypervisor
 	// Publish passes samples to every feature of this node that takes them, see Parts.Samples. Nobody may change them afterwards.
 	Publish func(*Samples)
 	// Secrets encrypts values that only voters may read. All nodes have the replicated state, so such a value must be encrypted there.
 	Secrets Secrets
 	// Voters returns the ids of the nodes that vote, sorted.
 	Voters func() []string
-	// Backups makes backups of the fleet. It returns errors on a node that does not vote.
-	Backups api.Backups
-	// Steps returns the kinds of steps that the features of this build add to policies. It must not be called before the agent has started.
-	Steps func() []Step
+	// Extras has what only one feature needs of the node.
+	Extras Extras
 }
 
 // Commit changes the replicated state by several ops at once, or by none of them if one is refused. The result has an item for each.
@@ -167,43 +154,25 @@ type Parts struct {
 	Leading []Loop // run on the node that leads, while it does
 	// Restrictions are rules for the packets of VMs, which the agent enforces with the promises of a block.
 	Restrictions []restrict.Any
-	Reconcilers  []Reconciler       // for tables that restrict no VM
-	Stores       []*filestore.Store // the agent keeps their files, and Blobs, on three nodes and in backups
-	Blobs        []filestore.Blobs
+	Stores       []*filestore.Store // the agent keeps their files on three nodes and in backups
 	Answers      map[string]fsm.Answerer
 	Reported     nodereport.Contribution // which of the Answers each node sends to the leader by itself
 	Problems     []Problem
 	Routes       []api.Route
 	VMDetail     *api.VMDetail // what the API's answers about a single VM have under the feature's name
-	Past         api.Past      // who had VMs and addresses before; only one feature sets it
-	Upstream     api.Upstream  // has routers outside the fleet discard blocked packets; only one feature sets it
-	Services     *api.Services // things that accounts have besides VMs
 	Steps        []Step        // kinds of steps that policies can have
-	// Callers are machines or people who have keys of the feature's own. They may use the routes that it gives them, and nothing else of
-	// the API.
-	Callers *api.Callers
-	// Listen is the address of a listener that serves only the routes of Callers, with a certificate of the fleet's authority. It comes from
-	// the key listen of the feature's section in the config file. "": only the API's own listeners serve them.
-	Listen    string
-	Customers *api.Customers // the listener for the hoster's customers; only one feature sets it
-	// NeededBy returns, for each node, the VMs on other nodes whose packets pass through it. Admins see them before they stop the node.
-	NeededBy func(v *fsm.View) map[string][]string
 	// Discarded returns what the feature has discarded of a VM's packets on this node.
 	Discarded func(ctx context.Context, vm string) ([]Discarded, error)
 	// Samples is called with what features of this node publish, for example to store it. It must not block.
 	Samples func(*Samples)
-	// Arriving prepares this node for a guest that migrates here. It is called when libvirt's hook announces the guest or, without that hook,
-	// when the hypervisor has the guest. It returns nil once everything that the guest needs from the feature is ready. If libvirt's hook
-	// receives an error, it refuses the migration, whatever hook_strict says. Without the hook, the guest arrives anyway: the error is a
-	// problem in "palisade status", and Arriving is called again until it returns nil or the guest has left. It is also called again when
-	// interfaces of the guest appear. Calls for different guests run at the same time. ctx ends after some seconds.
-	Arriving func(ctx context.Context, g Guest) error
 	// Screen is called on the leader with each op before it is appended to the log. It returns an op to append instead, or nil to keep the
 	// given one; refused if the op is not allowed; or err if that can't be decided now.
 	Screen func(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
 	// Screened limits Screen to the ops that put objects of these kinds; see also ScreenedFeeds. While the feature is unavailable on the
 	// leader, these ops are refused. If it is empty, Screen gets all ops, and so delays blocks.
 	Screened []string
+	// Extras has the parts that no other feature has.
+	Extras Extras
 }
 
 // ScreenedFeeds stands in Parts.Screened for the ops that set the feed of a list.

@@ -50,9 +50,9 @@ type Table interface {
 // Connections copies conntrack entries between nodes, so that connections do not break when their packets begin to pass another node: List
 // on the old node, Add on the new one. Entries are in the kernel's encoding.
 type Connections interface {
-	// List returns the entries of connections from and to these prefixes. Called on Node.Proxied, it returns only those of connections to the
-	// prefixes. It leaves out connections whose addresses or ports the node translates (NAT). With 100,000 entries in the kernel, it takes
-	// about 0.1 s for up to four single addresses, and a second for more or for larger prefixes.
+	// List returns the entries of connections from and to these prefixes. Called on Responding.Proxied, it returns only those of connections
+	// to the prefixes. It leaves out connections whose addresses or ports the node translates (NAT). With 100,000 entries in the kernel, it
+	// takes about 0.1 s for up to four single addresses, and a second for more or for larger prefixes.
 	List(ctx context.Context, of []netip.Prefix) ([][]byte, error)
 	// Add adds entries. Entries that exist already are kept, or overwritten if replace is set.
 	Add(ctx context.Context, entries [][]byte, replace bool) error

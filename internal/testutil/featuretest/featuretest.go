@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,9 +41,10 @@ func Node(f Fleet, n feature.Node) feature.Node {
 	if n.Now == nil {
 		n.Now = time.Now
 	}
-	if n.ConfirmedNow == nil {
-		n.ConfirmedNow = func() (time.Time, bool) { return n.Now(), true }
-	}
+	n.Extras = slices.Concat(n.Extras, feature.Extras{ // feature.Find returns the first one of a type
+		feature.Clock{ConfirmedNow: func() (time.Time, bool) { return n.Now(), true }},
+		feature.Responding{Steps: func() []feature.Step { return nil }},
+	})
 	if n.Reports == nil { // without a leader it asks the nodes at each reading, so tests need not wait for reports
 		n.Reports = nodereport.New(nodereport.Options{Node: n.ID, View: n.View, Ask: n.Ask, Now: n.Now, Leader: func() string { return "" }})
 	}
@@ -57,9 +59,6 @@ func Node(f Fleet, n feature.Node) feature.Node {
 	}
 	if n.Publish == nil {
 		n.Publish = func(*feature.Samples) {}
-	}
-	if n.Steps == nil {
-		n.Steps = func() []feature.Step { return nil }
 	}
 	return n
 }

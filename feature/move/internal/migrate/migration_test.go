@@ -65,7 +65,7 @@ func TestAMoveThatSomebodyAsksFor(t *testing.T) {
 		caughtUp := make(chan struct{})
 		close(caughtUp)
 		n := featuretest.Node(f, feature.Node{
-			CaughtUp: caughtUp, Hypervisor: host,
+			CaughtUp: caughtUp, Extras: feature.Extras{feature.Migration{Hypervisor: host}},
 		})
 		g := migrate.New(n, func() bool { return allowed })
 		topic, can := migrate.AskMigrate.By(g.Can)
@@ -165,7 +165,7 @@ func TestEachMoveEnds(t *testing.T) {
 				}
 				c.host.f = f
 				g := migrate.New(featuretest.Node(f, feature.Node{
-					CaughtUp: caughtUp, Hypervisor: &c.host,
+					CaughtUp: caughtUp, Extras: feature.Extras{feature.Migration{Hypervisor: &c.host}},
 				}), func() bool { return true })
 				ctx, stop := context.WithCancel(t.Context())
 				done := make(chan error)

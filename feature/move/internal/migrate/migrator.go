@@ -68,7 +68,7 @@ func (g *Migrator) Can(ctx context.Context, vm string) *CanMigrate {
 	if !g.allowed() {
 		return &CanMigrate{Why: `its config does not have [move] migrate = true, or has mode = "off"`}
 	}
-	size, err := g.node.Hypervisor.Memory(ctx, vm)
+	size, err := g.hypervisor().Memory(ctx, vm)
 	if err != nil {
 		return &CanMigrate{Why: err.Error()}
 	}
@@ -138,7 +138,7 @@ func (g *Migrator) carryOut(ctx context.Context, move *Move, stored *fsm.Object)
 	}()
 	limited, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
-	err := g.node.Hypervisor.Migrate(limited, move.VM, to)
+	err := g.hypervisor().Migrate(limited, move.VM, to)
 	if err == nil {
 		select {
 		case <-followed:
@@ -289,4 +289,8 @@ func (r *recorder) end(ctx context.Context, failed error, measured *silence) {
 		return
 	}
 	r.node.Log.Info("a move has ended", "vm", r.move.VM, "to", r.move.To, "state", r.move.State, "why", r.move.Why)
+}
+
+func (g *Migrator) hypervisor() feature.Hypervisor {
+	return feature.Find[feature.Migration](g.node.Extras).Hypervisor
 }

@@ -35,7 +35,7 @@ func TestAPolicyProposesAMove(t *testing.T) {
 	f.RunVM("vm-1", "web", "n1")
 	guests := map[string][]fsm.NIC{}
 	n := featuretest.Node(f, feature.Node{
-		Hypervisor: oneGiB{}, Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(guests) },
+		Extras: feature.Extras{feature.Migration{Hypervisor: oneGiB{}}}, Guests: func() iter.Seq2[string, []fsm.NIC] { return maps.All(guests) },
 	})
 	g := migrate.New(n, func() bool { return true })
 	topic, can := migrate.AskMigrate.By(g.Can)

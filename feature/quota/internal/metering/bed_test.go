@@ -51,7 +51,7 @@ func newBed(t *testing.T) *bed {
 func (b *bed) node(id string) feature.Node {
 	return featuretest.Node(b.fleet, feature.Node{
 		ID: id, DataDir: b.nodes[id].dir, Now: func() time.Time { return b.now }, Log: slog.New(slog.DiscardHandler),
-		ConfirmedNow: func() (time.Time, bool) { return b.now, !b.unconfirmed },
+		Extras: feature.Extras{feature.Clock{ConfirmedNow: func() (time.Time, bool) { return b.now, !b.unconfirmed }}},
 	})
 }
 

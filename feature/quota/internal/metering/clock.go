@@ -12,12 +12,9 @@ import (
 
 // withConfirmedClock returns a node whose Now is the confirmed time as soon as there is one. Before that, the meter writes nothing.
 func withConfirmedClock(n feature.Node) feature.Node {
-	unconfirmed := n.Now
-	if n.ConfirmedNow == nil { // programs written for 0.6 do not set it
-		n.ConfirmedNow = func() (time.Time, bool) { return unconfirmed(), true }
-	}
+	unconfirmed, clock := n.Now, feature.Find[feature.Clock](n.Extras)
 	n.Now = func() time.Time {
-		if now, confirmed := n.ConfirmedNow(); confirmed {
+		if now, confirmed := clock.ConfirmedNow(); confirmed {
 			return now
 		}
 		return unconfirmed()
@@ -26,7 +23,7 @@ func withConfirmedClock(n feature.Node) feature.Node {
 }
 
 func (m *Meter) clockConfirmed() bool {
-	_, confirmed := m.node.ConfirmedNow()
+	_, confirmed := feature.Find[feature.Clock](m.node.Extras).ConfirmedNow()
 	return confirmed
 }
 
