@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	appcontainer "github.com/palisade/palisade/apphost/container"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/test/internal/command"
 )
@@ -87,10 +87,10 @@ func stopWhileFrozen(a dataApp, host fleet.Lent, dir string) {
 	a.check(a.KillHost(t.Context(), host))
 	command.Must(t, "fsfreeze", "--freeze", dir+"/volume/disk")
 	t.Cleanup(volume.Thaw)
-	unit, err := net.Dial("unix", filepath.Join(dir, place.Socket))
+	unit, err := net.Dial("unix", filepath.Join(dir, placement.Socket))
 	a.check(err)
 	defer unit.Close()
-	a.check(json.NewEncoder(unit).Encode(place.Orders{Stop: true}))
+	a.check(json.NewEncoder(unit).Encode(placement.Orders{Stop: true}))
 	a.Eventually(t, "the app ends", func() error {
 		_, mounted := volume.Usage()
 		return errorUnless(!mounted, "its volume is still mounted")

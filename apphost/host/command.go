@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/apphost/tunnel"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -103,8 +103,8 @@ const tunnelMemory = 40 << 20
 func (c *placeCmd) Run(ctx context.Context, _ console.Terminal) error {
 	debug.SetMemoryLimit(tunnelMemory)
 	go memory.TuneSmall(ctx)
-	go place.TuneCores(ctx)
-	return place.Serve(ctx, c.Dir, logger())
+	go placement.TuneCores(ctx)
+	return placement.Serve(ctx, c.Dir, logger())
 }
 
 type leaveCmd struct{ folder }

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 )
 
 // diskUse is how many bytes of this machine's disk are allocated. The disks and volumes of apps take their whole size, also while empty.
@@ -29,7 +29,7 @@ func (d dir) diskUse() diskUse {
 			for _, file := range entries(filepath.Join(folder, sub.Name())) { // the apps' file systems are mounted deeper
 				bytes := allocated(file)
 				u.Places[p.Name()] += bytes
-				if filepath.Join(folder, sub.Name()) == place.ContainerDir(folder) {
+				if filepath.Join(folder, sub.Name()) == placement.ContainerDir(folder) {
 					u.Apps += bytes
 				} else {
 					u.Volumes += bytes

@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/execstream"
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -49,7 +49,7 @@ func (s *Service) runExec(ctx context.Context, e hostapi.Exec) {
 	err := s.markStarted(e)
 	if err == nil {
 		err = send(func(ctx context.Context, stdout, stderr io.Writer) execstream.Result {
-			dir := place.ContainerDir(s.dir.place(e.Place))
+			dir := placement.ContainerDir(s.dir.place(e.Place))
 			command := container.Command{ID: e.Place, Dir: dir, Args: e.Command, User: e.User, Stdout: stdout, Stderr: stderr}
 			if e.Input.Size > 0 {
 				command.Input = func(ctx context.Context, w io.Writer) error { return s.client.Image(ctx, e.Input, w) }

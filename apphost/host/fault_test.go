@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -57,7 +57,7 @@ func behindRouter(t *testing.T, front nstest.NS, number int) (machine, router ns
 // unitOf returns the process that listens on a unit's socket.
 func unitOf(t *testing.T, dir string) int {
 	t.Helper()
-	c, err := net.Dial("unix", filepath.Join(dir, place.Socket))
+	c, err := net.Dial("unix", filepath.Join(dir, placement.Socket))
 	if err != nil {
 		t.Fatal(err)
 	}

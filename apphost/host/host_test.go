@@ -34,7 +34,7 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/hostapi/hostapitest"
 	"github.com/palisade/palisade/apphost/image"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -58,7 +58,7 @@ func TestMain(m *testing.M) {
 	case "join":
 		_, err = host.Join(ctx, os.Args[2], os.Args[3], hostapi.Offer{})
 	case "place":
-		err = place.Serve(ctx, os.Args[2], log)
+		err = placement.Serve(ctx, os.Args[2], log)
 	case "app":
 		err = serveApp(ctx)
 	}
@@ -156,11 +156,11 @@ func newMachine(t *testing.T, role string, ns nstest.NS, address string) *machin
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { // after a failure, units still run
-		sockets, _ := filepath.Glob(filepath.Join(m.dir, "*", place.Socket))
-		more, _ := filepath.Glob(filepath.Join(m.dir, "places", "*", place.Socket))
+		sockets, _ := filepath.Glob(filepath.Join(m.dir, "*", placement.Socket))
+		more, _ := filepath.Glob(filepath.Join(m.dir, "places", "*", placement.Socket))
 		for _, s := range append(sockets, more...) {
 			if c, err := net.Dial("unix", s); err == nil {
-				_ = json.NewEncoder(c).Encode(place.Orders{Stop: true})
+				_ = json.NewEncoder(c).Encode(placement.Orders{Stop: true})
 				_, _ = io.Copy(io.Discard, c)
 				_ = c.Close()
 			}

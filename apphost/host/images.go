@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/image"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/files"
 )
 
@@ -132,7 +132,7 @@ func (i *images) clean(used []hostapi.Back, room int64) error {
 	}
 	places, _ := os.ReadDir(i.dir.file("places")) // the service reports an error
 	for _, p := range places {
-		needed[place.ImageOf(i.dir.place(p.Name()))] = true
+		needed[placement.ImageOf(i.dir.place(p.Name()))] = true
 	}
 	var unused []fs.FileInfo
 	for _, e := range entries {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/container"
-	"github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/entryhost"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/tunnel"
 )
@@ -81,7 +81,7 @@ func join(ctx context.Context, folder, text string, offered hostapi.Offer) (host
 		return offered, nil, err
 	}
 	if token.Role == hostapi.RoleFront {
-		request.IPv6 = front.IPv6()
+		request.IPv6 = entryhost.IPv6()
 	} else {
 		if request.Runtime, err = container.Runtime(ctx); err != nil {
 			return offered, nil, err

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/entryhost"
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -25,54 +25,54 @@ func (s *Service) assigned(id string) (b hostapi.Back, all int, found bool) {
 }
 
 // back prepares the orders for a back: its image and its secrets.
-func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
+func (s *Service) back(ctx context.Context, id string) (placement.Orders, error) {
 	assignment, copies, found := s.assigned(id)
 	if !found {
-		return place.Orders{Stop: true}, nil
+		return placement.Orders{Stop: true}, nil
 	}
-	b := place.Back{Back: assignment}
+	b := placement.Back{Back: assignment}
 	w, verdicts, err := s.applySettings()
 	if err := errors.Join(err, b.Check()); err != nil {
-		return place.Orders{}, err
+		return placement.Orders{}, err
 	}
 	if b.Folders != nil {
 		b.Volume, b.Folders = &b.Folders.Volume, &hostapi.VolumeFolders{Paths: b.Folders.Paths}
 	}
 	if b.Volume != nil { // first: a host that is paused still hands its volumes over
 		if b.Idle, err = s.syncVolumeJob(ctx, b.Back, verdicts[id]); err != nil || b.Idle != "" {
-			return place.Orders{Back: &b}, err
+			return placement.Orders{Back: &b}, err
 		}
 		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app
 	}
 	if b.Idle = cmp.Or(s.abandoned(), verdicts[id].Reason); b.Idle != "" {
 		b.Suspended = false // report the host's own reason, which outlasts the block
-		return place.Orders{Back: &b}, nil
+		return placement.Orders{Back: &b}, nil
 	}
 	if b.Suspended {
 		b.Idle = "its account is blocked"
 		if b.Ending {
 			b.Idle = "it has ended"
 		}
-		return place.Orders{Back: &b}, nil
+		return placement.Orders{Back: &b}, nil
 	}
 	b.Upload = s.uploads.leftForApps(w.Upload) / int64(copies)
 	key, err := s.dir.key(id)
 	if err != nil {
-		return place.Orders{}, err
+		return placement.Orders{}, err
 	}
 	b.Key = key.Bytes()
 	s.state.add(id, hostapi.Public(key)) // the disk may have been full when the place came
 	if len(b.Environment) > 0 {
 		own, err := s.member.private()
 		if err != nil {
-			return place.Orders{}, err
+			return placement.Orders{}, err
 		}
 		if b.Secrets, err = hostapi.Open(own, hostapi.EnvironmentID(id, len(b.ConfigFiles) > 0), b.Environment); err != nil {
-			return place.Orders{}, err
+			return placement.Orders{}, err
 		}
 	}
 	if b.Contents, err = hostapi.DecryptFiles(b.ConfigFiles, b.Secrets); err != nil {
-		return place.Orders{}, err
+		return placement.Orders{}, err
 	}
 	if !s.images.has(b.Image) {
 		s.state.fetching(id)
@@ -86,13 +86,13 @@ func (s *Service) back(ctx context.Context, id string) (place.Orders, error) {
 		return s.back(ctx, id)
 	}
 	if err != nil {
-		return place.Orders{}, err
+		return placement.Orders{}, err
 	}
 	if b.Volume != nil {
 		err = s.createVolume(ctx, &b)
 		b.Volume.Create = false
 	}
-	return place.Orders{Back: &b}, err
+	return placement.Orders{Back: &b}, err
 }
 
 // cancelOnUrgentStop returns a context that ends when a replica must stop urgently, as for a pause. Use it for downloads of images: the
@@ -109,10 +109,10 @@ func (s *Service) cancelOnUrgentStop(ctx context.Context, id string) (context.Co
 	return ctx, cancel
 }
 
-func (s *Service) fronts() (place.Orders, error) {
+func (s *Service) fronts() (placement.Orders, error) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
-	o := place.Orders{}
+	o := placement.Orders{}
 	abandoned := s.abandoned()
 	for _, f := range s.want.Fronts {
 		if checkID(f.ID) != nil {
@@ -131,7 +131,7 @@ func (s *Service) fronts() (place.Orders, error) {
 			return o, err
 		}
 		s.state.add(f.ID, hostapi.Public(key))
-		o.Fronts = append(o.Fronts, place.Front{Front: f, Key: key.Bytes()})
+		o.Fronts = append(o.Fronts, placement.Front{Front: f, Key: key.Bytes()})
 	}
 	for _, c := range s.want.Certificates {
 		certificate, err := s.open(c)
@@ -145,7 +145,7 @@ func (s *Service) fronts() (place.Orders, error) {
 	return o, nil
 }
 
-func (s *Service) open(c hostapi.SiteCertificate) (certificate front.Certificate, err error) {
+func (s *Service) open(c hostapi.SiteCertificate) (certificate entryhost.Certificate, err error) {
 	own, err := s.member.private()
 	if err != nil {
 		return certificate, err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/lender"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -71,7 +71,7 @@ func (s *Service) watchSettings(ctx context.Context) {
 		last, lastVerdicts, wasSilent = w, verdicts, silent
 		for _, id := range deadlines.Overdue(time.Now(), verdicts, s.state.mayRun) {
 			s.Log.Warn("kill an app that has not stopped in time", "place", id)
-			s.ended.Go(func() { place.End(ctx, id, s.dir.place(id)) })
+			s.ended.Go(func() { placement.End(ctx, id, s.dir.place(id)) })
 		}
 	}
 }

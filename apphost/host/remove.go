@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/entryhost"
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/apphost/tunnel"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -29,7 +29,7 @@ func (s *Service) remove(ctx context.Context, id string, u *unit) {
 	}
 	s.endJob(id, "")
 	for ctx.Err() == nil {
-		err := place.Remove(ctx, id, s.dir.place(id))
+		err := placement.Remove(ctx, id, s.dir.place(id))
 		if err == nil {
 			s.state.remove(id)
 			return
@@ -54,10 +54,10 @@ func (s *Service) stop(ctx context.Context) (bool, error) {
 		return false, nil //nolint:nilerr // the caller sees that ctx has ended
 	}
 	if s.member.Role == hostapi.RoleFront {
-		if err := tunnel.RemoveLeft(front.DevicePrefix); err != nil { // the unit may have crashed
+		if err := tunnel.RemoveLeft(entryhost.DevicePrefix); err != nil { // the unit may have crashed
 			return false, err
 		}
-		if err := front.SetWays(ctx, nil, nil); err != nil {
+		if err := entryhost.SetWays(ctx, nil, nil); err != nil {
 			return false, err
 		}
 	}

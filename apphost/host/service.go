@@ -13,7 +13,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/lender"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/apphost/tunnel"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -27,7 +27,7 @@ const (
 // Service runs what this host is assigned.
 type Service struct {
 	Dir     string   // as given to Join
-	Command []string // runs place.Serve for the folder that is added as the last argument
+	Command []string // runs placement.Serve for the folder that is added as the last argument
 	Log     *slog.Logger
 	Patience
 
@@ -194,7 +194,7 @@ func (s *Service) apply(ctx context.Context) {
 	wanted := map[string]bool{}
 	for _, b := range s.want.Backs {
 		if wanted[b.ID] = s.addPlace(b.ID); wanted[b.ID] {
-			s.keep(ctx, b.ID, s.dir.place(b.ID), func(ctx context.Context) (place.Orders, error) { return s.back(ctx, b.ID) })
+			s.keep(ctx, b.ID, s.dir.place(b.ID), func(ctx context.Context) (placement.Orders, error) { return s.back(ctx, b.ID) })
 		}
 	}
 	for _, f := range s.want.Fronts {
@@ -202,7 +202,7 @@ func (s *Service) apply(ctx context.Context) {
 	}
 	folder := s.dir.file("fronts")
 	if _, err := os.Stat(folder); err == nil || len(s.want.Fronts) > 0 { // once started, the unit stays until this host leaves
-		s.keep(ctx, frontsID, folder, func(context.Context) (place.Orders, error) { return s.fronts() })
+		s.keep(ctx, frontsID, folder, func(context.Context) (placement.Orders, error) { return s.fronts() })
 	}
 	entries, err := os.ReadDir(s.dir.file("places"))
 	if err != nil {
@@ -223,7 +223,7 @@ func (s *Service) apply(ctx context.Context) {
 }
 
 // keep starts a unit, or tells it that its orders have changed.
-func (s *Service) keep(ctx context.Context, id, folder string, prepare func(context.Context) (place.Orders, error)) {
+func (s *Service) keep(ctx context.Context, id, folder string, prepare func(context.Context) (placement.Orders, error)) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	if u := s.units[id]; u != nil {

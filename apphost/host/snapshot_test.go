@@ -15,7 +15,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
@@ -53,15 +53,15 @@ func TestACopyThatAnUpdateInterruptsDoesNotStopTheNewVersion(t *testing.T) {
 func TestTheServiceThawsAVolumeOnlyForOrdersThatStopTheApp(t *testing.T) {
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	withVolume(t, ".", func(mount string) error {
-		process, err := net.Listen("unix", place.Socket)
+		process, err := net.Listen("unix", placement.Socket)
 		if err != nil {
 			return err
 		}
 		defer process.Close()
 		u, versions := newUnit(".", nil), make(chan int, 1)
 		u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
-		u.prepare = func(context.Context) (place.Orders, error) {
-			return place.Orders{Back: &place.Back{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
+		u.prepare = func(context.Context) (placement.Orders, error) {
+			return placement.Orders{Back: &placement.Back{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		go u.run(ctx)
@@ -74,13 +74,13 @@ func TestTheServiceThawsAVolumeOnlyForOrdersThatStopTheApp(t *testing.T) {
 		defer c.Close()
 		orders := json.NewDecoder(c)
 		freeze := func() error { return exec.CommandContext(ctx, "fsfreeze", "--freeze", mount).Run() }
-		if err := errors.Join(orders.Decode(new(place.Orders)), freeze()); err != nil {
+		if err := errors.Join(orders.Decode(new(placement.Orders)), freeze()); err != nil {
 			return err
 		}
 		for _, version := range []int{1, 2} {
 			versions <- version
 			u.wake()
-			if err := orders.Decode(new(place.Orders)); err != nil {
+			if err := orders.Decode(new(placement.Orders)); err != nil {
 				return err
 			}
 			if thawed := freeze() == nil; thawed != (version == 2) { // a frozen volume can't be frozen again

@@ -16,7 +16,7 @@ import (
 
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -28,9 +28,9 @@ const (
 // unit is the process of a back or of all fronts, as the service sees it.
 type unit struct {
 	dir     string
-	command []string // that runs place.Serve, without the folder
+	command []string // that runs placement.Serve, without the folder
 	// prepare returns the orders for the process. It is called again after an error, and when wake is called.
-	prepare func(ctx context.Context) (place.Orders, error)
+	prepare func(ctx context.Context) (placement.Orders, error)
 	report  func(places []hostapi.Place)
 	failed  func(err error)
 	woken   chan struct{}
@@ -39,8 +39,8 @@ type unit struct {
 	end     func()          // tells the process to stop, after which run returns
 
 	// These outlive a connection to the process, which ends whenever prepare fails.
-	running    *place.Back // of the last orders that were sent
-	killsEarly atomic.Bool // the process is older than graceLevel
+	running    *placement.Back // of the last orders that were sent
+	killsEarly atomic.Bool     // the process is older than graceLevel
 }
 
 // prepareError is a failure of unit.prepare.
@@ -135,7 +135,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		}
 		if u.killsEarly.Load() && restartsWithVolume(u.running, orders.Back) {
 			u.stopApp(ctx, u.running)
-			orders, replace = place.Orders{Stop: true}, true
+			orders, replace = placement.Orders{Stop: true}, true
 		}
 		if err := to.Encode(orders.ForAnyProcess()); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
@@ -162,7 +162,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		case <-ctx.Done():
 			return false, nil
 		case <-tooOld:
-			orders, replace = place.Orders{Stop: true}, true
+			orders, replace = placement.Orders{Stop: true}, true
 		case <-u.woken:
 			if orders, err = u.orders(ctx); err != nil {
 				return false, err
@@ -175,7 +175,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 // would outlive all updates, so the service replaces it when its app has to stop anyway.
 const graceLevel = 3
 
-func restartsWithVolume(running, next *place.Back) bool {
+func restartsWithVolume(running, next *placement.Back) bool {
 	if running == nil || next == nil || running.Volume == nil {
 		return false
 	}
@@ -183,18 +183,18 @@ func restartsWithVolume(running, next *place.Back) bool {
 }
 
 // stopApp gives an app its stop timeout, without the help of the unit's process.
-func (u *unit) stopApp(ctx context.Context, b *place.Back) {
+func (u *unit) stopApp(ctx context.Context, b *placement.Back) {
 	const defaultSeconds = 30
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(b.StopTimeout, defaultSeconds))*time.Second)
 	defer cancel()
-	container.Signal(ctx, b.ID, place.ContainerDir(u.dir), b.Config.Stop)
+	container.Signal(ctx, b.ID, placement.ContainerDir(u.dir), b.Config.Stop)
 }
 
 // volumeLevel is the hostapi.Level from which the process of a back grows its volume and mounts several folders.
 const volumeLevel = 2
 
 // needsVolumeLevel reports whether a process from before an upgrade of the host must be replaced. That of a volume outlives all updates.
-func (u *unit) needsVolumeLevel(b *place.Back) bool {
+func (u *unit) needsVolumeLevel(b *placement.Back) bool {
 	if b == nil || b.Volume == nil {
 		return false
 	}
@@ -202,7 +202,7 @@ func (u *unit) needsVolumeLevel(b *place.Back) bool {
 	return b.Folders != nil || use.Size < b.Volume.Size
 }
 
-func (u *unit) orders(ctx context.Context) (place.Orders, error) {
+func (u *unit) orders(ctx context.Context) (placement.Orders, error) {
 	ctx, cancel := context.WithCancel(ctx) // end cancels the download of an image
 	defer cancel()
 	defer context.AfterFunc(u.stop, cancel)() //nolint:contextcheck // u.stop only ends an image that is on its way
@@ -216,11 +216,11 @@ func (u *unit) orders(ctx context.Context) (place.Orders, error) {
 			return o, nil
 		}
 	}
-	return place.Orders{Stop: true}, nil
+	return placement.Orders{Stop: true}, nil
 }
 
 func (u *unit) dial() (net.Conn, error) {
-	return net.Dial("unix", filepath.Join(u.dir, place.Socket)) //nolint:noctx // it does not block
+	return net.Dial("unix", filepath.Join(u.dir, placement.Socket)) //nolint:noctx // it does not block
 }
 
 // start starts the process and waits until it listens.

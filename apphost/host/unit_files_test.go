@@ -7,20 +7,20 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 )
 
 func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
 	t.Chdir(t.TempDir()) // a socket's path must be short
-	process, err := net.Listen("unix", place.Socket)
+	process, err := net.Listen("unix", placement.Socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer process.Close()
 	u := newUnit(".", nil)
 	u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
-	u.prepare = func(context.Context) (place.Orders, error) {
-		return place.Orders{Back: &place.Back{Back: hostapi.Back{ID: "p1"}, Contents: map[string][]byte{"/conf": nil}}}, nil
+	u.prepare = func(context.Context) (placement.Orders, error) {
+		return placement.Orders{Back: &placement.Back{Back: hostapi.Back{ID: "p1"}, Contents: map[string][]byte{"/conf": nil}}}, nil
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	go u.run(ctx)
@@ -30,7 +30,7 @@ func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	var first, second place.Orders
+	var first, second placement.Orders
 	from := json.NewDecoder(c)
 	if err := from.Decode(&first); err != nil || first.Back.Idle == "" {
 		t.Fatalf("the process would run the app without its files: %+v, %v", first.Back, err)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 )
 
 func TestAFailureAfterALongDownloadStaysInTheReport(t *testing.T) {
@@ -20,7 +20,7 @@ func TestAFailureAfterALongDownloadStaysInTheReport(t *testing.T) {
 		u := newUnit(t.TempDir(), nil)
 		var failedAt time.Time
 		u.failed = func(error) { failedAt = time.Now() }
-		u.prepare = func(context.Context) (place.Orders, error) {
+		u.prepare = func(context.Context) (placement.Orders, error) {
 			if !failedAt.IsZero() {
 				if shown := time.Since(failedAt); shown < retryUnit {
 					t.Errorf("the next download begins after %s", shown)
@@ -28,7 +28,7 @@ func TestAFailureAfterALongDownloadStaysInTheReport(t *testing.T) {
 				stop()
 			}
 			time.Sleep(time.Minute) // virtual
-			return place.Orders{}, errors.New("no space left on device")
+			return placement.Orders{}, errors.New("no space left on device")
 		}
 		u.run(ctx)
 	})
@@ -37,19 +37,19 @@ func TestAFailureAfterALongDownloadStaysInTheReport(t *testing.T) {
 func TestAnOldProcessIsReplacedForAnUpdateWhoseDownloadFailedOnce(t *testing.T) {
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	u := newUnit(".", nil)
-	process, err := net.Listen("unix", filepath.Join(u.dir, place.Socket))
+	process, err := net.Listen("unix", filepath.Join(u.dir, placement.Socket))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer process.Close()
 	attempts := 0
 	u.failed, u.report = func(error) {}, func([]hostapi.Place) { u.wake() }
-	u.prepare = func(context.Context) (place.Orders, error) {
+	u.prepare = func(context.Context) (placement.Orders, error) {
 		attempts++
 		if attempts == 2 {
-			return place.Orders{}, errors.New("the download broke")
+			return placement.Orders{}, errors.New("the download broke")
 		}
-		return place.Orders{Back: &place.Back{Back: hostapi.Back{ID: "p1", Version: attempts, Volume: &hostapi.Volume{}}}}, nil
+		return placement.Orders{Back: &placement.Back{Back: hostapi.Back{ID: "p1", Version: attempts, Volume: &hostapi.Volume{}}}}, nil
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	go u.run(ctx)
@@ -60,7 +60,7 @@ func TestAnOldProcessIsReplacedForAnUpdateWhoseDownloadFailedOnce(t *testing.T) 
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Close() })
-		var orders place.Orders
+		var orders placement.Orders
 		if err := json.NewDecoder(c).Decode(&orders); err != nil || orders.Stop != wantStop {
 			t.Fatalf("the process gets %+v, %v; want Stop %t", orders, err, wantStop)
 		}

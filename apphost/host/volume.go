@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/lender"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/apphost/tarball"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -153,7 +153,7 @@ func (s *Service) withAppStopped(ctx context.Context, id string, job *volumeJob,
 		return err
 	}
 	defer lock.Close()
-	place.End(ctx, id, s.dir.place(id))
+	placement.End(ctx, id, s.dir.place(id))
 	return f()
 }
 
@@ -205,7 +205,7 @@ func (s *Service) removeSnapshot(id string) {
 }
 
 // createVolume makes the first volume of an app. As with Docker, it begins with what the image has at its path.
-func (s *Service) createVolume(ctx context.Context, b *place.Back) error {
+func (s *Service) createVolume(ctx context.Context, b *placement.Back) error {
 	volume := container.Volume(s.dir.place(b.ID))
 	if !b.Volume.Create || volume.Exists() {
 		return nil

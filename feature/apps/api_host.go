@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
-	"github.com/palisade/palisade/feature/apps/internal/placement"
+	"github.com/palisade/palisade/feature/apps/internal/scheduler"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
@@ -57,7 +57,7 @@ func askDepartures(ctx context.Context, f api.Fleet, c *state.Catalog) map[strin
 		if h.State != state.Leaving {
 			continue
 		}
-		if all, err := api.AskOne(ctx, f, placement.AskDepartures, struct{}{}, f.Leader()); err == nil && all != nil {
+		if all, err := api.AskOne(ctx, f, scheduler.AskDepartures, struct{}{}, f.Leader()); err == nil && all != nil {
 			return *all
 		}
 		break

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/certs"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
-	"github.com/palisade/palisade/feature/apps/internal/placement"
+	"github.com/palisade/palisade/feature/apps/internal/scheduler"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
@@ -64,12 +64,12 @@ func askLeader(ctx context.Context, f api.Fleet, c *state.Catalog) (answer leade
 		return answer
 	}
 	const maxNames = fsm.MaxQuestionBytes / 512 // a host name has up to 253 bytes
-	var apps placement.Query
+	var apps scheduler.Query
 	var domains certs.Query
 	if names := c.HostNames(); max(len(c.Apps), len(names)) <= maxNames {
 		apps.Apps, domains.Names = slices.Collect(maps.Keys(c.Apps)), names
 	}
-	if all, err := api.AskOne(ctx, f, placement.AskReasons, apps, leader); err == nil && all != nil {
+	if all, err := api.AskOne(ctx, f, scheduler.AskReasons, apps, leader); err == nil && all != nil {
 		answer.short = *all
 	}
 	if all, err := api.AskOne(ctx, f, certs.AskWaits, domains, leader); err == nil && all != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/placement"
+	"github.com/palisade/palisade/feature/apps/internal/scheduler"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
@@ -50,7 +50,7 @@ func (s *service) stopApp(ctx context.Context, f api.Fleet, in *endAppInput) (*s
 	// the stop with constant updates. It stays on if the request names an account, because the change could be a new owner.
 	force := f.Customer(ctx) == "" && in.Account == ""
 	p := s.contacts.Snapshot(ctx, c)
-	ops := placement.EndOps(p, a, placement.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName, Force: force})
+	ops := scheduler.EndOps(p, a, scheduler.EndOptions{DeleteVolumes: in.DeleteVolumes, FreeName: in.FreeName, Force: force})
 	if len(ops) == 0 {
 		return &stopOutput{api.Wrote(fsm.Result{Index: v.Index()}, 0)}, nil
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/logstore"
 	"github.com/palisade/palisade/feature/apps/internal/metering"
-	"github.com/palisade/palisade/feature/apps/internal/placement"
+	"github.com/palisade/palisade/feature/apps/internal/scheduler"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
@@ -37,7 +37,7 @@ type service struct {
 	contacts *live.Tracker
 	logs     *logstore.Store
 	images   *imagestore.Store
-	placer   *placement.Placer
+	placer   *scheduler.Placer
 	issuer   *certs.Issuer
 	counter  *metering.Counter
 	linker   *vmlink.Linker
@@ -53,7 +53,7 @@ func New() feature.Feature {
 	return feature.Feature{Name: "apps", Config: cfg, Commands: &cli.Commands{}, New: func(n feature.Node) feature.Parts {
 		s := newService(n, cfg)
 		if n.Metrics != nil {
-			n.Metrics.MustRegister(placement.NewMetrics(s.placer))
+			n.Metrics.MustRegister(scheduler.NewMetrics(s.placer))
 		}
 		answers := map[string]fsm.Answerer{}
 		s.answerTo(answers)
@@ -102,7 +102,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
 	s.wakeCleaner = s.catalogs.Subscribe()
 	s.images.Created = s.wakeCleaner
-	s.placer = placement.NewPlacer(n, s.fleetLimits, s.catalogs, s.contacts)
+	s.placer = scheduler.NewPlacer(n, s.fleetLimits, s.catalogs, s.contacts)
 	s.issuer = certs.NewIssuer(n, cfg.issuerOptions(), s.catalogs, s.contacts)
 	s.counter = metering.NewCounter(n, s.contacts)
 	s.linker = vmlink.NewLinker(n, s.catalogs)
@@ -114,8 +114,8 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(live.AskContacts.By(s.contacts.Answer))
 	add(logstore.AskLines.By(s.logs.Answer))
 	add(imagestore.AskPart.By(s.images.Answer))
-	add(placement.AskReasons.By(s.placer.Answer))
-	add(placement.AskDepartures.By(s.placer.AnswerDepartures))
+	add(scheduler.AskReasons.By(s.placer.Answer))
+	add(scheduler.AskDepartures.By(s.placer.AnswerDepartures))
 	add(certs.AskWaits.By(s.issuer.Answer))
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(vmlink.AskLinks.By(s.linker.Answer))

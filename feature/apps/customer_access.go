@@ -12,7 +12,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/domain"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/live"
-	"github.com/palisade/palisade/feature/apps/internal/placement"
+	"github.com/palisade/palisade/feature/apps/internal/scheduler"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
@@ -173,7 +173,7 @@ func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, 
 		return s.status(p, a, leader)
 	}
 	switch leader.short[a.ID] {
-	case "", placement.VolumeLost, placement.VolumeMoving, placement.VolumePaused:
+	case "", scheduler.VolumeLost, scheduler.VolumeMoving, scheduler.VolumePaused:
 	default:
 		leader.short = map[string]string{a.ID: noRoom}
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	fronts "github.com/palisade/palisade/apphost/front"
+	"github.com/palisade/palisade/apphost/entryhost"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/domain/domaintest"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
@@ -25,7 +25,7 @@ import (
 // webFront is a front with real sites, at ports of this machine.
 type webFront struct {
 	*machine
-	sites       fronts.Sites
+	sites       entryhost.Sites
 	web, secure string
 }
 
@@ -37,7 +37,7 @@ func (w *webFront) serve(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.want = *a
-	var certificates []fronts.Certificate
+	var certificates []entryhost.Certificate
 	for _, c := range a.Certificates {
 		secrets, err := w.open(c.ID, c.Key)
 		if err != nil {
@@ -47,17 +47,17 @@ func (w *webFront) serve(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		certificates = append(certificates, fronts.Certificate{Chain: c.Chain, Key: key})
+		certificates = append(certificates, entryhost.Certificate{Chain: c.Chain, Key: key})
 	}
 	if err := w.sites.SetCertificates(certificates, a.Thumbprint); err != nil {
 		t.Fatal(err)
 	}
-	var sites []fronts.Site
+	var sites []entryhost.Site
 	r := hostapi.Report{Revision: a.Revision}
 	for _, f := range a.Fronts {
 		app := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, f.App+" "+r.Proto) })
-		sites = append(sites, fronts.Site{Listen: w.web, Names: f.Domains, Handler: w.sites.Redirect()},
-			fronts.Site{Listen: w.secure, Names: f.Domains, Handler: app, Secure: true})
+		sites = append(sites, entryhost.Site{Listen: w.web, Names: f.Domains, Handler: w.sites.Redirect()},
+			entryhost.Site{Listen: w.secure, Names: f.Domains, Handler: app, Secure: true})
 		p := w.place(f.ID)
 		for _, name := range f.Domains {
 			p.Domains = append(p.Domains, hostapi.DomainState{Name: name, Secure: w.sites.Secure(name)})

@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/palisade/palisade/apphost/front"
-	"github.com/palisade/palisade/apphost/place"
+	"github.com/palisade/palisade/apphost/entryhost"
+	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/deploy/fleet"
 	tuning "github.com/palisade/palisade/internal/util/memory"
 )
@@ -36,22 +36,22 @@ func (b *bench) balancerAlone(ctx context.Context, running *daemons, backs []fle
 // balance passes requests from port 80 to backs until ctx ends, with the code and the tuning of a front. The addresses of the backs are
 // separated by commas.
 func balance(ctx context.Context, addresses string) error {
-	var backs []front.Back
+	var backs []entryhost.Back
 	for text := range strings.SplitSeq(addresses, ",") {
 		address, err := netip.ParseAddrPort(text)
 		if err != nil {
 			return err
 		}
-		backs = append(backs, front.Back{ID: text, Address: address})
+		backs = append(backs, entryhost.Back{ID: text, Address: address})
 	}
-	balancer := front.New()
+	balancer := entryhost.New()
 	balancer.Set(backs)
-	var sites front.Sites
-	failed := sites.Set([]front.Site{{Listen: ":80", Handler: balancer}}) //nolint:contextcheck // the site ends with this process
+	var sites entryhost.Sites
+	failed := sites.Set([]entryhost.Site{{Listen: ":80", Handler: balancer}}) //nolint:contextcheck // the site ends with this process
 	if len(failed) > 0 {
 		return failed[0]
 	}
-	go place.TuneCores(ctx)
+	go placement.TuneCores(ctx)
 	tuning.TuneSmall(ctx)
 	return nil
 }

@@ -68,7 +68,7 @@ var refused = map[string][]struct{ from, to string }{
 	},
 	"App hosts, API clients and deployment": {
 		{"apphost/host", "fsm"},
-		{"apphost/place", "agent/kit/feature"},
+		{"apphost/placement", "agent/kit/feature"},
 		{"apphost/hostapi", "httpapi"},
 		{"httpapi/wire", "fsm"},
 		{"deploy/fleet", "agent"},
@@ -79,7 +79,7 @@ var refused = map[string][]struct{ from, to string }{
 	"Only the commands of apps": {{"feature/apps/internal/imagestore", "feature/apps/internal/registry"}},
 	"The internal parts": {
 		{"enforce/nft/internal/nftset", "enforce/nft/internal/xdp"},
-		{"feature/apps/internal/state", "feature/apps/internal/placement"},
+		{"feature/apps/internal/state", "feature/apps/internal/scheduler"},
 		{"feature/move/internal/topology", "feature/move/internal/protocol"},
 		{"feature/quota/internal/ledger", "feature/quota/internal/metering"},
 	},

@@ -96,9 +96,9 @@ var folders = []folder{
 
 	{"apphost/host", appHosts, "joins a fleet, runs its assignments, and reports their status"},
 	{"apphost/hostapi", appHosts, "the protocol between hosts and the fleet"},
-	{"apphost/place", appHosts, "runs one replica, or the proxy of an entry host"},
+	{"apphost/placement", appHosts, "runs one replica, or the proxy of an entry host"},
 	{"apphost/container", appHosts, "runs a container with runc or crun"},
-	{"apphost/front", appHosts, "balances visitors' requests over an app's replicas"},
+	{"apphost/entryhost", appHosts, "balances visitors' requests over an app's replicas"},
 	{"apphost/image", appHosts, "reads and unpacks container images"},
 	{"apphost/tunnel", appHosts, "WireGuard tunnels between containers and entry hosts"},
 	{"apphost/execstream", appHosts, "encodes the output and the result of `app exec`"},
