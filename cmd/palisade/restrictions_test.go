@@ -63,8 +63,9 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 func TestEveryRestrictionLoadsAsNftPrintsIt(t *testing.T) {
 	view, nics := restrictEverything(t)
 	log := slog.New(slog.DiscardHandler)
+	clock := feature.Clock{ConfirmedNow: func() (time.Time, bool) { return time.Now(), true }}
 	for _, f := range features() {
-		for _, r := range f.New(feature.Node{Log: log, DataDir: t.TempDir(), Now: time.Now}).Restrictions {
+		for _, r := range f.New(feature.Node{Log: log, DataDir: t.TempDir(), Now: time.Now, Extras: feature.Extras{clock}}).Restrictions {
 			t.Run(r.Names().Table, func(t *testing.T) {
 				ns, now := testnet.NewNamespace(t), time.Now()
 				tables := nft.NewTables(nft.Options{NetNS: ns.FD})
