@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"strconv"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -98,30 +97,12 @@ type AccountSetCmd struct {
 	ID   string  `arg:"" help:"Account."`
 	Note *string `clear:"" help:"Free-text note about the account."`
 	Contact
-	Protection
 	Writing
-}
-
-// Protection has the flags that protect an account or a VM from blocks for the reason unpaid. Scripts still use them; people are
-// taught exemption add.
-type Protection struct {
-	DoNotBlockUntil lastMoment `xor:"protect" hidden:"" placeholder:"TIME" help:"Refuse blocks with the reason unpaid that start before this time: +7d from now, or a time like 2026-01-31T08:00:00+01:00."`
-	NoProtection    bool       `xor:"protect" hidden:"" help:"Allow blocks with the reason unpaid again."`
-}
-
-// apply changes t, the time before which blocks for the reason unpaid are refused, if one of the flags is given.
-func (p *Protection) apply(t *time.Time) {
-	switch {
-	case p.NoProtection:
-		*t = time.Time{}
-	case !p.DoNotBlockUntil.IsZero():
-		*t = p.DoNotBlockUntil.Time
-	}
 }
 
 // Run implements the command. Contact data and the other settings need a request each; a wrong value changes neither.
 func (c *AccountSetCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
-	setsContact, setsOthers := c.Contact != (Contact{}), c.Note != nil || c.Protection != (Protection{})
+	setsContact, setsOthers := c.Contact != (Contact{}), c.Note != nil
 	switch {
 	case !setsContact && !setsOthers:
 		return usagef("nothing to change: see palisade account set --help")
@@ -160,7 +141,6 @@ func (c *AccountSetCmd) setOthers(ctx context.Context, t console.Terminal, api *
 	}
 	body := client.AccountRequest{DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note}
 	replace(&body.Note, c.Note)
-	c.apply(&body.DoNotBlockUntil)
 	write.IfMatch = a.Revision
 	a, err = change(write, a, func(w client.Write) (client.Account, error) { return api.PutAccount(ctx, c.ID, body, w) })
 	return printOutcome(t, write, err, func() error { return printAccount(t, &a) })

@@ -4,35 +4,11 @@ import (
 	"cmp"
 	"reflect"
 	"regexp"
-	"slices"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
-
-// standardCommands maps the declared paths of commands to the names that the help shows. docs/reference/glossary.md lists all aliases.
-func standardCommands() map[string]string {
-	return map[string]string{
-		"palisade answer":            "response",
-		"palisade guard":             "protected",
-		"palisade incident ceilings": "thresholds",
-		"palisade notify gateways":   "channels",
-		"palisade user scope":        "role",
-		"palisade app link":          "connect",
-		"palisade app unlink":        "disconnect",
-		"palisade account link":      "url",
-		"palisade account revoke":    "revoke-urls",
-		"palisade customer link":     "url",
-	}
-}
-
-// standardFlags maps the declared names of flags to the names that the help shows.
-func standardFlags() map[string]string {
-	return map[string]string{
-		"scope": "role", "source-guard": "anti-spoofing", "fronts": "entry-hosts", "backs": "app-hosts", "link": "connect",
-	}
-}
 
 // codeAliases maps standard names of incident kinds and problems to the codes that the API uses.
 func codeAliases() map[string]string {
@@ -43,7 +19,7 @@ func codeAliases() map[string]string {
 	}
 }
 
-// valueAliases returns the aliases that a flag or an argument accepts, by its command's declared path and its own name. Other values are
+// valueAliases returns the aliases that a flag or an argument accepts, by its command's path and its own name. Other values are
 // never translated, because a VM or an account may have such a name.
 func valueAliases() map[string]map[string]string {
 	codes, events := codeAliases(), codeAliases()
@@ -56,7 +32,7 @@ func valueAliases() map[string]map[string]string {
 	return map[string]map[string]string{
 		"palisade exemption add incident":  codes,
 		"palisade policy set on":           codes,
-		"palisade incident ceilings set":   codes,
+		"palisade incident thresholds set": codes,
 		"palisade incident ignore on":      codes,
 		"palisade report assign kind":      codes,
 		"palisade report confirm kind":     codes,
@@ -66,43 +42,25 @@ func valueAliases() map[string]map[string]string {
 	}
 }
 
-// useStandardNames renames commands and flags. The declared name becomes the first alias, so scripts keep working.
-func useStandardNames(k *kong.Kong) error {
-	commands, flags, values := standardCommands(), standardFlags(), valueAliases()
-	var rename func(n *kong.Node, path string)
-	rename = func(n *kong.Node, path string) {
-		for _, child := range n.Children {
-			rename(child, path+" "+cmp.Or(child.Tag.Get("edits"), child.Name)) // an edit takes the same values as its set
-		}
+// acceptValueAliases makes the flags and arguments of valueAliases translate their values. docs/reference/glossary.md lists all aliases.
+func acceptValueAliases(k *kong.Kong) error {
+	aliases := valueAliases()
+	for _, n := range k.Model.Leaves(false) {
+		path := help.PathOf(n.Parent) + " " + cmp.Or(n.Tag.Get("edits"), n.Name) // an edit takes the same values as its set
 		for _, arg := range n.Positional {
-			acceptAliases(arg, values[path+" "+arg.Name])
+			acceptAliases(arg, aliases[path+" "+arg.Name])
 		}
 		for _, f := range n.Flags {
-			acceptAliases(f.Value, values[path+" "+f.Name])
-			if standard := flags[f.Name]; standard != "" {
-				f.Name, f.Aliases = standard, slices.Insert(f.Aliases, 0, f.Name)
-			}
-		}
-		if standard := commands[path]; standard != "" {
-			n.Name, n.Aliases = standard, slices.Insert(n.Aliases, 0, n.Name)
+			acceptAliases(f.Value, aliases[path+" "+f.Name])
 		}
 	}
-	rename(k.Model.Node, help.PathOf(k.Model.Node))
 	return nil
-}
-
-// declaredName returns the name that a flag had before useStandardNames. The API's field has that name.
-func declaredName(f *kong.Flag) string {
-	if len(f.Aliases) > 0 && standardFlags()[f.Aliases[0]] == f.Name {
-		return f.Aliases[0]
-	}
-	return f.Name
 }
 
 // codeInValue matches the parts of values such as "brute_force=500" and "incident:brute_force".
 var codeInValue = regexp.MustCompile(`[^:=]+`)
 
-// acceptAliases makes a string value, or a list of strings, translate aliases while it is parsed. So they also work with older agents.
+// acceptAliases makes a string value, or a list of strings, translate aliases while it is parsed.
 func acceptAliases(v *kong.Value, aliases map[string]string) {
 	if aliases == nil {
 		return

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 )
@@ -27,24 +26,14 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 		return fmt.Sprintf("%s %s", commandName(kctx.Selected()), values)
 	}
 	for _, c := range []struct{ standard, original string }{
-		{"responses", "answers"},
-		{"protected add 192.0.2.7", "guard add 192.0.2.7"},
-		{"notify channels rm mail", "notify gateway rm mail"},
-		{"user role ann viewer", "user scope ann viewer"},
-		{"app connect shop db:3306", "app link shop db:3306"},
-		{"app disconnect shop db", "app unlink shop db"},
-		{"customer url ann", "customer link ann"},
 		{"account revoke-urls ann", "account revoke ann"},
-		{"token create ci --role viewer", "token create ci --scope viewer"},
-		{"vm set web --anti-spoofing on", "vm set web --source-guard on"},
-		{"app update shop --entry-hosts 2 --app-hosts 3 --connect db:3306", "app update shop --fronts 2 --backs 3 --link db:3306"},
 		{"host invite --role entry", "host invite --role front"},
 		{"host invite --role app", "host invite"},
-		{"incident thresholds mail=5 brute_force=7", "incident ceilings mail=5 guessing=7"},
+		{"incident thresholds mail=5 brute_force=7", "incident thresholds mail=5 guessing=7"},
 		{"policy set p --on carpet_bombing,report_brute_force --on mail", "policy set p --on spread_in,report_guessing,mail"},
 		{"report assign r1 192.0.2.7 now --kind brute_force", "report assign r1 192.0.2.7 now --kind guessing"},
 		{"notify rules set r --to ann --events problem:token_expiring", "notify rules set r --to ann --events problem:token_ending"},
-		{"incident thresholds spam=5", "incident ceilings mail=5"},
+		{"incident thresholds spam=5", "incident thresholds mail=5"},
 		{"policy set p --on spam,report_spam", "policy set p --on mail,report_mail"},
 		{"notify rules set r --to ann --events incident:spam", "notify rules set r --to ann --events incident:mail"},
 		{"notify rules set r --to ann --events decision:report_spam", "notify rules set r --to ann --events decision:report_mail"},
@@ -62,39 +51,24 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 	}
 }
 
-func TestAnOriginalCommandNameIsNotTakenForATarget(t *testing.T) {
-	g := newGrammar(t)
-	for _, name := range []string{"guard", "customer"} {
-		if err := g.check([]string{"block", name, "web"}); err == nil {
-			t.Errorf(`"palisade block %s web" would block two VMs`, name)
-		}
-	}
-}
-
-func TestMovedCommandsKeepHiddenAliases(t *testing.T) {
-	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) { // the refusal names the request
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprintf(w, `{"status":403,"code":"forbidden","detail":"%s %s"}`, r.Method, r.URL.Path)
-	})
-	var all strings.Builder
-	run(t.Context(), []string{"help", "--all"}, &all, io.Discard)
-	for _, c := range []struct{ standard, original, request string }{
-		{"account url ann", "customer link ann", "POST /v1/accounts/ann/links"},
-		{"account revoke-urls ann", "customer revoke ann", "DELETE /v1/accounts/ann/links"},
-		{"account token ls ann", "customer token ls ann", "GET /v1/accounts/ann/tokens"},
-		{"keys ca show --pem", "ca show --pem", "GET /v1/ca"},
-		{"keys ca rotate", "ca rotate", "POST /v1/ca/rotate"},
-		{"keys gossip rotate", "gossip-key rotate", "POST /v1/gossip-key/rotate"},
+// TestWordsThatAreNoCommandsAreRefused: none of these may be taken for a target, or for the name of an object to show.
+func TestWordsThatAreNoCommandsAreRefused(t *testing.T) {
+	for line, advice := range map[string]string{
+		"block resume b1": "exemption rm", "block resume": "exemption rm", "blocks resume b1": "exemption rm",
+		"block --force resume b1": "exemption rm", "block --only web resume b1": "reads like a command",
+		"block exceptions": "exemption ls", "block --key k exceptions": "reads like a command",
+		"block unexcept e1": "exemption rm", "block --key k unexcept e1": "reads like a command",
+		"answers": "response", "guard add web": "protected", "ca show": "keys ca", "gossip-key rotate": "keys gossip",
+		"incident ceilings": "thresholds", "notify gateways": "channels", "notify gateway rm mail": "channels",
+		"customer link ann": "account", "account link ann": "url", "user scope ann viewer": "role",
+		"app link shop db:3306": "connect", "app unlink shop db": "disconnect",
+		"token create ci --scope viewer": "mean:\n  --role", "app run shop --link db:3306": "mean:\n  --connect",
+		"vm set web --no-protection": "unknown flag", "--ca-file ca.pem status": "unknown flag",
 	} {
-		for _, line := range []string{c.standard, c.original} {
-			words := strings.Fields(line)
-			if got := command(t, append(words, "--socket", socket)...); !strings.Contains(got, c.request) {
-				t.Errorf("palisade %s: %s; want %s", line, got, c.request)
-			}
-			if listed := strings.Contains(all.String(), "\n  "+words[0]+" "); listed != (line == c.standard) {
-				t.Errorf("help --all lists %s: %t", words[0], listed)
-			}
+		var stderr strings.Builder
+		code := run(t.Context(), append(strings.Fields(line), "--socket", t.TempDir()+"/none"), io.Discard, &stderr)
+		if code != exitUsage || !strings.Contains(stderr.String(), advice) {
+			t.Errorf("palisade %s: exit code %d, %s; want %q", line, code, &stderr, advice)
 		}
 	}
 }

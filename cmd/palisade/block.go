@@ -27,7 +27,6 @@ type BlockCmd struct {
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift all blocks of a target with the given --reason. For a single block, use unblock."`
 	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`
-	Resume   BlockResumeCmd   `cmd:"" several:"" hidden:"" help:"End the grace period of a paused block now, or one of a block's exceptions."`
 	Receipts BlockReceiptsCmd `cmd:"" list:"" help:"Show which nodes enforce the block's last change, and wait for them."`
 	Bulk     BlockBulkCmd     `cmd:"" help:"Block the addresses in a file; or add, lift and change thousands of blocks from a file of JSON lines."`
 	Sync     BlockSyncCmd     `cmd:"" help:"Block exactly the targets in a file for one reason, and lift your other blocks for it: for the nightly list of a billing system."`

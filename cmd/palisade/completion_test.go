@@ -27,7 +27,7 @@ func TestBashCompletion(t *testing.T) {
 		"palisade -o ":                       "text json",
 		"palisade --output j":                "json",
 		"palisade block ls --state ":         "pending active lifted ended all",
-		"palisade answer ls --state ":        "proposed acting",
+		"palisade response ls --state ":      "proposed acting",
 		"palisade block add --reas":          "--reason",
 		"palisade block add vm --no":         "--note",
 		"palisade completion --soc":          "--socket",

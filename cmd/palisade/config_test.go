@@ -332,7 +332,7 @@ func TestConfigStandingBlocks(t *testing.T) {
 
 	f.apply("[blocks.renamed]" + block + "ports = ['tcp/25']")
 	wantOnly("b2")
-	f.exits(exitOK, "block exceptions", "vm-1.*b2")
+	f.exits(exitOK, "exemption ls", "vm-1.*b2")
 	f.write("f.toml", "[blocks.renamed]"+block+"ports = ['tcp/25']\nreason = 'other'")
 	f.writesNothing(exitRefused, "config apply FILE", "exemptions")
 	f.exits(exitOK, "config apply FILE --force")

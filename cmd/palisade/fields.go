@@ -23,7 +23,7 @@ func namesOf(arguments []*kong.Positional, flags []*kong.Flag) typedNames {
 	}
 	for _, f := range flags {
 		if !f.IsBool() || f.Set {
-			add(f.Value, declaredName(f), "--"+f.Name)
+			add(f.Value, f.Name, "--"+f.Name)
 		}
 	}
 	for _, a := range arguments {

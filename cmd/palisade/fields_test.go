@@ -30,7 +30,7 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 		code = run(t.Context(), append(args, "--socket", socket), io.Discard, &stderr)
 		return code, stderr.String()
 	}
-	for _, line := range []string{"list put feed " + file, "guard add 203.0.113.7", "notify recipients set ann --email ann@mail.example"} {
+	for _, line := range []string{"list put feed " + file, "protected add 203.0.113.7", "notify recipients set ann --email ann@mail.example"} {
 		if code, message := palisade(strings.Fields(line)...); code != exitOK {
 			t.Fatalf("palisade %s: exit code %d, %s", line, code, message)
 		}
@@ -38,12 +38,12 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 	// Complete commands, to which one flag is added at a time.
 	lines := []string{
 		"block add web", "block edit b1 --no-end", "block confirm b1", "block lift b1", "vm set web --owner x", "vm rm gone",
-		"account set acct-42 --no-protection",
+		"account set acct-42 --note x",
 		"list put feed " + file, "list patch feed", "list rm feed", "list source feed https://lists.example/feed.txt",
-		"guard add 203.0.113.8", "guard rm 203.0.113.7",
-		"settings set --voters 3", "token create billing --scope billing", "join-token create", "node drain n2",
+		"protected add 203.0.113.8", "protected rm 203.0.113.7",
+		"settings set --voters 3", "token create billing --role billing", "join-token create", "node drain n2",
 		"node undrain n2", "node set n2 --remote", "node retire n2",
-		"policy set mail --mode tell", "notify gateways set mail smtp://mail.example", "notify recipients set bob --email bob@mail.example",
+		"policy set mail --mode tell", "notify channels set mail smtp://mail.example", "notify recipients set bob --email bob@mail.example",
 		"notify recipients set eve --time-zone UTC --account acme",
 		"notify rules set all --events problem --to ann",
 	}

@@ -25,7 +25,7 @@ type Globals struct {
 	Socket    string        `default:"/run/palisade/palisade.sock" env:"PALISADE_SOCKET" placeholder:"PATH" group:"Of every command:" help:"Unix socket of the agent (default ${default})."`
 	Server    []string      `sep:"none" env:"PALISADE_SERVER" placeholder:"URL" group:"Of every command:" help:"Call a node over TCP instead, for example https://192.0.2.1:8440. Give it for several nodes, or with commas: the next one is asked if one does not answer."`
 	TokenFile string        `placeholder:"FILE" group:"Of every command:" help:"File with the token for --server (or $$PALISADE_TOKEN_FILE); for join, with the join token. Other users of the machine could read an argument."`
-	CAFile    string        `name:"ca" aliases:"ca-file" placeholder:"FILE" group:"Of every command:" help:"Certificates (PEM) that verify --server; else those of the system."`
+	CAFile    string        `name:"ca" placeholder:"FILE" group:"Of every command:" help:"Certificates (PEM) that verify --server; else those of the system."`
 	RetryFor  time.Duration `default:"5s" group:"Of every command:" help:"How long to try again while there is no quorum or no connection."`
 
 	Stdin  io.Reader `kong:"-"`

@@ -89,7 +89,7 @@ func TestGrammarOneFileIsPositional(t *testing.T) {
 }
 
 func TestGrammarHasTheWordsOfThePage(t *testing.T) {
-	for old, word := range map[string]string{"scope": "role", "owner": "account", "until": "ends", "source-guard": "anti-spoofing"} {
+	for old, word := range map[string]string{"owner": "account", "until": "ends"} {
 		checkRule(t, "--"+word+" must mean --"+old, nil, func(n *kong.Node) bool {
 			return flagNamed(n, old) != nil && flagNamed(n, word) != flagNamed(n, old)
 		})
@@ -151,7 +151,7 @@ func TestHintsAreRelated(t *testing.T) {
 	g := newGrammar(t)
 	for line, want := range map[string]string{
 		"vm restart web": "", "vm add web": "", "vm history web": "", "restart web": "", "open web": "", "mail web": "", "show web": "",
-		"token block x": "", "vm ls --time 2d": "", "block ls --last 5": "", "block edit b1 --in 2h": "", "guard rm web --for 2h": "",
+		"token block x": "", "vm ls --time 2d": "", "block ls --last 5": "", "block edit b1 --in 2h": "", "protected rm web --for 2h": "",
 		"show vm web": "palisade vm show:", "drain n1": "palisade node drain:", "account suspend acme": "palisade block add:",
 		"block web --comment x": "--note:", "user add ann --rol viewer": "--role:",
 	} {

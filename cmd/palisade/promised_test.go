@@ -39,9 +39,6 @@ func usages(path string, n *kong.Node) []string {
 	}
 	for _, flag := range n.Flags {
 		lines = append(lines, valueLines(path+" --"+flag.Name, flag.Value)...)
-		if declared := declaredName(flag); declared != flag.Name {
-			lines = append(append(lines, path+" --"+flag.Name), valueLines(path+" --"+declared, flag.Value)...)
-		}
 		for _, alias := range flag.Aliases {
 			lines = append(lines, path+" --"+alias)
 		}
@@ -53,12 +50,12 @@ func usages(path string, n *kong.Node) []string {
 		}
 	}
 	for _, child := range n.Children {
+		if child.Hidden && n.Name == "demo" { // only the demo itself runs these; units run the other hidden commands
+			continue
+		}
 		lines = append(lines, usages(path+" "+child.Name, child)...)
 		for _, alias := range child.Aliases {
 			lines = append(lines, path+" "+alias)
-			if standardCommands()[path+" "+alias] == child.Name {
-				lines = append(lines, usages(path+" "+alias, child)...)
-			}
 		}
 		if child == n.DefaultCmd {
 			lines = append(lines, path+" means "+child.Name)
@@ -77,7 +74,7 @@ func required(n *kong.Node) string {
 	}
 	for _, flag := range n.Flags {
 		if flag.Required {
-			needed = append(needed, "--"+declaredName(flag))
+			needed = append(needed, "--"+flag.Name)
 		}
 	}
 	return cmp.Or(strings.Join(needed, " "), "nothing")

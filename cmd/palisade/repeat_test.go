@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/palisade/palisade/fsm"
 )
 
 func TestSetKeepsAConcurrentChange(t *testing.T) {
 	for _, key := range []string{"", " --key k1"} {
 		for _, c := range []struct{ set, show, before, mine, theirs string }{
-			{"vm set web ", "vm show web", "--source-guard off", "--address 198.51.100.99", "--owner acme"},
-			{"account set acme ", "account show acme", "--note old", "--note newer", "--do-not-block-until 2099-01-01T00:00:00Z"},
+			{"vm set web ", "vm show web", "--anti-spoofing off", "--address 198.51.100.99", "--owner acme"},
 			{"settings set ", "settings show", "--max-vms 7", "--max-vms 4711", "--redirect-title Closed"},
 		} {
 			f := newEmptyEditFleet(t)
@@ -26,6 +28,17 @@ func TestSetKeepsAConcurrentChange(t *testing.T) {
 			}
 			f.expect(exitOK, c.set+c.mine+key, "") // as after a lost response
 		}
+	}
+}
+
+func TestAccountSetKeepsAConcurrentProtection(t *testing.T) {
+	f := newEmptyEditFleet(t)
+	f.expect(exitOK, "account set acme --note old", "")
+	until := time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
+	f.beforePut <- func() { f.Apply(fsm.PutAccount{ID: "acme", Note: "old", DoNotBlockUntil: until}) }
+	f.expect(exitOK, "account set acme --note newer", "")
+	if shown, _ := f.expect(exitOK, "account show acme -o json", ""); !strings.Contains(shown, "newer") || !strings.Contains(shown, "2099") {
+		t.Errorf("a change is lost: %s", shown)
 	}
 }
 

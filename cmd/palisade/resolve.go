@@ -21,7 +21,6 @@ const (
 	namesBlock     = "block"     // a block to change
 	namesAnyBlock  = "any-block" // a block to read, which may be on more than what was typed
 	namesUnblocked = "unblocked" // a block that was just unblocked
-	namesExempt    = "exempt"    // a block on all VMs or one of its exceptions, or what is exempt
 	namesIncident  = "incident"
 	namesProposal  = "proposal" // an incident whose response waits for approval
 	namesResponse  = "response" // an incident whose response waits for approval, or is in force
@@ -33,8 +32,6 @@ func namesHelp(names string) string {
 	switch names {
 	case namesBlock, namesAnyBlock, namesUnblocked:
 		return " Or a VM, an account, an address or a list that has one block."
-	case namesExempt:
-		return " Or the VM, account or address that is exempt."
 	case namesIncident:
 		return " Or a VM that has one open incident."
 	case namesProposal:
@@ -67,8 +64,6 @@ func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, veri
 		switch names {
 		case namesBlock, namesAnyBlock:
 			word, err = resolveBlock(ctx, g, api, word, names == namesAnyBlock)
-		case namesExempt:
-			word, err = resolveExempt(ctx, api, word)
 		case namesIncident, namesProposal, namesResponse:
 			word, err = resolveIncident(ctx, api, word, names)
 		case namesVM:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -20,6 +21,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/node/backup"
 )
 
@@ -39,6 +41,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits,
 			"keep":  keep,
+			"put":   put,
 			"fleet": breakFleet,
 		},
 	})
@@ -123,6 +126,16 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
+}
+
+// put sends a request to the API, for a field that no command sets.
+func put(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: put PATH JSON")
+	}
+	api, err := client.New(client.Options{Socket: ts.Getenv("PALISADE_SOCKET")})
+	ts.Check(err)
+	ts.Check(api.Put(context.Background(), args[0], json.RawMessage(args[1]), client.Write{}, nil))
 }
 
 // keep sets a variable to the first match of a pattern in the last standard output.

@@ -67,7 +67,7 @@ type SettingsSetCmd struct {
 	RedirectLink      *string `clear:"" placeholder:"URL" help:"Link on the page, for example to pay; empty for none."`
 	Voters            *int    `placeholder:"N" help:"How many nodes vote: 1, 3, 5 or 7."`
 	ReplaceVoterAfter *span   `placeholder:"TIME" help:"How long a voter must be unreachable or behind before another node replaces it, for example 5m."`
-	SourceGuard       *string `enum:"on,off,report" placeholder:"on|off|report" help:"Anti-spoofing: let VMs use only their registered addresses, unless a VM has a setting of its own. report only records what on would drop."`
+	AntiSpoofing      *string `sets:"source_guard" enum:"on,off,report" placeholder:"on|off|report" help:"Anti-spoofing: let VMs use only their registered addresses, unless a VM has a setting of its own. report only records what on would drop."`
 	ForgetVMsAfter    *span   `name:"forget-vms-after" placeholder:"TIME" help:"How long a VM can be missing from its hypervisor before it is archived, for example 30d."`
 	SessionIdle       *span   `placeholder:"TIME" help:"How long a session on the web page lasts without use, for example 15m."`
 	SessionLifetime   *span   `placeholder:"TIME" help:"How long a session on the web page lasts at most, for example 8h."`
@@ -101,7 +101,7 @@ func (c *SettingsSetCmd) set(ctx context.Context, t console.Terminal, api *clien
 	replace(&body.Redirect.Text, c.RedirectText)
 	replace(&body.Redirect.Link, c.RedirectLink)
 	replace(&body.Voters, c.Voters)
-	replace(&body.SourceGuard, c.SourceGuard)
+	replace(&body.SourceGuard, c.AntiSpoofing)
 	replace(&body.MinListShare, c.MinListShare)
 	replace(&body.AdminCodes, c.AdminCodes)
 	replace(&body.ReplaceVoterAfter, (*string)(c.ReplaceVoterAfter))

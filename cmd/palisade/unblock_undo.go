@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 )
 
@@ -54,27 +53,4 @@ func resolveUnblocked(ctx context.Context, api *client.Client, word string) (str
 		return found[0].ID, nil
 	}
 	return "", usagef("%d blocks on %s were unblocked; give the id of one:%s", len(found), cell(word), blockLines(found))
-}
-
-// BlockResumeCmd ends a grace period or an exception early.
-type BlockResumeCmd struct {
-	ID    string `arg:"" names:"block" help:"Id of the block, for example b17."`
-	Only  string `sets:"only" placeholder:"TARGET" help:"End the exception of this VM or address instead of the grace period."`
-	Force bool   `help:"Do it even if the block then cuts off an administrator."`
-	Waiting
-}
-
-// Run implements the command.
-func (c *BlockResumeCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
-	request, done := wire.ResumeRequest{}, "is in force again"
-	if c.Only != "" {
-		request.Only, done = new(new(Sort).target(c.Only)), "applies to "+cell(c.Only)+" again"
-	}
-	write := c.write()
-	write.Force = c.Force
-	w, err := api.ResumeBlock(ctx, c.ID, request, write)
-	if !w.Block.LiftedAt.IsZero() {
-		done = "stays " + w.Block.State + ", and its grace period is over"
-	}
-	return printOutcome(t, write, err, func() error { return printWritten(t, w, c.Wait, done) })
 }

@@ -21,7 +21,7 @@ type UserCmd struct {
 	Ls     UserLsCmd     `cmd:"" aliases:"list" list:"created_at,last_login" help:"List the users that log in with a password."`
 	Add    UserAddCmd    `cmd:"" help:"Create a user."`
 	Passwd UserPasswdCmd `cmd:"" help:"Set a user's password, which ends all sessions of the user."`
-	Scope  UserScopeCmd  `cmd:"" several:"" help:"Set what a user may do, which ends all sessions of the user."`
+	Role   UserRoleCmd   `cmd:"" several:"" help:"Set what a user may do, which ends all sessions of the user."`
 	Codes  UserCodesCmd  `cmd:"" name:"reset-codes" help:"Remove the one-time codes of users who have lost their device and their recovery codes."`
 	Rm     UserRmCmd     `cmd:"" aliases:"remove" help:"Delete users, and end their sessions."`
 }
@@ -80,8 +80,8 @@ func (f *PasswordFlags) ask(g *Globals, user string) (string, error) {
 
 // UserAddCmd creates a user.
 type UserAddCmd struct {
-	Name  string `arg:"" help:"Name: what the user does appears in the audit log as user:NAME."`
-	Scope string `required:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
+	Name string `arg:"" help:"Name: what the user does appears in the audit log as user:NAME."`
+	Role string `required:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 	PasswordFlags
 	IfMissing bool `help:"If the user exists with this role, say so and exit with 0; the password stays."`
 }
@@ -89,7 +89,7 @@ type UserAddCmd struct {
 // Run implements the command. A user that exists is left alone.
 func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	switch u, err := api.User(ctx, c.Name); {
-	case err == nil && c.IfMissing && u.Scope == c.Scope:
+	case err == nil && c.IfMissing && u.Scope == c.Role:
 		return alreadySo(g, "there is a user "+c.Name)
 	case err == nil:
 		return usagef("the user %q exists already; change it with user passwd or user role", c.Name)
@@ -100,7 +100,7 @@ func (c *UserAddCmd) Run(ctx context.Context, g *Globals, api *client.Client) er
 	if err != nil {
 		return err
 	}
-	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Scope, Password: password, ChangePassword: c.ChangePassword}, 0)
+	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Role, Password: password, ChangePassword: c.ChangePassword}, 0)
 	return show(g, u, err, func(u *client.User) error { return printUser(g, u) })
 }
 
@@ -123,18 +123,18 @@ func (c *UserPasswdCmd) Run(ctx context.Context, g *Globals, api *client.Client)
 	return show(g, u, err, func(u *client.User) error { return printUser(g, u) })
 }
 
-// UserScopeCmd sets a scope.
-type UserScopeCmd struct {
-	Name  string `arg:"" help:"Name, as user ls shows it."`
-	Scope string `arg:"" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
+// UserRoleCmd sets a scope.
+type UserRoleCmd struct {
+	Name string `arg:"" help:"Name, as user ls shows it."`
+	Role string `arg:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
 }
 
-func (c *UserScopeCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
+func (c *UserRoleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	current, err := api.User(ctx, c.Name)
 	if err != nil {
 		return err
 	}
-	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Scope}, current.Revision)
+	u, err := api.PutUser(ctx, c.Name, client.UserRequest{Scope: c.Role}, current.Revision)
 	return show(t, u, err, func(u *client.User) error { return printUser(t, u) })
 }
 

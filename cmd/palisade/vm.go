@@ -254,18 +254,17 @@ func boundTo(s *client.SourceGuard) string {
 
 // VMSetCmd changes those declared properties of a VM that are given as flags.
 type VMSetCmd struct {
-	VM          string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
-	Name        *string  `clear:"" single:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
-	Owner       *string  `clear:"" help:"Account that owns it; empty for none. If the node's inventory names an owner, its next report brings that back."`
-	Address     []string `sets:"addresses" sep:"none" single:"" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
-	NoAddresses bool     `help:"Declare no addresses."`
-	Create      bool     `help:"Declare a VM that no node has seen yet."`
-	SourceGuard *string  `enum:"on,off,report,inherit" placeholder:"MODE" help:"Anti-spoofing: on lets it use only its registered addresses, off any; report only records what on would drop; inherit follows the settings."`
-	Force       bool     `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
+	VM           string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
+	Name         *string  `clear:"" single:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
+	Owner        *string  `clear:"" help:"Account that owns it; empty for none. If the node's inventory names an owner, its next report brings that back."`
+	Address      []string `sets:"addresses" sep:"none" single:"" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
+	NoAddresses  bool     `help:"Declare no addresses."`
+	Create       bool     `help:"Declare a VM that no node has seen yet."`
+	AntiSpoofing *string  `sets:"source_guard" enum:"on,off,report,inherit" placeholder:"MODE" help:"Anti-spoofing: on lets it use only its registered addresses, off any; report only records what on would drop; inherit follows the settings."`
+	Force        bool     `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 
 	SameCustomer bool `help:"With --owner: the new account is the same customer, so the VM keeps its exemptions and settings."`
 	Yes          bool `help:"Do not ask before the owner changes. The command asks only on a terminal."`
-	Protection
 	Writing
 }
 
@@ -276,8 +275,7 @@ func (c *VMSetCmd) Run(ctx context.Context, g *Globals, t console.Terminal, api 
 	if c.NoAddresses && len(c.Address) > 0 {
 		return usagef("--no-addresses and --address exclude each other")
 	}
-	if !c.Create && c.Name == nil && c.Owner == nil && len(c.Address) == 0 && !c.NoAddresses && c.SourceGuard == nil &&
-		c.Protection == (Protection{}) {
+	if !c.Create && c.Name == nil && c.Owner == nil && len(c.Address) == 0 && !c.NoAddresses && c.AntiSpoofing == nil {
 		return usagef("nothing to change: see palisade vm set --help")
 	}
 	var previous *client.VM
@@ -307,8 +305,7 @@ func (c *VMSetCmd) isSameTarget(before, now *client.VM) bool {
 // set applies the flags to v and saves it. It fails if the VM has changed since v was read.
 func (c *VMSetCmd) set(ctx context.Context, g *Globals, t console.Terminal, api *client.Client, v client.VM, write client.Write) error {
 	body := client.VMRequest{Name: v.Name, Owner: v.Owner, Addresses: v.Declared, DoNotBlockUntil: v.DoNotBlockUntil}
-	c.apply(&body.DoNotBlockUntil)
-	replace(&body.SourceGuard, c.SourceGuard)
+	replace(&body.SourceGuard, c.AntiSpoofing)
 	replace(&body.Name, c.Name)
 	replace(&body.Owner, c.Owner)
 	if c.NoAddresses || len(c.Address) > 0 {

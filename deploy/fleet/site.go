@@ -111,7 +111,7 @@ func (f *Fleet) OpenCustomerPage(ctx context.Context, g Guest, port string) (str
 			return "", err
 		}
 	}
-	_, err = f.Palisade(ctx, "customer", "site", "--url", site, "--name", "Example Hosting", "--contact", "support@example.net")
+	_, err = f.Palisade(ctx, "account", "site", "--url", site, "--name", "Example Hosting", "--contact", "support@example.net")
 	if err != nil {
 		return "", err
 	}

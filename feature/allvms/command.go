@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -16,9 +14,7 @@ import (
 )
 
 type commands struct {
-	Except     exceptCmd `cmd:"" several:"target" help:"For a block on all VMs: keep a relay reachable, exempt from a rate limit, or let billing exempt. To open a port for a customer: palisade exemption add."`
-	Exceptions listCmd   `cmd:"" several:"" list:"created_at" hidden:"" help:"List the exceptions from blocks on all VMs, and below them those from other blocks."`
-	Unexcept   removeCmd `cmd:"" several:"" hidden:"" help:"End an exception."`
+	Except exceptCmd `cmd:"" several:"target" help:"For a block on all VMs: keep a relay reachable, exempt from a rate limit, or let billing exempt. To open a port for a customer: palisade exemption add."`
 }
 
 type exceptCmd struct {
@@ -68,73 +64,4 @@ func report(t console.Terminal, err error, document any, line string) error {
 		return t.PrintJSON(document)
 	}
 	return t.PrintText(line + "\n")
-}
-
-type listCmd struct {
-	Block string `arg:"" optional:"" names:"exempt" help:"Only those from this block."`
-}
-
-func (c *listCmd) Run(ctx context.Context, t console.Terminal) error {
-	all, err := exceptionsOf(ctx, t, c.Block)
-	if err != nil {
-		return err
-	}
-	if t.JSON() {
-		return t.PrintJSON(all)
-	}
-	var rows [][]string
-	for _, e := range all.Items {
-		until := ""
-		if !e.EndsAt.IsZero() {
-			until = text.Time(e.EndsAt)
-		}
-		rows = append(rows, []string{e.ID, whom(&e), e.Actor, until, e.Note, e.Block})
-	}
-	for _, block := range all.ForSale {
-		t.Note("billing may make exceptions from %s\n", block)
-	}
-	if err := t.PrintTable([]string{"ID", "FOR", "BY", "UNTIL", "NOTE", "BLOCK"}, rows); err != nil {
-		return err
-	}
-	return printOtherExemptions(ctx, t, c.Block, all.Items)
-}
-
-// isID reports whether an argument with the tag names:"exempt" is an id. Otherwise each line has a kind and a name: "VM vm-1".
-func isID(argument string) bool { return !strings.Contains(argument, " ") }
-
-// exceptionsOf returns the exceptions that such an argument selects, or all if it is empty.
-func exceptionsOf(ctx context.Context, t console.Terminal, argument string) (all exceptionList, err error) {
-	query := url.Values{}
-	if argument != "" && isID(argument) {
-		query.Set("block", argument)
-	}
-	err = t.Get(ctx, path, query, &all)
-	if !isID(argument) {
-		meanings := strings.Split(argument, "\n")
-		all.Items = slices.DeleteFunc(all.Items, func(e fsm.Exception) bool {
-			return !slices.Contains(meanings, whom(&e)) && !slices.Contains(meanings, "VM "+e.VM)
-		})
-	}
-	return all, err
-}
-
-type removeCmd struct {
-	ID string `arg:"" names:"exempt" help:"Id of the exception, as palisade block exceptions shows it."`
-}
-
-func (c *removeCmd) Run(ctx context.Context, t console.Terminal) error {
-	if !isID(c.ID) {
-		all, err := exceptionsOf(ctx, t, c.ID)
-		if err != nil {
-			return err
-		}
-		if len(all.Items) != 1 {
-			return fmt.Errorf("%s has %d exceptions of its own; give an id from: palisade block exceptions",
-				strings.ReplaceAll(c.ID, "\n", " or "), len(all.Items))
-		}
-		c.ID = all.Items[0].ID
-	}
-	var e fsm.Exception
-	err := t.Send(ctx, http.MethodDelete, path+"/"+url.PathEscape(c.ID), nil, &e)
-	return report(t, err, e, fmt.Sprintf("%s  the exception of %s from %s has ended", e.ID, whom(&e), e.Block))
 }

@@ -18,8 +18,8 @@ import (
 )
 
 type commands struct {
-	Policy policyCmd `cmd:"" help:"Set the response to incidents: nothing, a proposal, or automatic blocks."`
-	Answer answerCmd `cmd:"" help:"Show what policies did about incidents, and accept or decline what they propose."`
+	Policy   policyCmd `cmd:"" help:"Set the response to incidents: nothing, a proposal, or automatic blocks."`
+	Response answerCmd `cmd:"" help:"Show what policies did about incidents, and accept or decline what they propose."`
 }
 
 type policyCmd struct {

@@ -15,20 +15,19 @@ import (
 
 // commands are subcommands of "palisade account".
 type commands struct {
-	Site   siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
-	Link   linkCmd   `cmd:"" help:"Print a signed URL of the page of an account."`
-	Revoke revokeCmd `cmd:"" several:"" help:"Revoke all signed URLs that were made for an account so far."`
-	Token  struct {
+	Site       siteCmd   `cmd:"" help:"Show or set where and under which name customers see their pages."`
+	URL        linkCmd   `cmd:"" name:"url" help:"Print a signed URL of the page of an account."`
+	RevokeURLs revokeCmd `cmd:"" name:"revoke-urls" aliases:"revoke" several:"" help:"Revoke all signed URLs that were made for an account so far."`
+	Token      struct {
 		Create tokenCreateCmd `cmd:"" help:"Make a token, and print it this once."`
 		Ls     tokenLsCmd     `cmd:"" aliases:"list" list:"created_at,last_used_at" help:"List the tokens of an account."`
 		Rm     tokenRmCmd     `cmd:"" several:"id" help:"Delete a token."`
 	} `cmd:"" help:"Tokens with which customers manage their own apps."`
 }
 
-// rootCmd has the feature's own commands. "palisade customer" stays for scripts.
+// rootCmd has the feature's own commands.
 type rootCmd struct {
 	Language languageCommands `cmd:"" help:"Translate or reword the pages and mails that customers read."`
-	Customer commands         `cmd:"" hidden:"" help:"Older names of some commands of palisade account."`
 }
 
 type siteCmd struct {

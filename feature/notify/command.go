@@ -24,7 +24,7 @@ type commands struct {
 }
 
 type notifyCmd struct {
-	Gateways   gatewayCmd            `cmd:"" aliases:"gateway" help:"Channels for e-mail and SMS."`
+	Channels   gatewayCmd            `cmd:"" help:"Channels for e-mail and SMS."`
 	Recipients recipientCmd          `cmd:"" aliases:"recipient" help:"People, chats and programs that get notifications."`
 	Rules      ruleCmd               `cmd:"" aliases:"rule" help:"Which recipients get notifications about which events, and when."`
 	Customers  customermail.Commands `cmd:"" help:"Mails to all customers, in your name and their language."`

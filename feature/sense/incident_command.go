@@ -16,15 +16,15 @@ import (
 )
 
 type incidentCmd struct {
-	Ls        incidentLsCmd     `cmd:"" aliases:"list" several:"" list:"began..ended" help:"List incidents, those that still last first."`
-	Show      incidentShowCmd   `cmd:"" several:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
-	Export    incidentExportCmd `cmd:"" help:"Write an incident into a folder: a summary, all data as JSON, and the packets."`
-	Ceilings  ceilingsCmd       `cmd:"" list:"" help:"Show and set the thresholds at which traffic becomes an incident."`
-	Overrides overridesCmd      `cmd:"" list:"" help:"List all thresholds that were set for the fleet, prefixes, accounts and VMs."`
-	Expect    expectCmd         `cmd:"" several:"" help:"Mark an incident as expected: lift its response's blocks, and exempt the VM from this kind up to a rate."`
-	Ignore    ignoreCmd         `cmd:"" several:"" help:"Have detectors ignore a destination for all VMs, such as your mail relay."`
-	Ignored   ignoredCmd        `cmd:"" list:"" help:"List the destinations that detectors ignore."`
-	Unignore  unignoreCmd       `cmd:"" several:"" help:"Stop ignoring a destination."`
+	Ls         incidentLsCmd     `cmd:"" aliases:"list" several:"" list:"began..ended" help:"List incidents, those that still last first."`
+	Show       incidentShowCmd   `cmd:"" several:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
+	Export     incidentExportCmd `cmd:"" help:"Write an incident into a folder: a summary, all data as JSON, and the packets."`
+	Thresholds ceilingsCmd       `cmd:"" list:"" help:"Show and set the thresholds at which traffic becomes an incident."`
+	Overrides  overridesCmd      `cmd:"" list:"" help:"List all thresholds that were set for the fleet, prefixes, accounts and VMs."`
+	Expect     expectCmd         `cmd:"" several:"" help:"Mark an incident as expected: lift its response's blocks, and exempt the VM from this kind up to a rate."`
+	Ignore     ignoreCmd         `cmd:"" several:"" help:"Have detectors ignore a destination for all VMs, such as your mail relay."`
+	Ignored    ignoredCmd        `cmd:"" list:"" help:"List the destinations that detectors ignore."`
+	Unignore   unignoreCmd       `cmd:"" several:"" help:"Stop ignoring a destination."`
 }
 
 type incidentLsCmd struct {

@@ -165,7 +165,7 @@ func (b *bench) lendAndRun(ctx context.Context) (*site, error) {
 // runApp runs an app on two backs, and reports how long it takes until a visitor has an answer.
 func (b *bench) runApp(ctx context.Context, image, name, what, target string) (*site, error) {
 	begin := time.Now()
-	printed, err := b.fleet.Palisade(ctx, "app", "run", image, "--name", name, "--backs", strconv.Itoa(copies))
+	printed, err := b.fleet.Palisade(ctx, "app", "run", image, "--name", name, "--app-hosts", strconv.Itoa(copies))
 	if err != nil {
 		return nil, err
 	}

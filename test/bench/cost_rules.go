@@ -21,7 +21,7 @@ import (
 // avoidIncidents keeps the agent from taking the benchmark for an attack: it would capture packets, and not charge the victim's quota.
 // Packets are counted as before.
 func (c *costs) avoidIncidents(ctx context.Context) error {
-	_, err := c.ours.Palisade(ctx, "incident", "ceilings",
+	_, err := c.ours.Palisade(ctx, "incident", "thresholds",
 		"volume_in=0", "udp_flood=0", "flood_in=0", "flood_out=0", "udp_flood_out=0", "volume_out=0")
 	return err
 }
@@ -72,7 +72,7 @@ func (c *costs) addQuotas(ctx context.Context) error {
 }
 
 func (c *costs) addAMillion(ctx context.Context) error {
-	if _, err := c.ours.Palisade(ctx, "settings", "set", "--source-guard", "on"); err != nil {
+	if _, err := c.ours.Palisade(ctx, "settings", "set", "--anti-spoofing", "on"); err != nil {
 		return err
 	}
 	return c.blockList(ctx, "million", randomPrefixes(1_000_000))

@@ -60,7 +60,7 @@ func (d *abuseDesk) connectMailbox() {
 			d.t.Fatal(err, string(out))
 		}
 	}
-	token := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(d.run("token", "create", "mailbox", "--scope", "reporter"))
+	token := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(d.run("token", "create", "mailbox", "--role", "reporter"))
 	alias := fmt.Sprintf(`abuse "|%[1]s/palisade report add - --server %[2]s --ca %[1]s/ca.pem --token-file %[1]s/token --retry-for 1s"`,
 		dir, d.Nodes()[0].API)
 	for name, text := range map[string]string{"token": token, "aliases": alias + "\n"} {
@@ -188,8 +188,8 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	}
 	d.posts.Start(t)
 	site := forward(t, d.Nodes()[0], "8443")
-	d.run("customer", "site", "--url", site, "--name", "Example Hosting", "--contact", "support@example.net")
-	d.run("notify", "gateways", "set", "mail", "smtp+plain://"+outside+":25", "--from", "palisade@example.com")
+	d.run("account", "site", "--url", site, "--name", "Example Hosting", "--contact", "support@example.net")
+	d.run("notify", "channels", "set", "mail", "smtp+plain://"+outside+":25", "--from", "palisade@example.com")
 	for _, who := range []string{"alice", "bob", "buyer", "staff"} {
 		d.run("notify", "recipients", "set", who, "--email", who+"@example.com")
 		rule := []string{"notify", "rules", "set", who, "--events", "incident,incident_over", "--to", who}
@@ -202,7 +202,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 		d.run("vm", "set", guest, "--owner", owner)
 	}
 	d.run("quota", "set", "guest1", "2TB")
-	d.run("incident", "ceilings", "--vm", "guest1", "guessing=0")
+	d.run("incident", "thresholds", "--vm", "guest1", "guessing=0")
 	d.run("report", "settings", "--quiet", "20s")
 	d.run("policy", "set", "reports", "--on", "report_guessing", "--mode", "act", "--step", "+10s abused", "--trial")
 	beforeSale := time.Now()
@@ -223,7 +223,7 @@ func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	}
 	d.prints(`guest2 of bob +(not seen|counts can't decide)`, "report", "ls")
 
-	d.run("incident", "ceilings", "--vm", "guest1", "guessing=50") // the VM has no past, so only its ceiling confirms a report
+	d.run("incident", "thresholds", "--vm", "guest1", "guessing=50") // the VM has no past, so only its ceiling confirms a report
 	arrived, stop := d.guess("guest1")
 	d.Within(t, 2*time.Minute, "the victim has enough", func() error {
 		if n := arrived(); n < 75 {

@@ -93,8 +93,8 @@ func (l *headlineLab) changes() map[string]func(guest string) (undo func()) {
 			return func() { l.setQuota(largeQuota) }
 		},
 		"anti-spoofing": func(g string) func() {
-			palisade(l.t, l.Rig, "vm", "set", g, "--source-guard", "on")
-			return func() { palisade(l.t, l.Rig, "vm", "set", g, "--source-guard", "inherit") }
+			palisade(l.t, l.Rig, "vm", "set", g, "--anti-spoofing", "on")
+			return func() { palisade(l.t, l.Rig, "vm", "set", g, "--anti-spoofing", "inherit") }
 		},
 		"switched off": func(g string) func() {
 			l.must(l.StopGuest(ctx, g))

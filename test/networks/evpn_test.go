@@ -43,7 +43,7 @@ func TestReleaseEVPN(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	e.run(t, "vm set vm1 --address 2001:db8:1::21 --address 198.51.100.0/29 --address 2001:db8:f021::/48 --source-guard on")
+	e.run(t, "vm set vm1 --address 2001:db8:1::21 --address 198.51.100.0/29 --address 2001:db8:f021::/48 --anti-spoofing on")
 	e.tryClosedMail(t)
 	e.tryQuota(t)
 	e.tryPage(t)

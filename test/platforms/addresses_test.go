@@ -83,7 +83,7 @@ func TestReleaseIncusAddresses(t *testing.T) {
 	routed, foreign := []string{"203.0.113.65", "203.0.113.73", "2001:db8:1:1::5", "2001:db8:1:2::5"}, []string{"203.0.113.9", "2001:db8:1::9"}
 	guest.must(t, "for a in %s; do ip addr add $a dev eth0; done", strings.Join(slices.Concat(routed, foreign), " "))
 	s.awaitArrival(t, guest, true, foreign...)
-	n.sh(t, "palisade settings set --source-guard on")
+	n.sh(t, "palisade settings set --anti-spoofing on")
 	s.awaitArrival(t, guest, false, foreign...)
 	const slaac = "2001:db8:1:0:216:3eff:fe00:21"
 	s.awaitArrival(t, guest, true, append(routed, slaac)...)
@@ -133,7 +133,7 @@ func TestSlowImitatedProxmoxAddresses(t *testing.T) {
 		ip(t, vm.netns, "addr add 203.0.113.33 dev eth0\naddr add 2001:db8:1::5 dev eth0 nodad")
 		ip(t, s.Netns, "route replace 203.0.113.32/27 via %s\nroute replace 2001:db8:1::/64 via %s", vm.Addresses[0], vm.Addresses[1])
 	}
-	n.sh(t, "palisade settings set --source-guard on")
+	n.sh(t, "palisade settings set --anti-spoofing on")
 	route(target)
 	RunAddressMove(t, p, AddressMove{Address: netip.MustParseAddr("203.0.113.33"), Do: func(*testing.T) {
 		setFilter(target, "")
@@ -147,7 +147,7 @@ func TestSlowImitatedProxmoxAddresses(t *testing.T) {
 	inherited := bystander.Addresses[0].String()
 	awaitAssignment(t, p.API, p.Target, inherited, "nic")
 	s.awaitArrival(t, p.Target, false, target.Addresses[0].String()) // anti-spoofing still restricts it
-	n.sh(t, "palisade vm set target --source-guard off")
+	n.sh(t, "palisade vm set target --anti-spoofing off")
 	s.awaitArrival(t, p.Target, true, target.Addresses[0].String())
 	checks := &suite{Platform: p}
 	checks.setBlocked(t, p.Target, true)

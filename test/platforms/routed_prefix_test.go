@@ -42,7 +42,7 @@ func TestSlowRoutedPrefix(t *testing.T) {
 	first.sh(t, "palisade block add %s --reason abuse 2>&1 | grep 'gateway of node n1'", otherRouter)
 
 	ip(t, vm.netns, "addr add 203.0.113.9 dev lo") // not its own
-	first.sh(t, "palisade vm set target --source-guard on")
+	first.sh(t, "palisade vm set target --anti-spoofing on")
 	s.awaitArrival(t, p.Target, false, "203.0.113.9")
 	for i, prefix := range []string{hops[0].String(), own6} {
 		s.checkOrdinaryAddress(t, p, hops[i], prefix)

@@ -14,10 +14,10 @@ check_grace_period() {
 	refused palisade block add guest1 --reason unpaid
 	palisade exemption rm "$(palisade -o json exemption ls acct-42 --account | jq -r '.items[0].id')"
 	palisade block edit acct-42 --at +10d --for 28d
-	palisade account set acct-42 --do-not-block-until +14d --note 'promised to pay'
+	palisade exemption add acct-42 --account --reason unpaid --for 14d --note 'promised to pay'
 	refused palisade block add guest1 --reason unpaid
 	palisade unblock acct-42 --account --reason unpaid
-	palisade account set acct-42 --no-protection
+	palisade exemption rm acct-42
 }
 
 check_open_ports() {
@@ -45,8 +45,8 @@ use_billing_token() {
 	billing() { palisade --server https://127.0.0.1:18441 --ca ca.pem --token-file billing.token "$@"; }
 	billing block add acct-42 --account --reason unpaid --key invoice-17
 	billing block lift acct-42 --account --reason unpaid --actor token:billing
-	billing account set acct-42 --do-not-block-until +7d
-	billing account set acct-42 --no-protection
+	billing exemption add acct-42 --account --reason unpaid --for 7d
+	billing exemption rm acct-42
 	billing vm set guest1 --owner acct-43
 }
 

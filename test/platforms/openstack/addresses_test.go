@@ -136,8 +136,8 @@ func (s *scene) testSquatter(t *testing.T) {
 		t.Errorf("%s is held by %+v", address, holders.Items)
 	}
 	for _, id := range []string{s.target.ID, s.bystander.ID} {
-		s.palisade(t, "vm", "set", id, "--source-guard", "on")
-		defer s.palisade(t, "vm", "set", id, "--source-guard", "inherit")
+		s.palisade(t, "vm", "set", id, "--anti-spoofing", "on")
+		defer s.palisade(t, "vm", "set", id, "--anti-spoofing", "inherit")
 	}
 	s.conform(t)
 }

@@ -41,7 +41,7 @@ func AddSample(ctx context.Context, f *fleet.Fleet) (*Login, error) {
 	s := sample{Fleet: f, node: f.Nodes()[0], binary: f.Binary(f.Nodes()[0].Name), spammer: f.Guests()[4]}
 	login := &Login{User: "demo", Password: strings.ToLower(rand.Text()[:20])}
 	for _, step := range []struct{ command, input string }{
-		{command: "user add " + login.User + " --scope admin --password-file -", input: login.Password},
+		{command: "user add " + login.User + " --role admin --password-file -", input: login.Password},
 		{command: "config apply -", input: fleetconfig.Recommended},
 		{command: "vm set guest1 --owner bakery"},
 		{command: "vm set guest2 --owner bakery"},
@@ -79,7 +79,7 @@ func (s sample) causeIncident(ctx context.Context) error {
 		return err
 	}
 	if Rootless() { // without eBPF, nodes detect only floods, so the VM also receives a small one
-		if err := s.run(ctx, "incident ceilings --vm "+s.spammer.Name+" flood_in=100", ""); err != nil {
+		if err := s.run(ctx, "incident thresholds --vm "+s.spammer.Name+" flood_in=100", ""); err != nil {
 			return err
 		}
 		if err := s.start(ctx, fleet.Outside, "ping", "-q", "-i", "0.011", "-s", "5000", "-w", "3600", s.spammer.Addresses[0]); err != nil {

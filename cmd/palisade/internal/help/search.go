@@ -105,7 +105,10 @@ func hasSynonym(help, word string) bool { return mentions(synonyms.FindString(he
 
 // FlagHint returns the hint for an unknown flag: the command's valid flags, and any that match it as a typo, a prefix or a synonym.
 func FlagHint(n *kong.Node, name string) string {
-	usual := map[string]string{"limit": "rate", "comment": "note", "duration": "for", "end": "until", "expires": "until", "status": "state"}
+	usual := map[string]string{
+		"limit": "rate", "comment": "note", "duration": "for", "end": "until", "expires": "until", "status": "state",
+		"scope": "role", "source-guard": "anti-spoofing", "fronts": "entry-hosts", "backs": "app-hosts", "link": "connect", // the API's words
+	}
 	var valid, lines []string
 	for _, f := range slices.Concat(n.AllFlags(true)...) {
 		own := slices.Contains(n.Flags, f)

@@ -28,8 +28,8 @@ func notABlockCommand(block *kong.Node, word string) error {
 // isVerb reports whether a word ends one of the program's commands, or is a usual guess for one.
 func isVerb(root *kong.Node, word string) bool {
 	const (
-		guesses = "active all change clear del delete describe details disable enable end find flush get help info inspect list log new " +
-			"off on pending print query release remove search start state stats summary unban view watch why"
+		guesses = "active all change clear del delete describe details disable enable end exceptions find flush get help info inspect " +
+			"list log new off on pending print query release remove search start state stats summary unban unexcept view watch why"
 		serverNames = "agent home libvirt panel site" // these end commands too, but nobody takes them for verbs
 	)
 	word = strings.ToLower(word)

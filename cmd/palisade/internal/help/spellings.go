@@ -168,5 +168,17 @@ func hints() map[string]string {
 		"palisade ban": block, "palisade suspend": block, "palisade blacklist": block, "palisade deny": block,
 		"palisade incident approve": accept, "palisade incident accept": accept,
 		"palisade incident decline": decline, "palisade incident reject": decline,
+
+		"palisade block resume":     "to end a grace period or an exemption now: palisade exemption rm ID",
+		"palisade block unexcept":   "to end an exemption: palisade exemption rm ID",
+		"palisade block exceptions": "to list the exemptions: palisade exemption ls",
+
+		// The API's words for these commands.
+		"palisade answer": "the command is: palisade response", "palisade answers": "the command is: palisade response",
+		"palisade guard": "the command is: palisade protected", "palisade guards": "the command is: palisade protected",
+		"palisade ca": "the command is: palisade keys ca", "palisade gossip-key": "the command is: palisade keys gossip",
+		"palisade incident ceilings": "the command is: palisade incident thresholds",
+		"palisade notify gateways":   "the command is: palisade notify channels",
+		"palisade customer":          "for a customer's page, signed URLs and tokens: palisade account --help",
 	}
 }

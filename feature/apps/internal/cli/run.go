@@ -29,8 +29,8 @@ type runCmd struct {
 	Command     []string      `arg:"" optional:"" help:"After --: the program and its arguments, in place of the image's ENTRYPOINT and CMD; see --keep-entrypoint."`
 	Name        string        `help:"Name of the app; by default that of the image or file."`
 	Tag         string        `help:"The image to take, if the archive has several."`
-	Fronts      int           `help:"Number of entry hosts through which visitors reach it; 1 by default."`
-	Backs       int           `help:"How many replicas run; 1 by default."`
+	EntryHosts  int           `sets:"fronts" help:"Number of entry hosts through which visitors reach it; 1 by default."`
+	AppHosts    int           `sets:"backs" help:"How many replicas run; 1 by default."`
 	Account     string        `help:"Account that it belongs to: a block on the account stops the app."`
 	Port        uint16        `help:"Where the app listens in its container; by default the port that the image exposes."`
 	Listen      uint16        `help:"Port for visitors; chosen by the fleet by default."`
@@ -39,7 +39,7 @@ type runCmd struct {
 	Unset       []string      `sep:"none" placeholder:"NAME" help:"Environment variable to remove."`
 	File        []string      `sep:"none" sets:"set_files" placeholder:"PATH=LOCAL" help:"Give the app your file LOCAL, read-only, at PATH. It is stored encrypted, like a variable. Up to 16 files, with 64 KiB together."`
 	UnsetFile   []string      `sep:"none" sets:"unset_files" placeholder:"PATH" help:"File to remove."`
-	Link        []string      `sep:"none" placeholder:"VM:PORT" help:"Port of a VM or a worker that the app may reach, as with app connect."`
+	Connect     []string      `sep:"none" sets:"link" placeholder:"VM:PORT" help:"Port of a VM or a worker that the app may reach, as with app connect."`
 	Worker      bool          `help:"The new app has no port and no visitors."`
 	NoCommand   bool          `help:"Run the image's own command again."`
 	Before      string        `placeholder:"COMMAND" help:"Run this once with the new version first, such as a migration. If it fails, the old version stays."`
@@ -91,7 +91,7 @@ func (c *runCmd) command(typed console.Arguments) (*[]string, error) {
 
 func (c *runCmd) run(ctx context.Context, t console.Terminal, typed console.Arguments, mayCreate bool) error {
 	body := apitypes.AppRequest{
-		Fronts: c.Fronts, Backs: c.Backs, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
+		Fronts: c.EntryHosts, Backs: c.AppHosts, Port: c.Port, Listen: c.Listen, CPU: c.CPU, Memory: int64(c.Memory), Disk: int64(c.Disk),
 		UnsetVariables: c.Unset, Health: c.Health, Timeout: int(math.Ceil(c.Timeout.Seconds())), StopFirst: c.StopFirst,
 		Sticky: c.Sticky, Worker: c.Worker, OwnHosts: c.OwnHosts, StopTimeout: int(math.Ceil(c.StopTimeout.Seconds())),
 	}
@@ -117,7 +117,7 @@ func (c *runCmd) run(ctx context.Context, t console.Terminal, typed console.Argu
 	if body.Before, err = splitCommand(c.Before); err != nil {
 		return err
 	}
-	if body.Link, err = parseLinks(c.Link...); err != nil {
+	if body.Link, err = parseLinks(c.Connect...); err != nil {
 		return err
 	}
 	target, err := c.target()
@@ -240,17 +240,17 @@ func variables(given []string) (map[string]string, error) {
 }
 
 type scaleCmd struct {
-	Name   string `arg:"" help:"App."`
-	Fronts int    `help:"Number of entry hosts through which visitors reach it."`
-	Backs  int    `help:"How many replicas run."`
+	Name       string `arg:"" help:"App."`
+	EntryHosts int    `sets:"fronts" help:"Number of entry hosts through which visitors reach it."`
+	AppHosts   int    `sets:"backs" help:"How many replicas run."`
 }
 
 func (c *scaleCmd) Run(ctx context.Context, t console.Terminal) error {
-	if c.Fronts == 0 && c.Backs == 0 {
+	if c.EntryHosts == 0 && c.AppHosts == 0 {
 		return errors.New("give --entry-hosts, --app-hosts or both; \"palisade app stop\" ends an app")
 	}
 	var status apitypes.AppStatus
-	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Fronts: c.Fronts, Backs: c.Backs}, &status); err != nil {
+	if err := t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Fronts: c.EntryHosts, Backs: c.AppHosts}, &status); err != nil {
 		return err
 	}
 	for end := time.Now().Add(state.RoomFor); !placed(&status) && time.Now().Before(end) && loop.Sleep(ctx, askEvery); {
