@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/scheduler"
@@ -82,7 +83,7 @@ func inherit(v *fsm.View, a *state.App) error {
 	if old := c.RestsFor(a.ID, a.Account); old != nil && old.Account != "" { // staff may give away the name of an app without an account
 		return api.Refuse(wire.CodeConflict, `the name %[1]s is reserved for %[2]s until %[3]s, because visitors of that account's app may `+
 			`still come; "palisade app stop %[1]s --free-name --account=%[4]s" frees it`,
-			a.ID, old.Account, old.Ended.Add(state.KeepName).Format(time.DateOnly), shellQuote(old.Account))
+			a.ID, old.Account, old.Ended.Add(state.KeepName).Format(time.DateOnly), shellescape.Quote(old.Account))
 	}
 	if old := c.Ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
 		a.Listen = old.Listen
@@ -116,6 +117,3 @@ func inheritVolume(v *fsm.View, a *state.App, candidates []*state.Volume) error 
 	}
 	return nil
 }
-
-// shellQuote quotes text so that a POSIX shell reads it as a single argument.
-func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -29,7 +29,7 @@ func TestWhatAStoppedAppLeavesIsOnlyForItsAccount(t *testing.T) {
 	b.as("bob", "DELETE", "/v1/apps/shop?delete_volumes=true", nil, 404)
 	b.as("bob", "PUT", "/v1/apps/shop", bobs, 409)
 	advice := call[wire.Problem](b, "PUT", "/v1/apps/shop", bobs, 409).Detail
-	if !strings.Contains(advice, "app stop shop --free-name --account='ann'") {
+	if !strings.Contains(advice, "app stop shop --free-name --account=ann\"") {
 		t.Errorf("staff are not told the command that keeps her volume: %s", advice)
 	}
 	b.as("bob", "PUT", "/v1/apps/blog", bobs, 200)

@@ -1,9 +1,9 @@
 package notify
 
 import (
-	"regexp"
-	"strings"
 	"time"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -83,13 +83,7 @@ func homeNode(view *fsm.View, vm *fsm.VM) (home string) {
 	return home
 }
 
-var shellWord = regexp.MustCompile(`^[\w.:/-]+$`)
-
 // returnCommand returns the command that moves a VM back. People paste it, so it has the VM's id: customers choose the names.
 func (e *Occurrence) returnCommand() string {
-	id := e.VM
-	if !shellWord.MatchString(id) {
-		id = "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
-	}
-	return "palisade vm move " + id + " " + e.Target
+	return "palisade vm move " + shellescape.Quote(e.VM) + " " + e.Target
 }

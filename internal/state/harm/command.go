@@ -2,17 +2,19 @@ package harm
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/palisade/palisade/fsm"
 )
 
-// addBlock returns the command line that adds a block like b.
+// addBlock returns the command line that adds a block like b. All commands here quote their values, because ids come from hypervisors and
+// billing systems, and root pastes the command.
 func addBlock(b *fsm.Block, start, end time.Time) string {
-	line := "palisade block add " + TargetArguments(b.Target) + " --reason " + shellWord(b.Reason)
+	line := "palisade block add " + TargetArguments(b.Target) + " --reason " + shellescape.Quote(b.Reason)
 	if b.Kind != fsm.Drop {
 		line += " --kind " + string(b.Kind)
 	}
@@ -26,7 +28,7 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 		line += fmt.Sprintf(" --rate %dpps", b.Rate.Packets)
 	}
 	if b.RedirectTo.IsValid() {
-		line += " --redirect-to " + shellWord(b.RedirectTo.String())
+		line += " --redirect-to " + shellescape.Quote(b.RedirectTo.String())
 	}
 	if b.PublicOnly {
 		line += " --public-only"
@@ -38,7 +40,7 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 		line += " --while-held"
 	}
 	if b.MailCustomer != "" { // otherwise a secret block would be mailed
-		line += " --mail-customer " + shellWord(b.MailCustomer)
+		line += " --mail-customer " + shellescape.Quote(b.MailCustomer)
 	}
 	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
 }
@@ -57,13 +59,13 @@ func causeFlags(c *fsm.Cause) string {
 	case c.Rate > 0, c.Remote.IsValid(): // the flag --incident would exempt from more
 		return ""
 	case c.Incident != "":
-		return " --incident " + shellWord(c.Incident)
+		return " --incident " + shellescape.Quote(c.Incident)
 	case c.On.List != "":
-		return " --list " + shellWord(c.On.List)
+		return " --list " + shellescape.Quote(c.On.List)
 	case len(c.Ports) > 0:
 		return portFlags(c.Ports) + " --direction " + string(c.Direction)
 	case c.Reason != "":
-		return " --reason " + shellWord(c.Reason)
+		return " --reason " + shellescape.Quote(c.Reason)
 	}
 	return ""
 }
@@ -74,11 +76,11 @@ func TargetArguments(t fsm.Target) string {
 	case t.AllVMs:
 		return "--all-vms"
 	case t.VM != "":
-		return "--vm " + shellWord(t.VM)
+		return "--vm " + shellescape.Quote(t.VM)
 	case t.Account != "":
-		return "--account " + shellWord(t.Account)
+		return "--account " + shellescape.Quote(t.Account)
 	case t.List != "":
-		return "--list " + shellWord(t.List)
+		return "--list " + shellescape.Quote(t.List)
 	}
 	return "--prefix " + t.String()
 }
@@ -94,7 +96,7 @@ func portFlags(ports []fsm.PortRange) string {
 		if p.Last > p.First {
 			port += "-" + strconv.Itoa(int(p.Last))
 		}
-		flags.WriteString(" --port " + shellWord(port))
+		flags.WriteString(" --port " + shellescape.Quote(port))
 	}
 	return flags.String()
 }
@@ -105,14 +107,4 @@ func timeFlag(name string, t time.Time) string {
 		return ""
 	}
 	return " --" + name + " " + t.UTC().Format(time.RFC3339)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:@-]+$`)
-
-// shellWord quotes a word, because ids come from hypervisors and billing systems, and root pastes the command.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

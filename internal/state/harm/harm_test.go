@@ -157,7 +157,7 @@ func TestCommandsRepeatWhatIsMissing(t *testing.T) {
 	view, now := apitest.New(t).View(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
 	for want, b := range map[string]fsm.Block{
-		`--account 'a'\''; b' --reason r --at 2030-01-01T01:00:00Z --until 2030-01-01T02:00:00Z`: {
+		`--account 'a'"'"'; b' --reason r --at 2030-01-01T01:00:00Z --until 2030-01-01T02:00:00Z`: {
 			Target: fsm.Target{Account: "a'; b"}, Terms: fsm.Terms{Kind: fsm.Drop}, StartsAt: now.Add(time.Hour), EndsAt: now.Add(2 * time.Hour)},
 		"--all-vms --reason r --kind ports --direction out --public-only --port tcp/25 --port udp/1-9 --port icmp": {
 			Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, Ports: append(smtp,

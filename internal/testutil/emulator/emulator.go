@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 )
 
@@ -123,11 +125,8 @@ func ForTests(program string, args ...string) (Machine, error) {
 		m.Files["/test/testdata"] = testdata
 	}
 	for _, arg := range args {
-		m.Script += " " + Quote(arg)
+		m.Script += " " + shellescape.Quote(arg)
 	}
 	m.Script += " && echo " + Passed
 	return m, errors.Join(errProgram, errData)
 }
-
-// Quote returns text as one word of a Script.
-func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

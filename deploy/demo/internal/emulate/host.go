@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/palisade/palisade/deploy/fleet/cloudkernel"
 	"github.com/palisade/palisade/internal/testutil/emulator"
 )
@@ -125,7 +127,7 @@ func demoMachine(kernel, palisade string, taken []string) (emulator.Machine, err
 		Modules:  []string{"virtio_pci", "virtio_console"},
 		Programs: []string{"bridge", "unshare", "ping", "mount", "sleep", "nice", "sh"},
 		Files:    map[string]string{"/bin/emulate": self, palisade: palisade},
-		Script:   fmt.Sprintf(guestScript, emulator.Quote(palisade), emulator.Quote(hostname), strings.Join(taken, " ")),
+		Script:   fmt.Sprintf(guestScript, shellescape.Quote(palisade), shellescape.Quote(hostname), strings.Join(taken, " ")),
 	}, errors.Join(errSelf, errPath, errName)
 }
 
