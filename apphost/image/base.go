@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/palisade/palisade/internal/util/compressed"
 )
 
 // ErrBase means that Options.Base can't be read. The whole image must be sent then.
@@ -35,7 +37,7 @@ func extractBase(ctx context.Context, wanted []string, o Options) (files map[str
 		return nil, err
 	}
 	defer f.Close()
-	plain, err := plainReader(bufio.NewReader(f))
+	plain, err := compressed.NewReader(bufio.NewReader(f))
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/internal/util/compressed"
 )
 
 // Options of Store.
@@ -137,7 +138,7 @@ func readLayer(ctx context.Context, l v1.Layer, read func(io.Reader) error) erro
 		return err
 	}
 	defer r.Close()
-	plain, err := plainReader(bufio.NewReader(r))
+	plain, err := compressed.NewReader(bufio.NewReader(r))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,7 +19,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
-	"github.com/klauspost/compress/zstd"
+
+	"github.com/palisade/palisade/internal/util/compressed"
 )
 
 const save = "docker save APP > app.tar"
@@ -57,25 +57,6 @@ func isFor(img v1.Image, arch string) bool {
 	return err == nil && canRun(platformOf(config), arch) && variantLevel(platformOf(config)) == 0
 }
 
-// The first bytes of compressed files.
-const gzipMagic, zstdMagic = "\x1f\x8b", "\x28\xb5\x2f\xfd"
-
-// plainReader returns the content of r, decompressed if it is compressed with gzip or zstd.
-func plainReader(r *bufio.Reader) (io.ReadCloser, error) {
-	magic, _ := r.Peek(len(zstdMagic)) // a shorter file is not compressed
-	switch {
-	case bytes.HasPrefix(magic, []byte(gzipMagic)):
-		return gzip.NewReader(r)
-	case bytes.HasPrefix(magic, []byte(zstdMagic)):
-		z, err := zstd.NewReader(r, zstd.WithDecoderMaxMemory(256<<20))
-		if err != nil {
-			return nil, err
-		}
-		return z.IOReadCloser(), nil
-	}
-	return io.NopCloser(r), nil
-}
-
 // decompress returns the name of a file with the archive as plain tar.
 func decompress(ctx context.Context, archive, scratch string, o Options) (string, error) {
 	in, err := os.Open(archive)
@@ -89,10 +70,10 @@ func decompress(ctx context.Context, archive, scratch string, o Options) (string
 	case bytes.HasPrefix(magic, []byte("BZh")), bytes.HasPrefix(magic, []byte("\xfd7zXZ")), bytes.HasPrefix(magic, []byte("PK\x03\x04")):
 		return "", fmt.Errorf(`the archive is compressed with bzip2, xz or zip; gzip and zstd are read, `+
 			`and so is the plain file that "%s" makes`, save)
-	case !bytes.HasPrefix(magic, []byte(gzipMagic)) && !bytes.HasPrefix(magic, []byte(zstdMagic)):
+	case !compressed.IsGzip(magic) && !compressed.IsZstd(magic):
 		return archive, nil
 	}
-	plain, err := plainReader(r)
+	plain, err := compressed.NewReader(r)
 	if err != nil {
 		return "", fmt.Errorf("the compressed archive is damaged: %w", err)
 	}

@@ -15,6 +15,8 @@ import (
 	"path"
 	"slices"
 	"syscall"
+
+	"github.com/palisade/palisade/internal/util/compressed"
 )
 
 // ids is the number of users and groups in a container.
@@ -92,11 +94,7 @@ func (p *packer) add(name string) error {
 
 // Unpack writes the files of a tar archive, with or without gzip, into an empty folder. shift is added to the ids of owners.
 func Unpack(from io.Reader, root *os.Root, shift int) error {
-	buffered := bufio.NewReader(from)
-	magic, err := buffered.Peek(2)
-	if from = buffered; err == nil && string(magic) == "\x1f\x8b" {
-		from, err = gzip.NewReader(buffered)
-	}
+	from, err := compressed.Gunzip(bufio.NewReader(from))
 	counted := &counter{Reader: from}
 	for archive := tar.NewReader(counted); err == nil; {
 		var h *tar.Header

@@ -14,6 +14,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/listfile"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/networks"
 	"github.com/palisade/palisade/internal/util/text"
@@ -34,7 +35,7 @@ func (g *Globals) readUnpacked(path string) ([]byte, error) {
 	}
 	defer f.Close()
 	raw, err := io.ReadAll(f)
-	if err != nil || !bytes.HasPrefix(raw, []byte{0x1f, 0x8b}) {
+	if err != nil || !compressed.IsGzip(raw) {
 		return raw, err
 	}
 	plain, err := listfile.Unpack(bytes.NewReader(raw), maxFileBytes)

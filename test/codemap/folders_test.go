@@ -174,6 +174,7 @@ var folders = []folder{
 	{"internal/linux/sandbox", helpers, "parses untrusted input in a child process with limits"},
 	{"internal/linux/ufw", helpers, "the rules that ufw needs for the suspension page"},
 	{"internal/pki", helpers, "certificates, join tokens and the encryption of secrets, without I/O"},
+	{"internal/util/compressed", helpers, "reads files that may be compressed with gzip or zstd"},
 	{"internal/util/configtype", helpers, "types for the values in config files"},
 	{"internal/util/console", helpers, "the terminal through which commands call the API and print"},
 	{"internal/util/dnsupdate", helpers, "sends dynamic DNS updates"},

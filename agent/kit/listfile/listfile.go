@@ -3,7 +3,6 @@ package listfile
 
 import (
 	"bufio"
-	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/jsonstream"
 	"github.com/palisade/palisade/internal/util/networks/forms"
 	"github.com/palisade/palisade/internal/util/text"
@@ -98,12 +98,11 @@ func plainly(err error) error {
 // maxBytes.
 func Unpack(r io.Reader, maxBytes uint64) (io.Reader, error) {
 	b := bufio.NewReader(r)
-	var text io.Reader = b
-	if magic, _ := b.Peek(2); bytes.Equal(magic, []byte{0x1f, 0x8b}) {
-		z, err := gzip.NewReader(b)
-		if err != nil {
-			return nil, fmt.Errorf("unpack: %w", err)
-		}
+	text, err := compressed.Gunzip(b)
+	if err != nil {
+		return nil, fmt.Errorf("unpack: %w", err)
+	}
+	if z, ok := text.(*gzip.Reader); ok {
 		text = &packed{z, b}
 	}
 	return &bounded{from: text, left: int64(min(maxBytes, fsm.MaxListBytes))}, nil

@@ -3,9 +3,7 @@ package cli
 import (
 	"archive/tar"
 	"bufio"
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -14,10 +12,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/palisade/palisade/internal/util/compressed"
 )
-
-const gzipMagic, zstdMagic = "\x1f\x8b", "\x28\xb5\x2f\xfd"
 
 // findLayers returns the names of the files in an archive that are among the layers with these digests. It finds none in a pipe, which
 // can be read only once, or in a damaged archive, which the node explains.
@@ -80,21 +76,10 @@ func eachEntry(archive string, visit func(*tar.Header, io.Reader) error) error {
 
 // decompressed calls read with the content of from, which may be compressed with gzip or zstd.
 func decompressed(from io.Reader, read func(io.Reader) error) error {
-	r := bufio.NewReader(from)
-	switch magic, _ := r.Peek(len(zstdMagic)); { // a shorter file is not compressed
-	case bytes.HasPrefix(magic, []byte(gzipMagic)):
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return err
-		}
-		return read(z)
-	case string(magic) == zstdMagic:
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return err
-		}
-		defer z.Close()
-		return read(z)
+	r, err := compressed.NewReader(bufio.NewReader(from))
+	if err != nil {
+		return err
 	}
+	defer r.Close()
 	return read(r)
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,6 +18,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -210,7 +210,7 @@ func isArchive(name string) bool {
 	defer f.Close()
 	start := make([]byte, tarMagicAt+len(tarMagic))
 	_, _ = io.ReadFull(f, start) // a shorter file leaves zeros
-	return bytes.HasPrefix(start, []byte(gzipMagic)) || bytes.HasPrefix(start, []byte(zstdMagic)) || string(start[tarMagicAt:]) == tarMagic
+	return compressed.IsGzip(start) || compressed.IsZstd(start) || string(start[tarMagicAt:]) == tarMagic
 }
 
 // nameOf makes the name of an app from that of a file: "Shop_1.tar.gz" is "shop-1".

@@ -10,6 +10,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -50,8 +51,7 @@ func (c *content) attach(a Attachment, data []byte) {
 	c.attachments = append(c.attachments, a)
 }
 
-func isZIP(data []byte) bool  { return bytes.HasPrefix(data, []byte("PK\x03\x04")) }
-func isGzip(data []byte) bool { return bytes.HasPrefix(data, []byte("\x1f\x8b")) }
+func isZIP(data []byte) bool { return bytes.HasPrefix(data, []byte("PK\x03\x04")) }
 
 // open reads a file by its content, because senders give tables all kinds of types. It returns why it could not.
 func (c *content) open(name string, data []byte, depth int) (unread string) {
@@ -60,11 +60,11 @@ func (c *content) open(name string, data []byte, depth int) (unread string) {
 	switch sniffed := http.DetectContentType(data); {
 	case extension == ".xlsx" || extension == ".docx" || extension == ".ods" || extension == ".odt" || extension == ".eml":
 		return unknown
-	case (isZIP(data) || isGzip(data)) && depth >= maxNesting:
+	case (isZIP(data) || compressed.IsGzip(data)) && depth >= maxNesting:
 		return tooLarge
 	case isZIP(data):
 		return c.openZIP(data, depth)
-	case isGzip(data):
+	case compressed.IsGzip(data):
 		packed, err := gzip.NewReader(bytes.NewReader(data))
 		if err != nil {
 			return damaged

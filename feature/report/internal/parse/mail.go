@@ -15,6 +15,8 @@ import (
 	"github.com/emersion/go-message/mail"
 	"github.com/emersion/go-message/textproto"
 	"golang.org/x/net/html"
+
+	"github.com/palisade/palisade/internal/util/compressed"
 )
 
 // Limits of the structure of a mail. What is beyond them is not read.
@@ -63,7 +65,7 @@ type budget struct{ parts, unpacked int }
 func readBare(data []byte, now time.Time) Report {
 	c := content{budget: &budget{}}
 	heading, _, _ := bytes.Cut(data, []byte("\n"))
-	if isZIP(data) || isGzip(data) || len(data) > maxText && tableWith(string(heading)) != nil {
+	if isZIP(data) || compressed.IsGzip(data) || len(data) > maxText && tableWith(string(heading)) != nil {
 		c.attach(Attachment{Type: "application/octet-stream", Bytes: len(data)}, data)
 	} else {
 		c.text.Write(data)

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -95,7 +96,7 @@ func Read(data []byte, now time.Time) (Report, error) {
 	if len(data) > MaxBytes {
 		return Report{}, fmt.Errorf("the report has %d bytes; want at most %d", len(data), MaxBytes)
 	}
-	if isZIP(data) || isGzip(data) {
+	if isZIP(data) || compressed.IsGzip(data) {
 		return finish(readBare(data, now), now), nil
 	}
 	data, err := io.ReadAll(text.NewLenientReader(bytes.NewReader(data)))
