@@ -20,14 +20,11 @@ func checkAccount(view *fsm.View, id string, r *Recipient) error {
 	if r.Account != line(r.Account, maxName) || strings.HasSuffix(r.Account, "…") { // events have the account in this form
 		return api.RefuseField("body.account", r.Account, "want an account of up to %d printable characters", maxName)
 	}
-	if refused := kindRecipient.CheckFormat(view, r); refused != nil {
-		return api.Refusal(refused, nil)
-	}
 	previous, _ := kindRecipient.Get(view, id)
 	if previous.Account == "" || r.Account != "" {
 		return nil
 	}
-	// A script or an older client can leave out the account by accident, which must not turn a customer into a member of the staff.
+	// A script can leave out the account by accident, which must not turn a customer into a member of the staff.
 	for o, rule := range kindRule.All(view) {
 		confined := slices.Equal(rule.Owners, []string{previous.Account}) && !rule.wants(hourly, daily)
 		if slices.Contains(rule.Recipients, id) && !confined {

@@ -230,7 +230,7 @@ func sendTest(ctx context.Context, f api.Fleet, in *testInput) (*feature.Output[
 		result := TestResult{Answer: "the leader " + leader + " " + err.Error()}
 		return &feature.Output[TestResult]{Body: result}, nil //nolint:nilerr // the result has the error
 	case res == nil:
-		result := TestResult{Answer: "the leader " + leader + " has an older version, which can't send test notifications"}
+		result := TestResult{Answer: "the leader " + leader + " has sent no result"}
 		return &feature.Output[TestResult]{Body: result}, nil
 	case res.Wait > 0:
 		return nil, api.Refuse(wire.CodeTooMany,

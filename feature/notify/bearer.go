@@ -6,15 +6,11 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 )
 
-// bearerFormat is the command format of the first release whose channels have bearer tokens.
-const bearerFormat = 16
-
 // checkBearer checks the bearer token in a request, if it has one. u is the channel's URL.
-func checkBearer(view *fsm.View, g *Gateway, u *url.URL) error {
+func checkBearer(g *Gateway, u *url.URL) error {
 	switch {
 	case g.Bearer == "":
 	case u.Scheme != "https" && u.Scheme != "http":
@@ -23,8 +19,6 @@ func checkBearer(view *fsm.View, g *Gateway, u *url.URL) error {
 		return api.RefuseField("body.url", nil, "a channel with a bearer token has no user or password in its URL")
 	case strings.ContainsFunc(g.Bearer, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return api.RefuseField("body.bearer", nil, "want only the token: ASCII without spaces, and without the word Bearer")
-	case view.Writes() < bearerFormat:
-		return refuseBeforeUpgrade("would ignore a bearer token")
 	}
 	return nil
 }

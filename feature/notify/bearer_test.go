@@ -9,7 +9,6 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 func TestAnSMSRequestHasItsBearerToken(t *testing.T) {
@@ -44,7 +43,4 @@ func TestAnSMSRequestHasItsBearerToken(t *testing.T) {
 	} {
 		refused("gateways/sms", g, want)
 	}
-	b.Fleet = apitest.NewUpgraded(t, bearerFormat-1)
-	refused("gateways/sms", Gateway{URL: address, Bearer: "canary"}, "upgrade finish")
-	refused("recipients/noc", Recipient{Channel: gateway.Chat, Address: "https://discord.com/api/webhooks/17/canary"}, "upgrade finish")
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/gateway"
 	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -111,17 +110,6 @@ func TestTokensOfChatsAreSealed(t *testing.T) {
 	m.Close()
 	if result := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); result.Sent || strings.Contains(result.Answer, "canary") {
 		t.Errorf("after the chat server was closed, a test message has the result %+v", result)
-	}
-}
-
-// TestAnOldBuildGetsNoTokens: as the leader, an old build would write the tokens of chats into the log unencrypted.
-func TestAnOldBuildGetsNoTokens(t *testing.T) {
-	b := newBed(t)
-	b.Admit("n2")
-	b.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Format: chatFormat - 1}})
-	status, text := b.call(http.MethodPut, "/v1/notify/recipients/noc", Recipient{Channel: gateway.Chat, Address: "https://ntfy.sh/noc"})
-	if status != http.StatusConflict || !strings.Contains(text, "upgrade it first") {
-		t.Errorf("%d %s", status, text)
 	}
 }
 

@@ -76,20 +76,14 @@ func checkGateway(f api.Fleet, id string, g *Gateway) (object string, err error)
 	if g.MaxConnections != 0 && g.connectionLimit() == 0 {
 		return "", api.RefuseField("body.max_connections", g.MaxConnections, "is only for mail servers and HTTP channels")
 	}
-	if err := checkBearer(f.View(), g, u); err != nil {
+	if err := checkBearer(g, u); err != nil {
 		return "", err
 	}
 	if err := checkOAuth(g, u); err != nil {
 		return "", err
 	}
-	if (g.OAuth != "" || g.MaxConnections != 0) && f.View().Writes() < oauthFormat {
-		return "", refuseBeforeUpgrade("would ignore OAuth and connection limits")
-	}
 	return id, room(f, kindGateway.Name(), id, maxGateways)
 }
-
-// oauthFormat is the command format of the first release whose channels have OAuth logins and connection limits.
-const oauthFormat = 13
 
 func isMail(s string) bool {
 	a, err := mail.ParseAddress(s)
@@ -113,17 +107,6 @@ func plainNumber(s string) string {
 
 var phoneForm = regexp.MustCompile(`^\+[0-9]{6,15}$`)
 
-// chatFormat is the command format of the first release that knows chats.
-const chatFormat = 6
-
-// discordFormat is the command format of the first release that knows Discord.
-const discordFormat = 16
-
-func refuseBeforeUpgrade(why string) error {
-	return api.Refuse(wire.CodeUpgrade,
-		`the earlier version %s: upgrade all nodes and run "palisade upgrade finish" first; nothing was written`, why)
-}
-
 func checkRecipient(f api.Fleet, id string, r *Recipient) (object string, err error) {
 	switch r.Channel {
 	case gateway.Email:
@@ -141,17 +124,8 @@ func checkRecipient(f api.Fleet, id string, r *Recipient) (object string, err er
 			return "", api.RefuseField("body.address", nil, "want a URL such as https://billing.example.com/palisade")
 		}
 	case gateway.Chat:
-		c, err := chat.Find(r.Address)
-		if err != nil {
+		if _, err := chat.Find(r.Address); err != nil {
 			return "", api.RefuseField("body.address", nil, "%v", err)
-		}
-		if c.Service == "discord" && f.View().Writes() < discordFormat {
-			return "", refuseBeforeUpgrade("can't send to Discord")
-		}
-		for n := range f.View().Members() { // as the leader, an older build would write the address into the log unencrypted
-			if n.Format < chatFormat {
-				return "", api.Refuse(wire.CodeUpgrade, "the build of %s does not know chats; upgrade it first, nothing was written", n.ID)
-			}
 		}
 	}
 	if r.Secret != "" && r.Channel != gateway.Webhook {
@@ -191,7 +165,7 @@ func checkRule(f api.Fleet, id string, r *Rule) (object string, err error) {
 		return "", api.RefuseField("body.days", r.Days, "%v", err)
 	}
 	sent := r.Hours
-	r.Hours = strings.Replace(sent, "-24:00", "-00:00", 1) // the page and earlier releases know midnight only as 00:00
+	r.Hours = strings.Replace(sent, "-24:00", "-00:00", 1) // the page knows midnight only as 00:00
 	if _, _, err := r.between(); err != nil {
 		return "", api.RefuseField("body.hours", sent, "%v", err)
 	}

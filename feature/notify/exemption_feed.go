@@ -45,7 +45,7 @@ func (f *exemptionFeed) reminders(view *fsm.View, now time.Time) (all []exemptio
 		f.reminded = now.UTC()
 	}
 	elapsed := now.Sub(f.reminded)
-	if !view.HasExemptions() || elapsed < 0 || elapsed < remindEvery && !f.changed {
+	if elapsed < 0 || elapsed < remindEvery && !f.changed {
 		return nil
 	}
 	for e := range view.Exemptions() {
@@ -93,7 +93,7 @@ func (f *exemptionFeed) changes(view *fsm.View, feed []*fsm.Event) (all []exempt
 
 // missedEvents stands in for events that the change feed has lost. It compares the state with the previous one, if there is one.
 func (f *exemptionFeed) missedEvents(view *fsm.View) (feed []*fsm.Event) {
-	if f.previous == nil || !f.previous.HasExemptions() || f.previous.Index() > view.Index() {
+	if f.previous == nil || f.previous.Index() > view.Index() {
 		return nil
 	}
 	for e := range view.Exemptions() {

@@ -19,9 +19,6 @@ const (
 	moveStillAway = "move_still_away" // the incident is over, and the VM's traffic still passes a tunnel
 )
 
-// moveFormat is the command format of the first release that has texts for these events.
-const moveFormat = 16
-
 // storedMove has those fields of a VM's last move that notifications need.
 type storedMove struct {
 	shared.Move
@@ -53,7 +50,7 @@ func moveOf(view *fsm.View, o *fsm.Object) *Occurrence {
 func lastPolicyMove(view *fsm.View, id string) *Occurrence {
 	move, _ := kindMove.Get(view, id)
 	attack, byPolicy := shared.Incidents.Get(view, move.Incident)
-	if !byPolicy || move.State != "done" || view.Writes() < moveFormat {
+	if !byPolicy || move.State != "done" {
 		return nil
 	}
 	vm, known := view.VM(id)

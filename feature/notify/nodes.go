@@ -133,12 +133,12 @@ func (c *nodeCondition) outdated(code string, at time.Time) bool {
 }
 
 // over reports whether a problem that the node no longer reports has really ended. That is unknown while the node does not answer, and for
-// some minutes after its agent has started. If an older build does not say when it started, the problem is taken to be over.
+// some minutes after its agent has started.
 func (c *nodeCondition) over(code string, at time.Time) bool {
 	if !c.silent.IsZero() {
 		return c.outdated(code, at)
 	}
-	return code == wire.ProblemSilent || c.load == nil || c.load.Running == 0 || c.load.Running >= provenAfter
+	return code == wire.ProblemSilent || c.load == nil || c.load.Running >= provenAfter
 }
 
 // announcedProblems has the problems of a node that somebody was told of, by code, and when each of them began.

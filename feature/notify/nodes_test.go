@@ -17,9 +17,6 @@ import (
 	"github.com/palisade/palisade/internal/util/series"
 )
 
-// askOlderLoad is askLoad as builds without the field Ledger declare it.
-const askOlderLoad = fsm.Question[struct{}, Load](askLoad)
-
 // ask lets the leader ask all nodes once.
 func (l *leader) ask(t *testing.T) {
 	t.Helper()
@@ -118,7 +115,7 @@ func TestAProblemOutlastsARestart(t *testing.T) {
 	l.run(time.Second)
 	node := func(running time.Duration, down bool, problems ...fsm.Problem) {
 		b.Set(func() {
-			topic, answer := askOlderLoad.By(func(context.Context, struct{}) *Load { return &Load{Running: running} })
+			topic, answer := askLoad.By(func(context.Context, struct{}) *nodeLoad { return &nodeLoad{Load: Load{Running: running}} })
 			n := b.Peers["n2"]
 			n.Down, n.Problems, n.Answers = down, problems, map[string]fsm.Answerer{topic: answer}
 		})
@@ -164,7 +161,7 @@ func TestTheStateIsToldEachHour(t *testing.T) {
 	b := newBed(t)
 	load := Load{Average: 3, Cores: 4, End: time.Now().Truncate(quarter).Add(quarter), Traffic: []Bytes{{100, 10}, {200, 20}}}
 	b.Set(func() {
-		topic, answer := askOlderLoad.By(func(context.Context, struct{}) *Load { return &load })
+		topic, answer := askLoad.By(func(context.Context, struct{}) *nodeLoad { return &nodeLoad{Load: load} })
 		b.Peers["n1"].Answers = map[string]fsm.Answerer{topic: answer}
 	})
 	b.tell("ann", "hourly")

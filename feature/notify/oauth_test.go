@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 // wantTest sends a test mail to ann, and checks that the result has a text and no secret.
@@ -107,9 +106,5 @@ func TestBadOAuthChannelsAreExplained(t *testing.T) {
 		if status != http.StatusUnprocessableEntity || !strings.Contains(text, want) || strings.Contains(text, "canary") {
 			t.Errorf("%d %s, want %q", status, text, want)
 		}
-	}
-	b.Fleet = apitest.NewUpgraded(t, oauthFormat-1)
-	if _, text := b.call(http.MethodPut, "/v1/notify/gateways/mail", h.channel(nil)); !strings.Contains(text, "upgrade finish") {
-		t.Errorf("before the upgrade is final: %s", text)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// storedPause tells the next leader that a recipient is paused. It lacks the server's answer, because a node with an earlier release does
-// not know that objects of this kind are private.
+// storedPause tells the next leader that a recipient is paused.
 type storedPause struct {
 	Revision uint64 `json:"revision"` // of the recipient; the pause ends when the recipient changes
 	Gone     bool   `json:"gone,omitempty"`

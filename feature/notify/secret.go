@@ -35,11 +35,6 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 	case why != "":
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "data", Detail: why}, nil
 	}
-	if s.node.View().Writes() < sealsMoreFormat {
-		if refused, err := s.asBefore(p.ID, sealed); refused != nil || err != nil {
-			return nil, refused, err
-		}
-	}
 	// Fields that this build does not know are dropped, because they could be secrets that it would fail to seal.
 	data, err := json.Marshal(sealed)
 	p.Data = string(data)

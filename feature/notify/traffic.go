@@ -26,12 +26,12 @@ const (
 type Load struct {
 	Average float64 // load average of the last minute
 	Cores   int
-	Running time.Duration // since the agent started; 0 from older builds
+	Running time.Duration // since the agent started
 	End     time.Time     // of the last quarter
 	Traffic []Bytes       // of the VMs, by quarters of an hour, the oldest first
 }
 
-// nodeLoad is the answer to askLoad. Older builds read and write only the fields of Load.
+// nodeLoad is the answer to askLoad.
 type nodeLoad struct {
 	Load
 	Ledger bool // Traffic is from the ledger of public traffic; End is zero if the ledger could not be read

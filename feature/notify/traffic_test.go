@@ -39,13 +39,6 @@ func TestReportsReadTheLedgerWhileItCounts(t *testing.T) {
 	now = now.Add(22 * time.Hour) // the message at midnight has the whole day
 	check(Bytes{In: 96001, Out: 960}, "")
 
-	topic, answer = askLoad.By(restarted.Answer)
-	body, err := answer(t.Context(), []byte("{}"))
-	older := askOlderLoad.Answer(&fsm.Report{Answers: map[string][]byte{topic: body}})
-	if err != nil || older == nil || older.since(midnight(now)) != (Bytes{In: 1}) {
-		t.Errorf("a leader of an older build reads %+v, %v", older, err)
-	}
-
 	b.Set(func() { b.Peers["n1"].Answers = nil }) // the ledger can't be read
 	check(Bytes{}, "traffic is missing from n1")
 }

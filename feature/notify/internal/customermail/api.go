@@ -93,9 +93,6 @@ func isAddress(s string) bool {
 }
 
 func (c Channels) check(view *fsm.View, s *shared.CustomerMail) error {
-	if refused := shared.CustomerMails.CheckFormat(view, s); refused != nil {
-		return api.Refusal(refused, nil)
-	}
 	s.Name, s.Signature = strings.TrimSpace(s.Name), strings.TrimSpace(strings.ReplaceAll(s.Signature, "\r\n", "\n"))
 	site, _ := customers.KindSite.Get(view, customers.Fleet)
 	switch channels := c(view); {
