@@ -39,9 +39,6 @@ func (a *handlers) change(ctx context.Context, f api.Fleet, in changeInput, crea
 	if err != nil {
 		return nil, err
 	}
-	if refused := view.Readable(fsm.AddBlock{Terms: fsm.Terms{PublicOnly: true}}); refused != nil { // earlier builds count nothing
-		return nil, api.Refusal(refused, api.Fields{})
-	}
 	if !f.Answered(ctx, in.Key) {
 		if err = edit(q, a.now().UTC().Truncate(time.Millisecond)); err == nil {
 			var res fsm.Result
@@ -103,7 +100,7 @@ func (a *handlers) put(ctx context.Context, f api.Fleet, in *putInput) (*output,
 			return nil
 		}
 		q.SetTerms(t, now)
-		if q.Stored == nil && !q.Upgrading { // its first period must not reach back into one that has ended
+		if q.Stored == nil { // its first period must not reach back into one that has ended
 			js := state.NewJournals(f.View(), a.tenancy, now)
 			q.Journaled, q.Past[0].Until = true, bill.Later(q.Past[0].Until, js.UnbilledSince(js.UpToDate(q.ID), q.Owner, now))
 			q.Past[0].Until = bill.Later(q.Past[0].Until, js.ReusedAt(q.VM))

@@ -41,8 +41,8 @@ func consequence(q *state.Quota, p bill.Period) string {
 // addBlock returns the op that makes the block for a used-up quota, or why that is not possible. The block ends with the period, also if no
 // leader is there to lift it. It keeps the grace period and the exceptions of the blocks that it replaces.
 func addBlock(q *state.Quota, view *fsm.View, now time.Time, replaced []*fsm.Block) (ops []fsm.Op, refused string) {
-	op := fsm.AddBlock{Target: q.Target(), Terms: fsm.Terms{Kind: fsm.Drop}, Reason: reason, EndsAt: q.PeriodAt(now).End, Note: blockNote}
-	op.Defer = view.HasExemptions()
+	op := fsm.AddBlock{Target: q.Target(), Terms: fsm.Terms{Kind: fsm.Drop}, Reason: reason, EndsAt: q.PeriodAt(now).End, Note: blockNote,
+		Defer: true}
 	for _, b := range replaced {
 		if b.Override != nil {
 			op.Override, op.StartsAt = b.Override, b.GraceUntil()

@@ -5,7 +5,6 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
-	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -28,11 +27,7 @@ type countingInput struct {
 }
 
 func putCounting(ctx context.Context, f api.Fleet, in *countingInput) (*feature.Output[trafficCounting], error) {
-	op := in.Body.Put()
-	if refused := f.View().ReadableFormat(op, ledger.DurableFormat); refused != nil {
-		return nil, api.Refusal(refused, api.Fields{})
-	}
-	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, in.Body.Put(), api.Fields{}); err != nil {
 		return nil, err
 	}
 	if stop, due := usage.StopCounting(f.View()); due && !in.Body.Always {

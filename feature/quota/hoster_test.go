@@ -57,9 +57,9 @@ type hosterNode struct {
 }
 
 // withHoster runs a test that begins on 25 March 2027.
-func withHoster(t *testing.T, format uint32, test func(*hoster)) {
+func withHoster(t *testing.T, test func(*hoster)) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &hoster{Fleet: newHosterFleet(t, format), t: t, resign: func() {}, stopAPI: func() {}}
+		h := &hoster{Fleet: newHosterFleet(t), t: t, resign: func() {}, stopAPI: func() {}}
 		h.Admit("n2")
 		h.Admit("n3")
 		h.goTo("2027-03-25")
@@ -72,8 +72,8 @@ func withHoster(t *testing.T, format uint32, test func(*hoster)) {
 	})
 }
 
-func newHosterFleet(t *testing.T, format uint32) *apitest.Fleet {
-	f := apitest.NewUpgraded(t, format)
+func newHosterFleet(t *testing.T) *apitest.Fleet {
+	f := apitest.NewUpgraded(t, fsm.Format)
 	for _, id := range []string{"n2", "n3"} {
 		f.Peers[id] = &apitest.Member{Member: fsm.Member{ID: id, Alive: true}}
 	}
@@ -189,7 +189,7 @@ func (h *hoster) stopAll() {
 // restore puts the replicated state back to a backup, which is the log up to then. The nodes keep their files.
 func (h *hoster) restore(backup []fsm.Command) {
 	h.stopAll()
-	h.Fleet = newHosterFleet(h.t, fsm.Format)
+	h.Fleet = newHosterFleet(h.t)
 	for _, c := range backup {
 		_, err := h.Propose(h.t.Context(), c)
 		h.must(err)

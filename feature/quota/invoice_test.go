@@ -232,7 +232,6 @@ func TestPagesThatComeBackDoNotCountTwice(t *testing.T) {
 // The node boots with an old page, as from a backup. What it writes must not replace the newer pages that other nodes have.
 func TestAnOldLedgerOverwritesNothingAfterABoot(t *testing.T) {
 	b := newBed(t)
-	b.fleet.Apply(fsm.FinishUpgrade{Format: ledger.DurableFormat})
 	b.Blocked.Echoes(t, 80)
 	b.change("vm:web", func(q *state.Quota) {
 		q.QuotaTerms = state.QuotaTerms{Bytes: 1e12, Counts: state.CountBoth, Then: state.ThenBill}

@@ -11,14 +11,12 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // The counters were reset on the day of the damaged page, so they can't replace it.
 func TestADamagedNewestPageCountsOnceItIsRepaired(t *testing.T) {
 	for _, repairAfter := range []time.Duration{ledger.ReplicaWait / 2, 2 * ledger.ReplicaWait} {
 		b := newBed(t)
-		b.fleet.Apply(fsm.FinishUpgrade{Format: ledger.DurableFormat})
 		b.Blocked.Echoes(t, 80)
 		b.change("vm:web", func(q *state.Quota) {
 			q.QuotaTerms = state.QuotaTerms{Bytes: 1e12, Counts: state.CountBoth, Then: state.ThenBill}

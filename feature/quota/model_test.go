@@ -16,7 +16,6 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
@@ -52,7 +51,7 @@ var modelAccounts = []string{"ann", "bob", "cy", "pool", "both", ""}
 func TestSlowFourteenMonthsOfBills(t *testing.T) {
 	for seed := range *modelSeeds {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			withHoster(t, fsm.Format, func(h *hoster) {
+			withHoster(t, func(h *hoster) {
 				m := &model{
 					hoster: h, Rand: rand.New(rand.NewPCG(seed, 1)),
 					done: map[string]int{}, allowance: map[statements.LineKey]uint64{}, late: map[string]bool{},

@@ -2,18 +2,22 @@ package quota
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"testing"
 
+	"github.com/palisade/palisade/feature/owners"
 	"github.com/palisade/palisade/feature/quota/internal/archive"
 	"github.com/palisade/palisade/feature/quota/internal/state"
+	"github.com/palisade/palisade/feature/quota/internal/statements"
 	"github.com/palisade/palisade/fsm"
 )
 
 // The files in testdata/format-10 must never be regenerated. In them, ann's VM old is reinstalled as web, gets a larger plan and is sold.
 func TestStatementsOfFormat10KeepTheirMeaning(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		read := func(name string, v any) []byte {
 			data, err := os.ReadFile("testdata/format-10/" + name)
 			h.must(err)
@@ -52,6 +56,43 @@ func TestStatementsOfFormat10KeepTheirMeaning(t *testing.T) {
 					h.t.Errorf("%s of statement %d is %v, and was %v", field, i+1, got, want)
 				}
 			}
+		}
+	})
+}
+
+// stopJournals makes the leader record no journals until the next election, as before format 10.
+func (h *hoster) stopJournals() {
+	h.resign()
+	h.resign = h.background(owners.New().New(h.leader.judge.node).Leading[0].Run)
+}
+
+// markQuotasAsOld gives all quotas the form in which they were stored before format 10.
+func (h *hoster) markQuotasAsOld() {
+	for o := range state.KindQuota.Objects(h.View()) {
+		q, _ := state.Load(h.View(), o.ID)
+		q.Journaled = false
+		h.Apply(state.KindQuota.Replace(o.ID, *q, o))
+	}
+}
+
+// The history needs several commands, and the statements several files.
+func TestManyQuotasAreAdoptedAndClosed(t *testing.T) {
+	withHoster(t, func(h *hoster) {
+		h.stopJournals()
+		const count = max(state.OpsPerCommit, statements.RatedAtOnce) + 10
+		for i := range count {
+			vm := fmt.Sprint("vm", i)
+			h.create(vm, fmt.Sprint("c", i/3))
+			h.setQuota("vm:"+vm, state.QuotaTerms{Bytes: 20})
+		}
+		h.markQuotasAsOld()
+		h.elect(h.leader)
+		h.goTo("2027-04-03")
+		h.closePeriods()
+		lines := getAll[statements.InvoiceLine](h, invoicePath+"?month=2027-03")
+		got := []int{state.KindJournal.Count(h.View()), len(h.statements()), len(lines), int(lines[len(lines)-1].Statement)}
+		if slices.Min(got) != count || slices.Max(got) != count {
+			h.t.Errorf("journals, statements, lines and the last number are %d", got)
 		}
 	})
 }

@@ -31,7 +31,7 @@ func TestInvoicesKeepTheLivesOfAnIDApart(t *testing.T) {
 		"undecided":            {"", "", true, []string{"/web 03-01..04-01 7 of 0+0", marchOfWeb}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withHoster(t, fsm.Format, func(h *hoster) {
+			withHoster(t, func(h *hoster) {
 				h.create("web", "ann")
 				h.setQuota("vm:web", state.QuotaTerms{Bytes: 20, Then: state.ThenBlock})
 				h.send("web", 30)
@@ -54,7 +54,7 @@ func TestInvoicesKeepTheLivesOfAnIDApart(t *testing.T) {
 }
 
 func TestAQuotaAppliesWhileTheOwnerIsUnconfirmed(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.create("web", "ann")
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 20, Then: state.ThenBlock})
 		h.send("web", 15)
@@ -77,7 +77,7 @@ func TestTheNextVMWithAnIDStartsWithoutTraffic(t *testing.T) {
 	} {
 		for _, hadQuota := range []bool{false, true} {
 			for _, owner := range []string{"", "bob"} {
-				withHoster(t, fsm.Format, func(h *hoster) {
+				withHoster(t, func(h *hoster) {
 					terms := state.QuotaTerms{Bytes: 20, Then: state.ThenBlock}
 					h.create("web", "")
 					h.setQuota("account:other", terms) // so that the fleet counts
@@ -104,7 +104,7 @@ func TestTheNextVMWithAnIDStartsWithoutTraffic(t *testing.T) {
 }
 
 func TestALineNeverHasTheNameOfTheNextCustomersVM(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.destroy("web")
 		h.reuse("web", "")
@@ -130,7 +130,7 @@ func (h *hoster) order(id string, at time.Time) {
 }
 
 func TestALateQuotaCountsAllTrafficSinceTheNewOrder(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		terms := state.QuotaTerms{Bytes: 20, Then: state.ThenBlock}
 		h.create("web", "ann")
 		h.setQuota("account:other", terms) // so that the fleet counts

@@ -16,7 +16,6 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
@@ -25,7 +24,7 @@ func TestSlowSamplesReproduceAStatement(t *testing.T) {
 	testenv.NeedPrograms(t, "rrdtool")
 	var statement statements.TrafficStatement
 	var file []byte
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		random := rand.New(rand.NewPCG(1, 2))
 		for _, n := range h.nodes[1:] {
@@ -78,7 +77,7 @@ func TestSlowSamplesReproduceAStatement(t *testing.T) {
 }
 
 func TestAFileOfSamplesIsForOneCustomer(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		const target = samplesPath + ".csv?month=2027-04&vm=web"
 		h.goTo("2027-04-01") // the period has few samples yet
 		h.overQuota("web", "ann")
@@ -124,7 +123,7 @@ func TestASampleIsIncompleteInAGapOrIfTheSumIsTooLow(t *testing.T) {
 }
 
 func TestMonthlyUsageFollowsAReinstallation(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.buy("vm:web", 4)
 		h.destroy("web")

@@ -39,7 +39,7 @@ func (c *statementsCmd) Run(ctx context.Context, t console.Terminal) error {
 		return t.PrintJSON(all)
 	}
 	if len(all) == 0 {
-		t.Note("a statement follows one to two hours after its period, once an upgrade is finished; for running periods: palisade invoice\n")
+		t.Note("a statement follows one to two hours after its period; for running periods: palisade invoice\n")
 	}
 	var rows [][]string
 	for i := range all {

@@ -60,15 +60,17 @@ const marchOfWeb = "ann/web 03-01..04-01 30 of 20+0"
 
 func TestMarchDoesNotChangeInApril(t *testing.T) {
 	for _, stage := range []string{"ended", "closed", "upgraded"} {
-		format := uint32(fsm.Format)
-		if stage == "upgraded" {
-			format = state.HistoryFormat - 1
-		}
-		withHoster(t, format, func(h *hoster) {
+		withHoster(t, func(h *hoster) {
+			if stage == "upgraded" {
+				h.stopJournals()
+			}
 			for i, owner := range []string{"", "c1", "c2", "c3", "c4", "c5", "c6"} {
 				h.overQuota(fmt.Sprint("vm", i), owner)
 			}
 			h.buy("vm:vm4", 15)
+			if stage == "upgraded" {
+				h.markQuotasAsOld()
+			}
 			h.goTo("2027-04-03")
 			if stage == "closed" {
 				h.closePeriods()
@@ -87,9 +89,9 @@ func TestMarchDoesNotChangeInApril(t *testing.T) {
 			if stage == "upgraded" {
 				h.wantStatements()
 				if state.KindJournal.Count(h.View())+state.KindProgress.Count(h.View()) > 0 {
-					h.t.Fatal("a history is written before the upgrade is final")
+					h.t.Fatal("the quotas have a history already")
 				}
-				after("the upgrade", func() { h.Apply(fsm.FinishUpgrade{Format: state.HistoryFormat}) })
+				after("the adoption", func() { h.elect(h.leader) })
 			}
 			after("other terms", func() { h.setQuota("vm:vm5", state.QuotaTerms{Bytes: 50, Day: 31, Zone: "Europe/Berlin"}) })
 			after("a first owner", func() { h.sell("vm0", "new") })
@@ -110,7 +112,7 @@ func TestMarchDoesNotChangeInApril(t *testing.T) {
 }
 
 func TestASellerKeepsTheirOwnPlan(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.sell("web", "bob")
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 900, Day: 10})
@@ -125,7 +127,7 @@ func TestASellerKeepsTheirOwnPlan(t *testing.T) {
 }
 
 func TestASellerDoesNotPayForTheBuyerWhileTheAgentIsStopped(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		stopped := &ledger.Reading{Row: state.RowOf(h.View(), "web", h.now()), At: h.now()}
 		h.goTo("2027-03-26")
@@ -143,7 +145,7 @@ func TestASellerDoesNotPayForTheBuyerWhileTheAgentIsStopped(t *testing.T) {
 }
 
 func TestAPeriodThatBeganWhileTheAgentWasStoppedHasAGap(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		stopped := &ledger.Reading{Row: state.RowOf(h.View(), "web", h.now()), At: h.now()}
 		h.goTo("2027-04-02")
@@ -158,29 +160,9 @@ func TestAPeriodThatBeganWhileTheAgentWasStoppedHasAGap(t *testing.T) {
 	})
 }
 
-// The history needs several commands, and the statements several files.
-func TestManyQuotasAreAdoptedAndClosed(t *testing.T) {
-	withHoster(t, state.HistoryFormat-1, func(h *hoster) {
-		const count = max(state.OpsPerCommit, statements.RatedAtOnce) + 10
-		for i := range count {
-			vm := fmt.Sprint("vm", i)
-			h.create(vm, fmt.Sprint("c", i/3))
-			h.setQuota("vm:"+vm, state.QuotaTerms{Bytes: 20})
-		}
-		h.Apply(fsm.FinishUpgrade{Format: state.HistoryFormat})
-		h.goTo("2027-04-03")
-		h.closePeriods()
-		lines := getAll[statements.InvoiceLine](h, invoicePath+"?month=2027-03")
-		got := []int{state.KindJournal.Count(h.View()), len(h.statements()), len(lines), int(lines[len(lines)-1].Statement)}
-		if slices.Min(got) != count || slices.Max(got) != count {
-			h.t.Errorf("journals, statements, lines and the last number are %d", got)
-		}
-	})
-}
-
 func TestANewBillingDayCountsNothingTwice(t *testing.T) {
 	for _, removeFirst := range []bool{false, true} {
-		withHoster(t, fsm.Format, func(h *hoster) {
+		withHoster(t, func(h *hoster) {
 			h.overQuota("web", "ann")
 			h.goTo("2027-04-03")
 			if removeFirst {
@@ -201,7 +183,7 @@ func TestANewBillingDayCountsNothingTwice(t *testing.T) {
 
 // No leader sees the purchase before the VM is gone.
 func TestADeletedVMKeepsItsExcessAndHistory(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.resign()
 		h.buy("vm:web", 4)
@@ -230,7 +212,7 @@ func TestADeletedVMKeepsItsExcessAndHistory(t *testing.T) {
 
 func TestAReinstalledVMContinuesItsLine(t *testing.T) {
 	for _, ownQuota := range []bool{false, true} {
-		withHoster(t, fsm.Format, func(h *hoster) {
+		withHoster(t, func(h *hoster) {
 			terms := state.QuotaTerms{Bytes: 20, Day: 15}
 			h.create("web", "ann")
 			h.setQuota("vm:web", terms)
@@ -252,7 +234,7 @@ func TestAReinstalledVMContinuesItsLine(t *testing.T) {
 }
 
 func TestAGapMarksEachPeriodAndOwner(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		began := h.now()
 		key := state.RowOf(h.View(), "web", began)
@@ -303,7 +285,7 @@ func TestAStatementLacksARecordedGapUnlessItShowsAllOfIt(t *testing.T) {
 }
 
 func TestAnUncountedVMIsOnTheInvoiceOnlyIfTheFleetCounts(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		nics := []fsm.NIC{{MAC: fsm.MAC{2, 1}, Network: fsm.NetworkUserspace}}
 		h.Apply(fsm.ObserveVM{ID: "web", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
 		h.sell("web", "ann")
@@ -333,7 +315,7 @@ func (h *hoster) watcherAfterLoss() *fsm.Watcher {
 }
 
 func TestAQuotaIsRecordedEvenIfTheChangeFeedHasLostIt(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.resign()
 		before := h.View().Index()
@@ -356,7 +338,7 @@ func TestAQuotaIsRecordedEvenIfTheChangeFeedHasLostIt(t *testing.T) {
 }
 
 func TestLateDataBecomesACorrection(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		n := h.nodes[1]
 		h.write(n, func(l *ledger.Ledger, now time.Time) {
@@ -391,7 +373,7 @@ func TestLateDataBecomesACorrection(t *testing.T) {
 // The leader fails before each of its commands in turn, and stays down until the next one has closed the period.
 func TestALeaderFailsWhileClosing(t *testing.T) {
 	for succeeding := range 3 {
-		withHoster(t, fsm.Format, func(h *hoster) {
+		withHoster(t, func(h *hoster) {
 			h.overQuota("web", "ann")
 			h.goTo("2027-04-03")
 			left := succeeding
@@ -421,7 +403,7 @@ func TestALeaderFailsWhileClosing(t *testing.T) {
 }
 
 func TestStatementsSurviveTheRestoreOfAnOlderBackup(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		backup := h.Proposals()
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 25})
@@ -438,7 +420,7 @@ func TestStatementsSurviveTheRestoreOfAnOlderBackup(t *testing.T) {
 }
 
 func TestARestoreKeepsTheStatementsAfterALostFile(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		backup := h.Proposals()
 		h.goTo("2027-05-03")
@@ -463,7 +445,7 @@ func TestARestoreKeepsTheStatementsAfterALostFile(t *testing.T) {
 }
 
 func TestLateRatesBecomeACorrection(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.goTo("2027-04-03")
 		answers := maps.Clone(*h.nodes[1].serving.Load())
@@ -480,7 +462,7 @@ func TestLateRatesBecomeACorrection(t *testing.T) {
 }
 
 func TestAnAccountsQuotaBillsNothingTwiceUnmarked(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.create("web", "ann")
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 20, Day: 10})
 		h.idle()
@@ -499,7 +481,7 @@ func TestAnAccountsQuotaBillsNothingTwiceUnmarked(t *testing.T) {
 }
 
 func TestALostStatementIsNotIssuedAgain(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.goTo("2027-04-03")
 		h.closePeriods()
@@ -527,7 +509,7 @@ func TestALostStatementIsNotIssuedAgain(t *testing.T) {
 }
 
 func TestAPeriodThatAWrongClockHasClosedGoesOn(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.goTo("2027-04-03")
 		h.closePeriods()

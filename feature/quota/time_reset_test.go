@@ -7,7 +7,7 @@ import (
 )
 
 func TestAResetOfTheTimeChangesNoStatement(t *testing.T) {
-	withHoster(t, fsm.Format, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.overQuota("web", "ann")
 		h.goTo("2027-04-03")
 		h.closePeriods()

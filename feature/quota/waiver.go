@@ -38,11 +38,7 @@ type waiverInput struct {
 }
 
 func putWaiver(ctx context.Context, f api.Fleet, in *waiverInput) (*waiverOutput, error) {
-	op := in.Body.Put()
-	if refused := f.View().ReadableFormat(op, state.WaiverFormat); refused != nil {
-		return nil, api.Refusal(refused, api.Fields{})
-	}
-	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
+	if _, err := f.Propose(ctx, in.WriteInput, in.Body.Put(), api.Fields{}); err != nil {
 		return nil, err
 	}
 	return &waiverOutput{Body: in.Body}, nil

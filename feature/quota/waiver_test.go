@@ -10,11 +10,10 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 func TestAHosterCanWaiveOnlyAttacks(t *testing.T) {
-	withHoster(t, state.WaiverFormat-1, func(h *hoster) {
+	withHoster(t, func(h *hoster) {
 		h.create("web", "ann")
 		h.setQuota("vm:web", state.QuotaTerms{Bytes: 1e9})
 		receive := func(when string, billed, waived size) {
@@ -30,11 +29,7 @@ func TestAHosterCanWaiveOnlyAttacks(t *testing.T) {
 			}
 		}
 		onlyAttacks := state.TrafficWaiver{Waive: state.WaiveAttacks}
-		if w := h.request(http.MethodPut, waiverPath, onlyAttacks); !strings.Contains(w.Body.String(), "upgrade") {
-			h.t.Errorf("before the upgrade is final: %d %s", w.Code, w.Body)
-		}
 		receive("by default", 1e5, 1e6)
-		h.Apply(fsm.FinishUpgrade{Format: state.WaiverFormat})
 		h.call(http.MethodPut, waiverPath, onlyAttacks)
 		receive("without an attack", 12e5, 1e6)
 		h.nodes[1].meter.Attacks.Add(usage.AttackSamples(h.now(), time.Second, map[string]usage.Attack{"web": {Datagrams: 1e6}}))

@@ -27,7 +27,7 @@ type copiesQuestion[Q any] struct {
 	Silent   []string `json:"silent"`
 }
 
-// aboutCopies returns the question that is sent along with another one. Releases without copies answer only the other one.
+// aboutCopies returns the question that is sent along with another one.
 func aboutCopies[Q, A any](question fsm.Question[Q, A]) fsm.Question[copiesQuestion[Q], map[string]fromCopy[A]] {
 	return fsm.Question[copiesQuestion[Q], map[string]fromCopy[A]](question + "_copies")
 }

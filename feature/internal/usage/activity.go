@@ -14,7 +14,7 @@ type Span struct {
 	// Blocked says that a block drops these connections. Connections to a server that does not answer are counted only once a minute, so
 	// the number of all unanswered connections is then used if it is higher.
 	Blocked bool
-	// Past asks also for Activity.Days, and for the steps from before the start of the agent. Older builds ignore it.
+	// Past asks also for Activity.Days, and for the steps from before the start of the agent.
 	Past bool `json:",omitempty"`
 }
 

@@ -34,7 +34,7 @@ func Wanted(view *fsm.View) bool {
 
 func needed(view *fsm.View) bool { return shared.Quotas.Count(view) > 0 || HasCeilings(view) }
 
-// KeepCounting returns the op, if one is due, that lets counting go on after the last quota or ceiling is deleted. It needs format 10.
+// KeepCounting returns the op, if one is due, that lets counting go on after the last quota or ceiling is deleted.
 func KeepCounting(view *fsm.View) []fsm.Op {
 	if shared.CountingBegun.Count(view) > 0 || !needed(view) {
 		return nil

@@ -16,7 +16,7 @@ const detectTime = 3 * time.Second
 
 // Take books the difference between the kernel's counters and the last readings. It reports whether a new row begins.
 func (l *Ledger) Take(counters map[string]map[Class]uint64, view *fsm.View, now time.Time) (newRow bool) {
-	l.Open.UniqueNames = view.Format() >= DurableFormat
+	l.Open.UniqueNames = true
 	l.endFutureGaps(now)
 	onlyAttacks := state.WaiverOf(view).Waive == state.WaiveAttacks
 	waiting := map[state.RowKey]Unbooked{} // the NICs of a VM are added up, because attacks are measured by VM

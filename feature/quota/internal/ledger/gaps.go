@@ -23,7 +23,7 @@ type Gap struct {
 // MarkGap records that traffic of a row's VM may be missing between two times. It extends a gap with the same reason that has just ended,
 // so it can be called at each reading.
 func (l *Ledger) MarkGap(key state.RowKey, from, until time.Time, why string) {
-	l.Row(key).Gap = why    // for releases before format 10
+	l.Row(key).Gap = why
 	if until.Before(from) { // the clock was set back
 		from, until = until, from
 	}

@@ -13,9 +13,6 @@ import (
 	"github.com/palisade/palisade/internal/node/filestore"
 )
 
-// DurableFormat is the first format whose releases copy their ledgers, read several pages of one day, and count without a quota.
-const DurableFormat = 8
-
 // SaveEvery limits what is lost with the node. If only the agent ends, the kernel's counters still have the rest.
 const SaveEvery = 30 * time.Second
 

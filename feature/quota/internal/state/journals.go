@@ -103,8 +103,7 @@ func (js *Journals) Recorded(id string) *Journal {
 	return js.byID[id]
 }
 
-// UpToDate returns a journal with the entries that the leader has yet to record. Until the upgrade to HistoryFormat is final, these are
-// all of them.
+// UpToDate returns a journal with the entries that the leader has yet to record.
 func (js *Journals) UpToDate(id string) *Journal {
 	if !js.updated[id] {
 		js.updated[id] = true

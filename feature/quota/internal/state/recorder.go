@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// HistoryFormat is the first format with journals and statements.
-	HistoryFormat = 10
 	// ProgressID is the id of the only object of KindProgress.
 	ProgressID = "fleet"
 	// OpsPerCommit keeps a command with objects of the largest size within the limit of the log.
@@ -71,7 +69,7 @@ func (r *Recorder) concerns(e *fsm.Event) bool {
 func (r *Recorder) round(ctx context.Context) (time.Duration, error) {
 	view := r.Node.View()
 	p, begun := KindProgress.Get(view, ProgressID)
-	if view.Format() < HistoryFormat || !begun && !usage.Wanted(view) {
+	if !begun && !usage.Wanted(view) {
 		return reconcile.Idle, nil
 	}
 	stored, _ := KindProgress.Object(view, ProgressID)

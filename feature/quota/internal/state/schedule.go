@@ -62,11 +62,7 @@ func (q *Quota) schedule() *schedule { return &schedule{q.QuotaTerms, q.Past, q.
 
 // PeriodAt returns the period that a time is in.
 func (q *Quota) PeriodAt(t time.Time) bill.Period {
-	s := q.schedule()
-	if q.Upgrading { // earlier releases enforce without past terms, and the nodes' sums add up only if all name the same period
-		s.past = nil
-	}
-	p, _ := s.at(t)
+	p, _ := q.schedule().at(t)
 	return p
 }
 

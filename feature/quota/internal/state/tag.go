@@ -1,7 +1,6 @@
 package state
 
-// CallerTag lets a billing module recognize the quotas that it has set, so that it removes no others. Earlier releases keep it as an
-// unknown field, so it need not wait for the end of an upgrade.
+// CallerTag lets a billing module recognize the quotas that it has set, so that it removes no others.
 type CallerTag struct {
 	Caller string `json:"caller"`
 	Text   string `json:"text"`

@@ -67,7 +67,7 @@ type Quota struct {
 	Past      []pastTerms `json:"past,omitempty"` // the oldest first; the journal has all of them
 	Reached   Reached     `json:"reached,omitzero"`
 	Tag       CallerTag   `json:"tag,omitzero"`
-	// Journaled is false in a quota that was set before HistoryFormat, whose past is known only from the fields above.
+	// Journaled is false in a quota that was set before format 10, whose past is known only from the fields above.
 	Journaled bool `json:"journaled,omitempty"`
 
 	ID        string      `json:"-"`
@@ -76,7 +76,6 @@ type Quota struct {
 	Owner     string      `json:"-"` // whose traffic counts now
 	Name      string      `json:"-"` // of the VM
 	Inherited bool        `json:"-"` // the VM has just replaced another, and VMs is not stored yet
-	Upgrading bool        `json:"-"` // the upgrade to HistoryFormat is not final
 }
 
 // Reached is what the leader has found and done in a period.
@@ -115,7 +114,7 @@ func Load(view *fsm.View, id string) (*Quota, bool) {
 
 // Identify sets the fields that are not stored.
 func (q *Quota) Identify(view *fsm.View, id string, stored *fsm.Object) {
-	q.ID, q.Stored, q.Owner, q.Upgrading = id, stored, q.Account, view.Format() < HistoryFormat
+	q.ID, q.Stored, q.Owner = id, stored, q.Account
 	if vm, ofVM := strings.CutPrefix(id, objects.OfVM); ofVM {
 		if q.VM = vm; !slices.Contains(q.VMs, vm) {
 			q.VMs, q.Inherited = append(q.VMs, vm), true

@@ -12,9 +12,6 @@ const (
 	WaiveAttacks     = "attacks"
 )
 
-// WaiverFormat is the first format whose releases follow a TrafficWaiver.
-const WaiverFormat = 13
-
 const waiverID = "fleet"
 
 // TrafficWaiver is the fleet's choice of the traffic that customers do not pay for.

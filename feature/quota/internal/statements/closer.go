@@ -67,7 +67,7 @@ func (c *Closer) Run(ctx context.Context) error {
 
 // mayHaveStatements reports whether the fleet has ever counted traffic. A restored state may have forgotten that.
 func mayHaveStatements(view *fsm.View) bool {
-	return view.Format() >= state.HistoryFormat && (state.KindProgress.Count(view) > 0 || archive.Epoch(view) > 1)
+	return state.KindProgress.Count(view) > 0 || archive.Epoch(view) > 1
 }
 
 // Round issues the statements that are due. If a node is silent, it returns when to try again.

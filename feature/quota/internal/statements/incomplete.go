@@ -8,7 +8,6 @@ import (
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
-	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -51,7 +50,7 @@ func LossesOf[A any](view *fsm.View, answers *stored.Answers[A], damaged func(*A
 		switch holder := answers.Holder[n.ID]; {
 		case holder == "" && n.State == fsm.NodeRetired:
 			l.ofAll = append(l.ofAll, loss{until: n.RetiredAt, why: n.ID + ": it was retired, and no node has a copy of its sums"})
-		case holder != "" && holder != n.ID && n.Format < ledger.DurableFormat:
+		case holder != "" && holder != n.ID && lacksCopies(n):
 			l.ofAll = append(l.ofAll, loss{until: n.RetiredAt, why: n.ID + ": its sums were not copied after it went back to an earlier version"})
 		}
 	}
