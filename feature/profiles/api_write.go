@@ -43,17 +43,12 @@ func setProfiles(ctx context.Context, f api.Fleet, in *setInput) (*feature.Outpu
 	if err != nil {
 		return nil, err
 	}
-	if refused := kindProfile.CheckFormat(view, &profile{}); refused != nil {
-		return nil, api.Refusal(refused, api.Fields{})
-	}
 	p := plan{view: view, origin: fromEdit}
 	switch {
 	case f.Needs(ctx, api.ScopeOperator, "") != nil:
 		p.origin, p.billing, in.Key = fromBilling, f.Caller(ctx), ""
 	case in.Body.Import:
 		p.origin = fromImport
-	case len(in.Body.Items) > 1: // an older command line imports like this
-		p.origin = frozen
 	}
 	problems := p.addAll(in.Body.Items)
 	if len(problems) > 0 && p.billing == "" {

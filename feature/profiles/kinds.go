@@ -76,7 +76,7 @@ func (p *profile) setOrigin(name string, o origin) {
 	if p.originOf(name) != o {
 		p.Changed.put(name, true)
 	}
-	p.SetByStaff.put(name, o == fromEdit || o == frozen)
+	p.SetByStaff.put(name, o == fromEdit)
 	p.Edited.put(name, o == fromEdit)
 	p.Imported.put(name, o == fromImport)
 	p.Differs.put(name, false)

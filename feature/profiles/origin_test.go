@@ -54,7 +54,7 @@ func (f *fixture) play(steps string) {
 }
 
 func newBilledFixture(t *testing.T) *fixture {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	f.report("shop", "42", "active")
 	return f
 }
@@ -80,7 +80,7 @@ func TestOnlyAnEditOverridesBilling(t *testing.T) {
 		"edit a, import a, release, billing b":    "a",
 		"edit a, bulk a, release, billing b":      "a",
 		"edit a, edit, billing b":                 "b",
-		"bulk a, billing b":                       "a, named",
+		"bulk a, billing b":                       "a",
 		"0.9 a, billing a":                        "a",
 		"0.9 a, billing":                          "a",
 		"0.9 a, billing invalid":                  "a, named",

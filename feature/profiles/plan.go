@@ -156,7 +156,7 @@ func (p *plan) editedValue(next *profile, name, stored string, sent *string) *st
 	switch {
 	case sent == nil, *sent != stored:
 		return sent
-	case p.origin == fromEdit && next.originOf(name) != fromBilling:
+	case next.originOf(name) != fromBilling:
 		return sent
 	}
 	return nil

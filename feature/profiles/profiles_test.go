@@ -29,8 +29,8 @@ type fixture struct {
 }
 
 // newFixture returns a fleet with the billing tokens shop and other.
-func newFixture(t *testing.T, format uint32) *fixture {
-	f := &fixture{Fleet: apitest.NewUpgraded(t, format), t: t, tokens: apitest.Tokens()}
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{Fleet: apitest.NewUpgraded(t, fsm.Format), t: t, tokens: apitest.Tokens()}
 	s, err := httpapi.New(api.Options{Backend: f.Fleet, Routes: routes()})
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ const (
 )
 
 func TestBillingWritesOnlyItsOwnClients(t *testing.T) {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	f.RunVM("vm-42", "web", "n1")
 	f.Apply(fsm.DeclareVM{ID: "vm-42", Owner: "42"})
 	f.report("shop", "42", "active")
@@ -111,7 +111,7 @@ func TestBillingWritesOnlyItsOwnClients(t *testing.T) {
 }
 
 func TestErasingLeavesNoValueBehind(t *testing.T) {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	before := f.View()
 	f.set("staff", client, `"changed":1`)
 	f.set("staff", `{"account":"42","name":"Quux 2"}`, `"changed":1`)
@@ -133,11 +133,10 @@ func TestErasingLeavesNoValueBehind(t *testing.T) {
 			t.Errorf("the %s has a value, or lacks the account: %q", name, content)
 		}
 	}
-	newFixture(t, 15).set("staff", client, "format 16") // an older node would write the values to its audit log
 }
 
 func TestUnusedProfilesExpire(t *testing.T) {
-	f, now := newFixture(t, fsm.Format), time.Now()
+	f, now := newFixture(t), time.Now()
 	node := feature.Node{ID: "n1", View: f.View, Propose: f.Propose, Now: func() time.Time { return now }}
 	after := func(days, want int) {
 		t.Helper()
@@ -164,7 +163,7 @@ func TestUnusedProfilesExpire(t *testing.T) {
 }
 
 func TestANameNeverDisplacesAnIDOrAddress(t *testing.T) {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	f.Apply(fsm.DeclareVM{ID: "a", Owner: "1"})
 	f.Apply(fsm.DeclareVM{ID: "b", Owner: "acme"})
 	f.set("staff", `{"account":"1","name":"acme Quux 192.0.2.7"}`, `"changed":1`)
@@ -178,13 +177,13 @@ func TestANameNeverDisplacesAnIDOrAddress(t *testing.T) {
 }
 
 func TestAFirstNoteKeepsAColleagues(t *testing.T) {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	f.call(`staff PUT /v1/accounts/42 "0"`, `{"note":"first"}`, `"note":"first"`)
 	f.call(`root PUT /v1/accounts/42 "0"`, `{"note":"second"}`, `"status":412`)
 }
 
 func TestAFailedBatchNamesItsCause(t *testing.T) {
-	f := newFixture(t, fsm.Format)
+	f := newFixture(t)
 	f.set("staff", `{"account":"41","name":"Foo"},{"account":"42","name":"Bar"}`, `"changed":2`)
 	f.Screen = func(op fsm.Op) (fsm.Op, *fsm.Error, error) { // as if a colleague had just changed the second profile
 		if put, ok := op.(fsm.PutObject); ok && put.ID == shared.ProfileID("42") {
