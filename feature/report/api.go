@@ -12,7 +12,6 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -68,13 +67,8 @@ type takenReport struct {
 
 // leaderOf returns the leader, if the fleet can take reports now.
 func leaderOf(ctx context.Context, f api.Fleet) (string, error) {
-	view, err := f.ReadStrong(ctx) // an old state may not know that a VM was sold
-	if err != nil {
+	if _, err := f.ReadStrong(ctx); err != nil { // an old state may not know that a VM was sold
 		return "", err
-	}
-	// A leader of an earlier release would take a case for a measured incident, and a policy could block for a forged report.
-	if refused := view.Readable(fsm.CreateToken{Scope: fsm.ScopeReporter}); refused != nil {
-		return "", api.Refusal(refused, nil)
 	}
 	return f.Leader(), nil
 }

@@ -102,7 +102,7 @@ func correctKind(view *fsm.View, c *storedCase, kind string) error {
 }
 
 func chosenPages(view *fsm.View, c *storedCase, urls []string) (customers.Pages, error) {
-	pages := customers.Pages{Chosen: view.Format() >= customers.ChosenPagesFormat}
+	pages := customers.Pages{Chosen: true}
 	if isUrgentCase(c.Kind) && len(urls) > 0 {
 		return pages, api.Refuse(wire.CodeConflict, "a case of child abuse has no URLs, because its customer is not notified")
 	}

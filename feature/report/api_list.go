@@ -75,7 +75,7 @@ func list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[repo
 	for _, a := range answers.Of {
 		out.Total += a.Total
 		for _, r := range a.Items {
-			if listed[r.ID] || !in.selects(&r) { // a node of an earlier release does not know all filters
+			if listed[r.ID] {
 				out.Total--
 				continue
 			}

@@ -26,7 +26,7 @@ type filing struct {
 	IfReported      *measurement // replaces Measurement if enough domains have reported; nil if that would confirm nothing
 	Reporter        uint64       // see reporterOf
 	Pages           []string
-	Sender          string // see senderOf; "" from a node of an earlier release
+	Sender          string // see senderOf
 	ByStaff         bool   // a person has assigned the report
 	AddressSource   string // see record.Finding
 }

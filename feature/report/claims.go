@@ -9,7 +9,6 @@ import (
 
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
-	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -18,8 +17,6 @@ const (
 	lookBack = 7 * 24 * time.Hour
 	// Zones reach from UTC+14 to UTC-12.
 	zonesAhead, zonesBehind = 14 * time.Hour, 12 * time.Hour
-	// exposedFormat is the first data format with the result record.Exposed.
-	exposedFormat = 11
 )
 
 // reading is what a report says about one of our addresses, or why it has no claim.
@@ -209,9 +206,6 @@ func (r *registry) exposure(c claim) *record.Finding {
 	f, _ := r.holder(c, clockError)
 	if f.Result == "" || f.Result == record.Unclear {
 		f.Result, f.Why = record.Exposed, strings.TrimSuffix("it reports a reachable or vulnerable service, not abuse; "+f.Why, "; ")
-		if r.view.Format() < exposedFormat {
-			f.Result = string(incident.NotMeasurable)
-		}
 	}
 	return &f
 }

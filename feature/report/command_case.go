@@ -57,12 +57,6 @@ func (c *confirmCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.NoURL || len(c.URL) > 0 {
 		correction.URLs = append([]string{}, c.URL...)
 	}
-	if correction.Kind != "" || correction.URLs != nil {
-		// An agent of an earlier release would ignore the correction and confirm the case as it is. It lacks this route, too.
-		if err := t.Get(ctx, path+"/urls", nil, &caseURLs{}); err != nil {
-			return err
-		}
-	}
 	var i changedCase
 	if err := t.Send(ctx, http.MethodPost, path+"/confirm", correction, &i); err != nil {
 		return err

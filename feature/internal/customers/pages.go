@@ -3,9 +3,6 @@ package customers
 // MaxPages is the largest number of URLs of one case.
 const MaxPages = 5
 
-// ChosenPagesFormat is the first data format with Pages.Chosen.
-const ChosenPagesFormat = 11
-
 // Pages has what the customer is asked to remove. feature/report writes it.
 type Pages struct {
 	// URLs were named by strangers, so they are shown as text, never as links. They have no parts that could identify the reporter.
