@@ -27,11 +27,10 @@ type Load struct {
 // CPU is the load of all cores.
 type CPU struct {
 	Load
-	Imbalance float32    `json:"imbalance" doc:"By how many percentage points the busiest core is above the average"`
-	Curve     []*float32 `json:"curve" nullable:"false" doc:"Busy in each of the last steps, the oldest first; null where it was not measured"`
-	// CurveUntil is zero in answers of older builds, which only know the last ten minutes.
-	CurveUntil time.Time `json:"curve_until,omitzero" doc:"End of the last step of the curves, by the node's clock"`
-	Cores      []Core    `json:"cores,omitempty" doc:"Only if one node was asked for"`
+	Imbalance  float32    `json:"imbalance" doc:"By how many percentage points the busiest core is above the average"`
+	Curve      []*float32 `json:"curve" nullable:"false" doc:"Busy in each of the last steps, the oldest first; null where it was not measured"`
+	CurveUntil time.Time  `json:"curve_until,omitzero" doc:"End of the last step of the curves, by the node's clock"`
+	Cores      []Core     `json:"cores,omitempty" doc:"Only if one node was asked for"`
 }
 
 // Core is the load of one core.

@@ -78,7 +78,7 @@ func health(ctx context.Context, f api.Fleet, in *healthInput) (*feature.Output[
 	out := Health{Step: int(q.Step / time.Second), Nodes: []NodeHealth{}, Silent: silent}
 	for _, a := range answers {
 		if a.Answer.CPU != nil {
-			a.Answer.CPU.shorten(int(span/q.Step), q.Step)
+			a.Answer.CPU.shorten(int(span / q.Step))
 		}
 		out.Nodes = append(out.Nodes, NodeHealth{a.Node, *a.Answer})
 	}

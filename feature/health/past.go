@@ -83,12 +83,8 @@ func curve(steps []load, core int) []*float32 {
 	return out
 }
 
-// shorten keeps only the last steps of the curves. Older builds always send the shortest steps, so their curves are dropped if another
-// length is wanted.
-func (c *CPU) shorten(to int, length time.Duration) {
-	if c.CurveUntil.IsZero() && length != step {
-		to = 0
-	}
+// shorten keeps only the last steps of the curves.
+func (c *CPU) shorten(to int) {
 	newest := func(all []*float32) []*float32 { return all[max(0, len(all)-to):] }
 	c.Curve = newest(c.Curve)
 	for i := range c.Cores {

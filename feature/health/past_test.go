@@ -38,16 +38,3 @@ func TestTheLoadOfADay(t *testing.T) {
 		t.Errorf("%d steps are kept, want 288", len(got.Curve))
 	}
 }
-
-// TestTheDayOfAnOlderNode: an older build always answers with the last ten minutes in short steps. They must not be shown as steps of a
-// day.
-func TestTheDayOfAnOlderNode(t *testing.T) {
-	value := float32(7)
-	for length, want := range map[time.Duration]int{step: 2, fsm.DropsCoarseStep: 0} {
-		c := CPU{Curve: []*float32{&value, &value, &value}, Cores: []Core{{Curve: []*float32{&value, &value, &value}}}}
-		c.shorten(2, length)
-		if len(c.Curve) != want || len(c.Cores[0].Curve) != want {
-			t.Errorf("steps of %v: %d, want %d", length, len(c.Curve), want)
-		}
-	}
-}

@@ -26,7 +26,7 @@ type discarded struct {
 
 	limitedBoth amount // by rate limits in both directions; includes what the VM sends
 
-	// These are known only per second. sampled counts the gate drops that a gate has classified; gates of older builds classify none.
+	// These are known only per second. sampled counts the gate drops that a gate has classified.
 	// Of these drops, clients came from real clients, and synFlood from a SYN flood. See feature.Discarded.
 	sampled, clients, synFlood amount
 }

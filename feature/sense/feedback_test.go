@@ -42,17 +42,16 @@ func TestNoResponseKeepsItsIncidentOpen(t *testing.T) {
 		drops  drops
 		goesOn bool
 	}{
-		"gate, visitors":        {website(200), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true, ClientShare: 1}, false},
-		"gate, other packets":   {website(200), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true}, false},
-		"gate, flood":           {website(3000), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true, SYNFloodShare: 1}, true},
-		"gate of an older node": {website(200), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000}, true},
-		"limit, visitors":       {syns(3000, 2000), drops{Kind: fsm.Limit, Direction: fsm.In, Packets: 15_000}, false},
-		"limit both, visitors":  {syns(3000, 2000), drops{Kind: fsm.Limit, Direction: fsm.Both, Packets: 60_000}, false},
-		"limit, flood":          {syns(4900, 100), drops{Kind: fsm.Limit, Direction: fsm.In, Packets: 65_000}, true},
-		"limit both, flood":     {syns(1000, 0), drops{Kind: fsm.Limit, Direction: fsm.Both, Packets: 65_000}, true},
-		"drop, visitors":        {syns(0, 0), drops{Kind: fsm.Drop, Direction: fsm.Both, Packets: 21_000}, false},
-		"drop out, visitors":    {syns(9000, 0), drops{Kind: fsm.Drop, Direction: fsm.Out, Packets: 9000}, false},
-		"drop, flood":           {syns(0, 0), drops{Kind: fsm.Drop, Direction: fsm.In, Packets: 81_000}, true},
+		"gate, visitors":       {website(200), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true, ClientShare: 1}, false},
+		"gate, other packets":  {website(200), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true}, false},
+		"gate, flood":          {website(3000), drops{Kind: fsm.Gate, Direction: fsm.In, Packets: 9000, Sampled: true, SYNFloodShare: 1}, true},
+		"limit, visitors":      {syns(3000, 2000), drops{Kind: fsm.Limit, Direction: fsm.In, Packets: 15_000}, false},
+		"limit both, visitors": {syns(3000, 2000), drops{Kind: fsm.Limit, Direction: fsm.Both, Packets: 60_000}, false},
+		"limit, flood":         {syns(4900, 100), drops{Kind: fsm.Limit, Direction: fsm.In, Packets: 65_000}, true},
+		"limit both, flood":    {syns(1000, 0), drops{Kind: fsm.Limit, Direction: fsm.Both, Packets: 65_000}, true},
+		"drop, visitors":       {syns(0, 0), drops{Kind: fsm.Drop, Direction: fsm.Both, Packets: 21_000}, false},
+		"drop out, visitors":   {syns(9000, 0), drops{Kind: fsm.Drop, Direction: fsm.Out, Packets: 9000}, false},
+		"drop, flood":          {syns(0, 0), drops{Kind: fsm.Drop, Direction: fsm.In, Packets: 81_000}, true},
 	} {
 		w := watchOneVM(t)
 		w.has(t, 30, website(3000))

@@ -98,7 +98,7 @@ func (c *ceilingsCmd) ceilings() (Ceilings, error) {
 func (c *ceilingsCmd) of() string {
 	switch {
 	case c.VM == ofFleet, strings.HasPrefix(c.VM, ofAccount), strings.HasPrefix(c.VM, ofPrefix):
-		return ofVM + c.VM // nodes of earlier versions refuse this form, so it is only used for names that mean something else
+		return ofVM + c.VM // without the prefix, this name would mean something else
 	case c.VM != "":
 		return c.VM
 	case c.Account != "":
@@ -129,8 +129,9 @@ func (c *ceilingsCmd) Run(ctx context.Context, t console.Terminal) error {
 	return console.Show(ctx, t, "/v1/ceilings", map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix},
 		func(now *Ceilings) error {
 			var sudden Ceilings
-			// A node of an older release refuses the parameter. The thresholds are worth showing anyway.
-			_ = t.Get(ctx, "/v1/ceilings", c.suddenQuery(), &sudden)
+			if err := t.Get(ctx, "/v1/ceilings", c.suddenQuery(), &sudden); err != nil {
+				return err
+			}
 			var rows [][]string
 			for _, k := range kindsWithCeilings() {
 				value := strconv.FormatFloat((*now)[k.ID], 'f', -1, 64)

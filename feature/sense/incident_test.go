@@ -27,7 +27,7 @@ type watched struct {
 	detector *detector
 	looks    chan look
 	cut      bool // no quorum
-	mixed    bool // a node of an older build is in the fleet
+	refuses  bool // the fleet does not write the needed format yet
 }
 
 func watch(fleet *apitest.Fleet, id string, begin time.Time) *watched {
@@ -38,7 +38,7 @@ func watch(fleet *apitest.Fleet, id string, begin time.Time) *watched {
 			if w.cut {
 				return fsm.Result{}, fsm.ErrUnavailable
 			}
-			if w.mixed {
+			if w.refuses {
 				return fsm.Result{Err: &fsm.Error{Code: fsm.CodeUpgrade}}, nil
 			}
 			return fleet.Propose(ctx, c)
@@ -115,12 +115,12 @@ func TestAnIncidentFromItsBeginToItsEnd(t *testing.T) {
 	if got := summary(fleet); got != "" {
 		t.Fatalf("written without a quorum: %s", got)
 	}
-	w.cut, w.mixed = false, true
+	w.cut, w.refuses = false, true
 	w.sends(t, 1, mail)
 	if got := summary(fleet); got != "" {
 		t.Fatalf("written while a node can't read it: %s", got)
 	}
-	w.mixed = false
+	w.refuses = false
 	w.sends(t, 1, mail)
 	if got := summary(fleet); got != "mail on n1, goes on, 164" {
 		t.Errorf("after 42 s of mail: %s", got)

@@ -106,7 +106,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 				{Name: "record", Run: d.Run}, {Name: "discarded", Run: d.readDiscarded},
 				{Name: "usual", Run: d.keepUsual}, {Name: "evidence", Run: e.Run}, {Name: "moves", Run: m.Run},
 				{Name: "activity", Run: func(ctx context.Context) error { return p.log.keep(ctx, n) }},
-				{Name: "sums", Run: total.Run}, {Name: "spread in an upgrade", Run: (&spread{node: n}).standIn}},
+				{Name: "sums", Run: total.Run}},
 			Leading: []feature.Loop{{Name: "incidents", Run: func(ctx context.Context) error { return tidy(ctx, n) }},
 				{Name: "quotas", Run: limits.Run}, {Name: "spread", Run: (&spread{node: n}).Run}},
 			Problems: []feature.Problem{{

@@ -60,20 +60,6 @@ func (s *spread) Run(ctx context.Context) error {
 	return reconcile.Loop{Node: &s.node, Wake: risen, Retry: spreadEvery, Reconcile: round}.Run(ctx)
 }
 
-// standIn looks for attacks while the leader has an earlier release, in which each node looks only if it has a share itself.
-func (s *spread) standIn(ctx context.Context) error {
-	round := func(ctx context.Context) (time.Duration, error) {
-		switch {
-		case s.node.Reports.AllReport():
-			return reconcile.Idle, nil
-		case s.node.Reports.StandsIn():
-			return spreadEvery, s.round(ctx, s.node.Now())
-		}
-		return spreadEvery, nil
-	}
-	return reconcile.Loop{Node: &s.node, Delay: spreadEvery, Retry: spreadEvery, Reconcile: round}.Run(ctx)
-}
-
 func (s *spread) round(ctx context.Context, now time.Time) error {
 	sums, nodes := map[netip.Prefix][]share{}, map[netip.Prefix][]string{}
 	for node, shares := range nodereport.Answers(s.node.Reports.Latest(ctx, sharesSection(), s.witnesses...), askShares) {
@@ -101,7 +87,7 @@ func (s *spread) round(ctx context.Context, now time.Time) error {
 	return reconcile.WriteEach(ctx, &s.node, ops[:min(len(ops), maxWrites)])
 }
 
-// spreadOps begins or continues the incident of a network. Nodes of earlier releases do so too, and within a minute choose the same id.
+// spreadOps begins or continues the incident of a network.
 func spreadOps(view *fsm.View, sum *share, now time.Time) []fsm.Op {
 	network := sum.Network.String()
 	var old *fsm.Object

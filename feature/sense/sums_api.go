@@ -41,7 +41,7 @@ func trafficSums(ctx context.Context, f api.Fleet, in *sumsInput) (*feature.Outp
 	}
 	public := stored.AskAbout(ctx, f, stored.Scope{About: about}, usage.AskPublic, struct{}{})
 	ofInterfaces := stored.Ask(ctx, stored.Knowing(ctx, f, about), 0, askSums, struct{}{})
-	all, silent := usedOf(f.View(), public.Of, ofInterfaces.Of, time.Now()), ofInterfaces.Silent // older versions do not know AskPublic
+	all, silent := usedOf(f.View(), public.Of, ofInterfaces.Of, time.Now()), ofInterfaces.Silent
 	return &feature.Output[TrafficSums]{Body: TrafficSums{
 		Day: all[subject{incident.TrafficDay, of.vm, of.owner}], Month: all[subject{incident.TrafficMonth, of.vm, of.owner}], Silent: silent,
 	}}, nil

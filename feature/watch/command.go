@@ -45,7 +45,7 @@ func (c *watchCmd) Run(ctx context.Context, t console.Terminal) error {
 	case err != nil || c.State == "" || late == "":
 		return err
 	case now.On:
-		return fmt.Errorf("still enforcing: %s; such a node has no contact with the fleet, or an older version", late)
+		return fmt.Errorf("still enforcing: %s; such a node has no contact with the fleet", late)
 	}
 	return fmt.Errorf("still only watching: %s; such a node has no contact with the fleet, or node.watch_only in its config", late)
 }

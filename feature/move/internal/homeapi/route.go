@@ -3,7 +3,6 @@ package homeapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"slices"
@@ -216,9 +215,6 @@ func wantHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNot
 	}
 	for i := range answer.Segments {
 		s := &answer.Segments[i]
-		if named := q.NICs[s.MACs[0]]; named != "" && named != s.Bridge { // an older version prefers the bridge that it remembers
-			s.Why = fmt.Sprintf("the version of %s can only make a tunnel to %s", body.Node, s.Bridge)
-		}
 		if s.Why != "" {
 			return api.Refuse(wire.CodeConflict, "%s", s.Why)
 		}

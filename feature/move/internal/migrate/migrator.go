@@ -37,11 +37,11 @@ type CanMigrate struct {
 	ManagedBy string `json:"managed_by,omitempty"`
 }
 
-// Refusal returns why a node can't migrate a VM, given the node's answer, or nil. There is no answer from nodes with an older build.
+// Refusal returns why a node can't migrate a VM, given the node's answer, or nil.
 func (c *CanMigrate) Refusal(node string) error {
 	switch {
 	case c == nil:
-		return fmt.Errorf("the version of %s can't move VMs", node)
+		return fmt.Errorf("%s does not say whether it can move VMs", node)
 	case c.Why != "":
 		return fmt.Errorf("%s can't move the VM: %s", node, c.Why)
 	}

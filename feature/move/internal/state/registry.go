@@ -35,7 +35,7 @@ func Network(view *fsm.View, id string, n fsm.NIC) string {
 }
 
 // ManagerOf returns the platform that manages the network of a guest's NIC, "" if none does. It needs both sources: the registry lacks
-// the platform until an upgrade is finished, and this node lacks it for a tap that the hypervisor has not reported yet.
+// the platform until a node has reported it, and this node lacks it for a tap that the hypervisor has not reported yet.
 func ManagerOf(view *fsm.View, g feature.Guest, mac fsm.MAC) string {
 	nics := g.NICs
 	if vm, known := view.VM(g.ID); known {
