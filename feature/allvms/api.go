@@ -149,11 +149,8 @@ func add(ctx context.Context, f api.Fleet, in *addInput) (*exceptionOutput, erro
 	return &exceptionOutput{Body: e}, err
 }
 
-// grant returns the op that stores an exception: as an object only while older releases must be able to read it.
+// grant returns the op that stores an exception as an exemption.
 func grant(view *fsm.View, e *fsm.Exception) fsm.Op {
-	if !view.HasExemptions() {
-		return shared.Exceptions.Put(e.ID, *e, nil)
-	}
 	b, _ := view.Block(e.Block)
 	op := fsm.GrantExemption{
 		Subject: fsm.Target{VM: e.VM, Account: e.Account, Prefix: e.RemotePrefix()}, From: fsm.CauseOf(b), Note: e.Note, Block: b.ID,

@@ -112,9 +112,6 @@ func (body *PolicyRequest) checkFor(f api.Fleet, id string, steps []feature.Step
 	if refused := body.check(steps); refused != nil {
 		return "", refused
 	}
-	if refused := kindPolicy.CheckFormat(f.View(), &body.Policy); refused != nil {
-		return "", api.Refusal(refused, nil)
-	}
 	return id, nil
 }
 

@@ -14,7 +14,7 @@ func gracePeriod(view *fsm.View, a *Answer) (until time.Time, exemption string) 
 	b := &fsm.Block{Target: fsm.Target{VM: a.VM, Account: a.Account}, Actor: byPolicy + a.Policy, Reason: reasonFor(a.Kind), Incident: a.Kind}
 	switch e := view.Exempting(b); {
 	case e == nil:
-		return view.GraceUntil(b.Target, b.Actor, b.Reason), "" // before an upgrade is final, blocks have the grace periods
+		return time.Time{}, ""
 	case e.EndsAt.IsZero():
 		return view.Time().AddDate(1, 0, 0), e.ID
 	default:

@@ -2,7 +2,6 @@ package answer
 
 import "testing"
 
-// A leader of an earlier release must be able to read the durations of a stored policy.
 func TestAPolicyStoresPortableDurations(t *testing.T) {
 	p := Policy{Mode: "act", Lasts: "2 hours", Steps: []StepRequest{{Kind: "drop"}, {Kind: "drop", After: "10 minutes"}}}
 	if problem := p.check(nil); problem != nil || p.Lasts != "2h" || p.Steps[1].After != "10m" {

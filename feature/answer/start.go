@@ -13,10 +13,6 @@ import (
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
-// recommendedFormat is the data format from which an answer can follow a recommended policy. An older leader would not find that policy,
-// and end the answer without a step.
-const recommendedFormat = 17
-
 // startRoutes returns the routes with which a person responds to an incident, whether or not a policy has made a proposal.
 func startRoutes() []api.Route {
 	return []api.Route{
@@ -88,10 +84,6 @@ func suggest(view *fsm.View, id string) (Answer, error) {
 	}
 	if p == nil {
 		return Answer{}, api.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
-	}
-	if a.Recommended && view.Format() < recommendedFormat {
-		return Answer{}, api.Refuse(wire.CodeUpgrade,
-			"until the upgrade is final, only the fleet's own policies can respond; enable the recommended policy %s", p.Name)
 	}
 	a.Policy, a.Since = p.Name, time.Now().UTC()
 	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
@@ -104,15 +103,5 @@ func TestWhichResponseIsSuggested(t *testing.T) {
 		f.Apply(fsm.PutProtected{VM: "vm-3"})
 		f.incident("i3", "vm-3", "udp_flood", false)
 		want(t, "a protected VM", f.suggested("i3"), string(wire.CodeConflict))
-	})
-}
-
-func TestOnlyOwnPoliciesAreStartedDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fleetOf(t, apitest.NewUpgraded(t, recommendedFormat-1))
-		f.incident("i1", "vm-1", "udp_flood", false)
-		want(t, "the recommended policy", f.suggested("i1"), string(wire.CodeUpgrade))
-		f.policy("own", `{"mode":"propose","steps":[{"kind":"gate"}]}`)
-		want(t, "the fleet's policy", f.suggested("i1"), "proposed own 10m: gate")
 	})
 }

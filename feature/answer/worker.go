@@ -198,16 +198,9 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 		return nil //nolint:nilerr // the answer has the reason
 	}
 	kind := incident.KindOf(a.Kind)
-	op.Reason = reasonFor(a.Kind)
-	if w.node.View().HasExemptions() {
-		op.Incident = a.Kind
-	}
-	if incident.IsQuota(a.Kind) {
-		public := op
-		public.PublicOnly = op.PublicOnly || op.Kind == fsm.Limit
-		if w.node.View().Readable(public) == nil { // else the upgrade is not final yet
-			op = public
-		}
+	op.Reason, op.Incident = reasonFor(a.Kind), a.Kind
+	if incident.IsQuota(a.Kind) && op.Kind == fsm.Limit {
+		op.PublicOnly = true
 	}
 	op.EndsAt, op.Note = a.Until, causes.PolicyNote(id, kind.Name, a.Policy)
 	refused := leftToPeople(w.node.View(), op)
@@ -229,7 +222,7 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 		a.Blocks = append(a.Blocks, made.ID)
 	case refused.Code == fsm.CodeNotYet: // an exemption was granted just now; the next round waits for its end
 		return refused
-	case refused.Code == fsm.CodeUpgrade: // older nodes do not know this kind of block; the next step may be possible
+	case refused.Code == fsm.CodeUpgrade: // the block needs a format that the fleet does not write yet; the next step may be possible
 		w.node.Log.Warn("a policy's block has to wait for the end of the upgrade", "policy", a.Policy, "incident", id, "why", refused)
 		a.Why = fmt.Sprintf("no %s: %s", op.Kind, refused)
 	default:

@@ -51,7 +51,7 @@ type Report struct {
 	Packets, Bytes  uint64 // dropped since the agent was started
 }
 
-// nodeReport is a Report with the VM's history. An older node sends only the Report.
+// nodeReport is a Report with the VM's history.
 type nodeReport struct {
 	Report
 	Since    time.Time

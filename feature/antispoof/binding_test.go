@@ -43,13 +43,3 @@ func TestBindingOfAVM(t *testing.T) {
 		t.Errorf("the report of a VM on another node is %+v", r)
 	}
 }
-
-func TestMacvtapIsNotFilteredBeforeTheUpgrade(t *testing.T) {
-	b := guardInFormat(t, testnet.NewNamespace(t), 7)
-	address := []netip.Addr{netip.MustParseAddr("10.0.0.1")}
-	b.nics["v"] = []fsm.NIC{{MAC: fsm.MAC{0x52, 0x54, 0, 0, 0, 2}, Tap: "t", Network: fsm.NetworkMacvtap, Addresses: address}}
-	b.sync()
-	if r := b.Report(t.Context(), "v"); r.MACs || r.Addresses || !strings.Contains(r.Why, "upgrade is final") || len(b.elements("a4_32")) > 0 {
-		t.Errorf("the report is %+v, and the kernel allows %q", r, b.elements("a4_32"))
-	}
-}

@@ -127,9 +127,6 @@ func editGrants(ctx context.Context, f api.Fleet, in grantEdit,
 		return nil, err
 	}
 	grants := macGrants{Owner: vm.Owner, MACs: grantsOf(view, vm.ID)}
-	if refused := kindGrants.CheckFormat(view, &grants); refused != nil {
-		return nil, api.Refusal(refused, nil)
-	}
 	if !f.Answered(ctx, in.write.Key) { // a retry must not fail because its first attempt has succeeded
 		if grants.MACs, err = edit(vm, grants.MACs); err != nil {
 			return nil, err

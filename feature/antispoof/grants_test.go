@@ -147,9 +147,3 @@ func TestWhichMACsCanBeAllowed(t *testing.T) {
 		t.Errorf("the buyer's first grant has revived the seller's: %+v", got)
 	}
 }
-
-func TestAllowedMACsWaitForTheUpgrade(t *testing.T) {
-	f := apitest.NewUpgraded(t, 12)
-	f.RunVM("a1", "web", "n1")
-	requester(t, f)("POST a1/allowed-macs", `{"mac":"`+macVRRP+`"}`, http.StatusConflict, "upgrade")
-}

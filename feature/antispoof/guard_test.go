@@ -31,12 +31,10 @@ type bed struct {
 	nics   map[string][]fsm.NIC
 }
 
-func guardOf(t testing.TB, n testnet.Namespace) *bed { return guardInFormat(t, n, fsm.Format) }
-
-func guardInFormat(t testing.TB, n testnet.Namespace, format uint32) *bed {
+func guardOf(t testing.TB, n testnet.Namespace) *bed {
 	t.Helper()
 	b := &bed{t: t, ns: n, dir: t.TempDir(), state: fsmtest.New(t), nics: map[string][]fsm.NIC{}}
-	b.state.Format = format
+	b.state.Format = fsm.Format
 	b.forAll(true)
 	b.restart()
 	return b

@@ -24,7 +24,6 @@ type macGrant struct {
 
 var kindGrants = objects.Declare(objects.Spec[macGrants]{
 	Name:      "allowed_macs",
-	Formats:   []objects.Format[macGrants]{{Since: 13}}, // an older node would go on dropping the packets
 	Owner:     objects.OwnerInID[macGrants],
 	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[macGrants]{

@@ -16,7 +16,7 @@ import (
 const (
 	tapSet = "taps"
 	macSet = "macs"
-	// indexSet has the log index of the tables, as two marks. After a downgrade, it keeps the earlier release from applying an older state.
+	// indexSet has the log index of the tables, as two marks.
 	indexSet = "enforced"
 	// droppedSet has the same elements as tapSet, and counts what was dropped of each.
 	droppedSet = "dropped"

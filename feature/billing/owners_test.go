@@ -111,7 +111,7 @@ func TestANewSuspendedServiceBindsOnlyItsClientsVM(t *testing.T) {
 	}
 }
 
-func TestATransferWaitsForAnOlderNode(t *testing.T) {
+func TestATransferWaitsForANodeThatDoesNotAnswer(t *testing.T) {
 	b := newShop(t)
 	b.f.Set(func() { b.f.Peers["n1"].Answers = nil })
 	b.cronWithOwners("ann")

@@ -22,12 +22,7 @@ import (
 // newShop returns a fleet with the VMs a, b and c, which have no owners.
 func newShop(t testing.TB) *bed {
 	t.Helper()
-	return newShopInFormat(t, fsm.Format)
-}
-
-func newShopInFormat(t testing.TB, format uint32) *bed {
-	t.Helper()
-	b := &bed{t: t, f: apitest.NewUpgraded(t, format), now: time.Now()}
+	b := &bed{t: t, f: apitest.NewUpgraded(t, fsm.Format), now: time.Now()}
 	s, err := httpapi.New(api.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes()),
 		Now: func() time.Time { return b.now }})
 	if err != nil {

@@ -39,9 +39,6 @@ func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struc
 		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
 			in.Body.Actor)
 	}
-	if view.Format() < syncstate.AddressesFormat {
-		return nil, api.Refuse(wire.CodeUpgrade, "names can be trusted once the upgrade is final; see palisade upgrade")
-	}
 	state.TrustsNames = in.Body.Trusted
 	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err

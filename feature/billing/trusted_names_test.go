@@ -3,14 +3,11 @@ package billing
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/retention"
-	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 const ownersByName = "by=name&set_owners=true"
@@ -72,17 +69,4 @@ func TestAReusedNameGivesNoOwnerAtOnce(t *testing.T) {
 	b.later(retention.ClaimTime)
 	b.send(http.StatusOK, "", ownersByName, line)
 	b.expectHolding("next", "client-1", "[]")
-}
-
-func TestAddressesAndTrustWaitForTheUpgrade(t *testing.T) {
-	b := newShopInFormat(t, syncstate.AddressesFormat-1)
-	b.f.Apply(ourNetwork())
-	b.trust(http.StatusConflict, "token:shop", true)
-	path := servicesPath + "?by=id&queried_at=" + b.now.UTC().Format(time.RFC3339Nano)
-	_, answer := b.call(http.MethodPost, path, "shop-token", lineWith("1", "a", "suspended", `["198.51.100.7"]`))
-	stored, _ := syncstate.Read(b.f.View(), "token:shop", fsm.ReasonUnpaid).Service("1")
-	if strings.Contains(answer, "accepts_addresses") || stored.Addresses != "" {
-		t.Errorf("the fleet has stored %q, and answered %s", stored.Addresses, answer)
-	}
-	b.expect("a", "")
 }

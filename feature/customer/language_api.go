@@ -102,9 +102,6 @@ func loadLanguage(ctx context.Context, f api.Fleet, in *loadLanguageInput) (*fea
 	if err != nil {
 		return nil, err
 	}
-	if refused := language.CheckFormat(view); refused != nil {
-		return nil, api.Refusal(refused, nil)
-	}
 	ops, err := language.Load(view, tag, in.Body.File)
 	if err != nil {
 		return nil, api.RefuseField("body.file", nil, "%s", err)

@@ -83,10 +83,6 @@ func putSite(ctx context.Context, f api.Fleet, in *siteInput) (*feature.Output[c
 	if err := checkLocale(f.View(), &site); err != nil {
 		return nil, err
 	}
-	// A leader of an earlier release would neither sign links nor put them into messages.
-	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
-		return nil, api.Refusal(refused, nil)
-	}
 	if _, err := f.Propose(ctx, in.WriteInput, customers.KindSite.Put(customers.Fleet, site, nil), nil); err != nil {
 		return nil, err
 	}
@@ -109,9 +105,6 @@ func checkLocale(view *fsm.View, site *customers.Site) error {
 				strings.Join(tags, ", "))
 		}
 		site.Language = tag
-	}
-	if refused := customers.KindSite.CheckFormat(view, site); refused != nil {
-		return api.Refusal(refused, nil)
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -59,18 +58,11 @@ type createTokenInput struct {
 
 // createToken takes no idempotency key: the answer to a retry could not have the same token.
 func createToken(ctx context.Context, f api.Fleet, in *createTokenInput) (*feature.Output[newAccountToken], error) {
-	// A leader of an earlier release would store only part of the customer's changes.
-	if refused := f.View().Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil {
-		return nil, api.Refusal(refused, nil)
-	}
 	secret, hash := api.NewToken()
 	id := hex.EncodeToString(hash[:])
 	t := shared.AccountToken{ID: id[:12], Account: in.ID, Actor: f.Caller(ctx), CreatedAt: time.Now().UTC(), Label: text.OneLine(in.Label, -1)}
 	if in.ValidDays > 0 {
 		t.ExpiresAt = t.CreatedAt.AddDate(0, 0, in.ValidDays)
-	}
-	if refused := shared.AccountTokens.CheckFormat(f.View(), &t); refused != nil {
-		return nil, api.Refusal(refused, nil)
 	}
 	if _, err := f.Propose(ctx, api.WriteInput{}, shared.AccountTokens.Put(id, t, nil), nil); err != nil {
 		return nil, err

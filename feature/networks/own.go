@@ -40,9 +40,6 @@ func addMissing(ctx context.Context, n *feature.Node) error {
 	if len(ops) == 0 {
 		return nil
 	}
-	if refused := view.Readable(ops[0]); refused != nil {
-		return refused
-	}
 	_, err = n.Commit(ctx, "node:"+n.ID, ops...)
 	return err
 }

@@ -109,9 +109,6 @@ var networkID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`
 
 func put(ctx context.Context, f api.Fleet, in *putInput) (*output, error) {
 	c := connection{AuthURL: in.Body.AuthURL, Networks: in.Body.Networks}
-	if refused := connections.CheckFormat(f.View(), &c); refused != nil {
-		return nil, api.Refusal(refused, nil)
-	}
 	revision, err := in.Revision()
 	if err = cmp.Or(err, checkNetworks(c.Networks)); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package neutron
 
 import (
 	"github.com/palisade/palisade/internal/state/objects"
-	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/sealed"
 )
 
@@ -18,8 +17,7 @@ type connection struct {
 
 var connections = objects.Declare(objects.Spec[connection]{
 	Name: "neutron-connection", Feature: "neutron", Limit: 1,
-	Formats: []objects.Format[connection]{{Since: shared.AssignmentsFormat}},
-	Access:  objects.Access{Private: true},
+	Access: objects.Access{Private: true},
 })
 
 var credentialKind = sealed.Declare(sealed.Kind{

@@ -172,17 +172,6 @@ func TestWhileHeldNeedsExactlyOneCustomer(t *testing.T) {
 	}
 }
 
-func TestWhileHeldIsNotOfferedBeforeTheUpgradeIsFinal(t *testing.T) {
-	f := apitest.NewUpgraded(t, 11)
-	f.RunVM("a", "a", "n1", contested)
-	if impact, _ := f.View().Impact(contestedTarget()); impact.Holder != nil {
-		t.Errorf("the preview offers %s", impact.Holder)
-	}
-	if refused := f.View().Readable(fsm.AddBlock{WhileHeld: true}); refused == nil {
-		t.Error("the earlier release would get an entry that it can't read")
-	}
-}
-
 func TestAnUndoDoesNotBlockTheNextHolder(t *testing.T) {
 	b := newBed(t)
 	b.play("run a, sell a ann")

@@ -63,7 +63,7 @@ func (rec *recorder) Run(ctx context.Context) error {
 func (rec *recorder) report(err error) {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
-	if err == nil || waits(err) {
+	if err == nil {
 		rec.problem = ""
 		return
 	}
@@ -71,13 +71,6 @@ func (rec *recorder) report(err error) {
 		rec.node.Log.Warn("the history of owners waits; trying again", "err", err)
 	}
 	rec.problem = "who has which VM and address can't be written into the replicated state: " + err.Error()
-}
-
-// waits reports whether the error only means that the history has to wait for the end of an upgrade. Nodes of the first release can't read
-// the history.
-func waits(err error) bool {
-	refused, ok := errors.AsType[*fsm.Error](err)
-	return ok && refused.Code == fsm.CodeUpgrade
 }
 
 // follow writes what changes, until an error.
@@ -101,7 +94,7 @@ func (rec *recorder) follow(ctx context.Context) error {
 			return nil //nolint:nilerr // this node does not lead any more
 		case view == nil: // nothing has changed for a long time
 			view = rec.node.View()
-		case errors.Is(err, fsm.ErrCompacted): // the history is new, or nodes of older builds have led
+		case errors.Is(err, fsm.ErrCompacted): // the history is new, or the feed no longer reaches back to its end
 			found = j.compare(view, rec.progress.Index == 0)
 		case err != nil:
 			return err

@@ -74,9 +74,6 @@ func check(f api.Fleet, id string, r *Recipe) (string, error) {
 	if r.Kind == string(fsm.Ports) && strings.TrimSpace(r.Ports) == "" {
 		return "", api.RefuseField("body.ports", r.Ports, "names no port")
 	}
-	if refused := kindRecipe.CheckFormat(f.View(), r); refused != nil {
-		return "", api.Refusal(refused, nil)
-	}
 	return id, nil
 }
 

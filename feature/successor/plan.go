@@ -188,9 +188,7 @@ func copied(view *fsm.View, b *fsm.Block, vm string, now time.Time) fsm.AddBlock
 		Target: fsm.Target{VM: vm}, Terms: b.Terms, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt,
 		Override: b.Override, MailCustomer: b.MailCustomer,
 	}
-	if view.HasExemptions() {
-		op.Incident, op.Original, op.Replaces = b.Incident, cmp.Or(b.Original, b.ID), b.Target.VM
-	}
+	op.Incident, op.Original, op.Replaces = b.Incident, cmp.Or(b.Original, b.ID), b.Target.VM
 	if b.State == fsm.BlockPending {
 		op.StartsAt, now = b.StartsAt, b.StartsAt
 	}

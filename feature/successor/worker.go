@@ -102,9 +102,6 @@ func nextDeadline(view *fsm.View, all []Successor, now time.Time) (due time.Time
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
 func (w *worker) round(ctx context.Context) (changed bool, err error) {
 	view := w.node.View()
-	if view.Readable(fsm.PutObject{Kind: kindFormer.Name()}) != nil {
-		return false, nil //nolint:nilerr // nodes with an older build can't read objects
-	}
 	arrived, departed := w.memory.recall()
 	for _, s := range plan(&belongings{view}, arrived, departed, w.node.Now()) {
 		_, failed := w.node.Commit(ctx, cmp.Or(s.actor, "node:"+w.node.ID), s.ops...)

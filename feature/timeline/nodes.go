@@ -103,9 +103,6 @@ func (w *witness) Run(ctx context.Context) error {
 // round reads the nodes' reports, and writes what has changed. With outages, it also looks for a time without a leader.
 func (w *witness) round(ctx context.Context, outages bool) error {
 	view := w.node.View()
-	if view.Readable(fsm.PutObject{Kind: kindTrouble.Name()}) != nil {
-		return nil //nolint:nilerr // nodes with an older build can't read objects
-	}
 	var ops []fsm.Op
 	if outages {
 		ops = w.lastOutage(view)
