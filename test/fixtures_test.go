@@ -25,11 +25,11 @@ import (
 	"github.com/palisade/palisade/cluster"
 	"github.com/palisade/palisade/enforce/boot"
 	"github.com/palisade/palisade/feature/allvms"
-	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/apps"
 	"github.com/palisade/palisade/feature/billing"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/report"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -447,7 +447,7 @@ func serveFixture(t *testing.T, store *fsm.Store, data string) fixtureAPI {
 	options := api.Options{Backend: f}
 	for id, dir := range map[string]string{"node-1": data, "node-2": t.TempDir(), "node-3": t.TempDir()} {
 		f.Peers[id].Answers = map[string]fsm.Answerer{}
-		for _, each := range []feature.Feature{allvms.New(), answer.New(), apps.New(), billing.New(), quota.New(), report.New(), sense.New()} {
+		for _, each := range []feature.Feature{allvms.New(), response.New(), apps.New(), billing.New(), quota.New(), report.New(), sense.New()} {
 			parts := each.New(featuretest.Node(f, feature.Node{ID: id, DataDir: dir}))
 			maps.Copy(f.Peers[id].Answers, parts.Answers)
 			if id == "node-1" {

@@ -124,13 +124,13 @@ func (l *lab) reconfigure(t *testing.T, node, old, replacement string) {
 func rest(d time.Duration) { time.Sleep(d) }
 
 // response is a raw HTTP answer.
-type response struct {
+type rawAnswer struct {
 	status int
 	header http.Header
 	body   []byte
 }
 
-func (r response) problem(t *testing.T) client.Problem {
+func (r rawAnswer) problem(t *testing.T) client.Problem {
 	t.Helper()
 	var p client.Problem
 	if err := json.Unmarshal(r.body, &p); err != nil {
@@ -152,7 +152,7 @@ func (l *lab) transport(t *testing.T) *http.Transport {
 // raw sends one request unchanged, with the node's token unless the headers have another one. If the request fails, the test ends with the
 // phase that it reached and its duration: the API closes a connection that is silent for some seconds, which looks as if the agent were
 // gone.
-func (l *lab) raw(t *testing.T, node, method, path, body string, header ...string) response {
+func (l *lab) raw(t *testing.T, node, method, path, body string, header ...string) rawAnswer {
 	t.Helper()
 	n, err := l.Node(node)
 	if err != nil {
@@ -192,5 +192,5 @@ func (l *lab) raw(t *testing.T, node, method, path, body string, header ...strin
 	if _, err := buf.ReadFrom(res.Body); err != nil {
 		failed(err)
 	}
-	return response{res.StatusCode, res.Header, buf.Bytes()}
+	return rawAnswer{res.StatusCode, res.Header, buf.Bytes()}
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
+	"github.com/palisade/palisade/feature/notify/channel/postfixtest"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/internal/command"

@@ -21,8 +21,8 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/feature/notify"
-	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
-	"github.com/palisade/palisade/feature/notify/gateway/smsctest"
+	"github.com/palisade/palisade/feature/notify/channel/postfixtest"
+	"github.com/palisade/palisade/feature/notify/channel/smsctest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/probe"
 )
@@ -67,7 +67,7 @@ func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
 	l.connects(t, "guest1", "guest3", 25, "0.02")
 	var block string
 	l.Eventually(t, "the policy blocks", func() error {
-		var out answer.Answers
+		var out response.Answers
 		if err := l.Call(t.Context(), leader, http.MethodGet, "/v1/answers?vm=guest1&state=acting", nil, &out); err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func TestANodeAnswersConnectionRequestsForItsVM(t *testing.T) {
 		return err
 	})
 	f.Passing(append(old, f.TCP("guest2", "guest7", from, to)))
-	var out answer.Answers
+	var out response.Answers
 	if err := l.Call(t.Context(), leader, http.MethodGet, "/v1/answers?vm=guest7", nil, &out); err != nil || len(out.Items) == 0 {
 		t.Fatalf("the answers are %+v, %v", out, err)
 	}

@@ -28,7 +28,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -214,7 +214,7 @@ func detectAndAnswer(t *testing.T) {
 	})
 	ctx, end := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	for _, f := range []feature.Feature{sense.New(), answer.New()} {
+	for _, f := range []feature.Feature{sense.New(), response.New()} {
 		parts := f.New(node)
 		loops := parts.Loops
 		if f.Name == "answer" {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/wait"
 	"github.com/palisade/palisade/test/cards"
@@ -137,8 +137,8 @@ func (b *restrictionBed) answerAttacks(t *testing.T, p cards.Pair) {
 	b.api(t, http.MethodPut, "/v1/ceilings/vm:"+p.Victim.ID, map[string]int{"flood_in": 20}, nil)
 }
 
-func (b *restrictionBed) answersFor(t *testing.T, p cards.Pair) []answer.ListedAnswer {
-	var answers answer.Answers
+func (b *restrictionBed) answersFor(t *testing.T, p cards.Pair) []response.ListedAnswer {
+	var answers response.Answers
 	b.api(t, http.MethodGet, "/v1/answers?state=acting&vm="+p.Victim.ID, nil, &answers)
 	return answers.Items
 }

@@ -54,7 +54,7 @@ func TestSlowSecretsAreNowhere(t *testing.T) {
 		"the first token": node.Token,
 	}
 	var answers bytes.Buffer
-	call := func(want int, method, path, body string, header ...string) response {
+	call := func(want int, method, path, body string, header ...string) rawAnswer {
 		res := l.raw(t, node.Name, method, path, body, header...)
 		answers.Write(res.body)
 		fmt.Fprintln(&answers, res.header)

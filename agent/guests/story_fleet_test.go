@@ -23,13 +23,13 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
-	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/billing"
 	"github.com/palisade/palisade/feature/customer"
 	"github.com/palisade/palisade/feature/move"
 	"github.com/palisade/palisade/feature/owners"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/report"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -166,7 +166,7 @@ func (f *storyFleet) wire(dir string) *loopGroup {
 	homes := move.New()
 	homes.Config.(*move.Config).Mode = "off" // the leader still decides who has a home
 	for _, each := range []feature.Feature{
-		lifecycle.New(), successor.New(), owners.New(), answer.New(), customer.New(), billing.New(), quota.New(), report.New(), homes,
+		lifecycle.New(), successor.New(), owners.New(), response.New(), customer.New(), billing.New(), quota.New(), report.New(), homes,
 	} {
 		p := each.New(node)
 		parts[each.Name] = p

@@ -15,7 +15,6 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/allvms"
-	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"
 	"github.com/palisade/palisade/feature/apps"
 	"github.com/palisade/palisade/feature/backups"
@@ -38,6 +37,7 @@ import (
 	"github.com/palisade/palisade/feature/recipes"
 	"github.com/palisade/palisade/feature/record"
 	"github.com/palisade/palisade/feature/report"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/feature/spread"
 	"github.com/palisade/palisade/feature/successor"
@@ -52,7 +52,7 @@ import (
 // features returns all features of this build.
 func features() []feature.Feature {
 	return []feature.Feature{
-		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
+		allvms.New(), response.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
 		move.New(), networks.New(), neutron.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(),
 		sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(), keys.New(),
 		backups.New(), checklist.New(), clock.New(), profiles.New(), harms.New(),

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/state/incident"
@@ -88,7 +88,7 @@ func openIncidents(ctx context.Context, api *client.Client, vm string) (lines []
 
 // responsesOf returns the responses to a VM's incidents that are in one of the states.
 func responsesOf(ctx context.Context, api *client.Client, vm string, states ...string) (lines []incidentLine, err error) {
-	var all answer.Answers
+	var all response.Answers
 	err = api.Get(ctx, "/v1/answers", url.Values{"vm": {vm}}, &all)
 	for _, a := range all.Items {
 		if !slices.Contains(states, a.State) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -131,7 +131,7 @@ func (m *Message) confine(recipient *fsm.Object) (*Message, error) {
 		out.Events = append(out.Events, e)
 	}
 	if len(out.Events) == 0 {
-		return nil, &gateway.RefusedError{Answer: "withheld: it was made before the recipient belonged to the account " + to.Account}
+		return nil, &channel.RefusedError{Answer: "withheld: it was made before the recipient belonged to the account " + to.Account}
 	}
 	if len(out.Events) < len(m.Events) || m.Created.Before(recipient.ChangedAt) { // events that were only counted can't be checked
 		out.Count = len(out.Events)

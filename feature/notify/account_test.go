@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -42,7 +42,7 @@ func newAccountBed(t *testing.T, account string) *accountBed {
 }
 
 func (b *accountBed) assign(account string) {
-	b.set("recipients/hook", Recipient{Channel: gateway.Webhook, Address: b.inbox.URL, Secret: testSecret, Account: account})
+	b.set("recipients/hook", Recipient{Channel: channel.Webhook, Address: b.inbox.URL, Secret: testSecret, Account: account})
 }
 
 func (b *accountBed) block(target fsm.Target, reason string) {
@@ -135,7 +135,7 @@ func TestQueuedMessagesAreCheckedAgainstTheAccount(t *testing.T) {
 
 func TestARecipientKeepsItsAccountWhileAWiderRuleNamesIt(t *testing.T) {
 	b := newAccountBed(t, "bob")
-	to := Recipient{Channel: gateway.Email, Address: "bob@example.com"}
+	to := Recipient{Channel: channel.Email, Address: "bob@example.com"}
 	if status, body := b.call(http.MethodPut, "/v1/notify/recipients/hook", to); status != http.StatusConflict {
 		t.Errorf("%d %s", status, body)
 	}

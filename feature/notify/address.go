@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -44,7 +44,7 @@ func (f *finder) address(view *fsm.View, rules []Rule, events []*Occurrence,
 				if to == nil || addressed[id] || !rule.open(now.In(to.zone())) {
 					continue
 				}
-				if to.Channel == gateway.Webhook && e.topic() == moveTopic {
+				if to.Channel == channel.Webhook && e.topic() == moveTopic {
 					continue
 				}
 				shown := e
@@ -181,11 +181,11 @@ func (b *bundler) messages(n *notice) (ops []fsm.Op) {
 
 // collectEnd returns until when a new message collects events; zero if it is sent at once. While a gateway is down, each new message
 // collects for longer, so that fewer and fewer are created.
-func (b *bundler) collectEnd(key [2]string, channel string) time.Time {
+func (b *bundler) collectEnd(key [2]string, medium string) time.Time {
 	switch {
 	case b.waiting[key] >= crowd:
 		return b.now.Add(time.Duration(b.waiting[key]) * time.Minute).UTC()
-	case channel != gateway.Webhook && b.lately[key] > crowd:
+	case medium != channel.Webhook && b.lately[key] > crowd:
 		return b.now.Add(collectTime).UTC()
 	}
 	return time.Time{}
@@ -194,7 +194,7 @@ func (b *bundler) collectEnd(key [2]string, channel string) time.Time {
 // whole reports whether a message has to list all of its events. A webhook's receiver is a program that needs each of them. If there are
 // too many for the log, the others are only counted, and the receiver sees by the count that it has to ask the API.
 func (b *bundler) whole(n *notice) bool {
-	return n.channel == gateway.Webhook && b.written < maxWritten
+	return n.channel == channel.Webhook && b.written < maxWritten
 }
 
 // add adds events to a message and returns how many it took. If whole is true, the message lists each event that it took. Otherwise it

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/reconcile"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/util/manual"
@@ -135,7 +135,7 @@ func (a *alone) write(view *fsm.View, since, now time.Time) {
 // try sends a message once.
 func (a *alone) try(ctx context.Context, m *ownMessage, now time.Time) {
 	_, err := a.deliver(ctx, m.id, &m.Message, m.since.IsZero())
-	refusal := (*gateway.RefusedError)(nil)
+	refusal := (*channel.RefusedError)(nil)
 	if m.done = err == nil || errors.As(err, &refusal); !m.done {
 		m.fail(now, err)
 	}

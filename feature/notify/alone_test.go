@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
+	"github.com/palisade/palisade/feature/notify/channel/channeltest"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -25,7 +25,7 @@ func TestAFleetWithoutALeaderTellsPeople(t *testing.T) {
 	for _, id := range []string{"n1", "n2"} {
 		n := b.node
 		n.ID = id
-		a := &alone{sender: newSender(n, gatewaytest.Loopback())}
+		a := &alone{sender: newSender(n, channeltest.Loopback())}
 		nodes[id] = a
 		b.Set(func() {
 			topic, answer := askCanSend.By(a.CanSend)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -209,9 +209,9 @@ type testInput struct {
 	ID string `path:"id" maxLength:"255"`
 }
 
-// testWait is how long the API waits for the result of a test message. The leader waits for a server up to gateway.Timeout, and must have
+// testWait is how long the API waits for the result of a test message. The leader waits for a server up to channel.Timeout, and must have
 // time left to say that the server did not answer.
-const testWait = gateway.Timeout + 5*time.Second
+const testWait = channel.Timeout + 5*time.Second
 
 func sendTest(ctx context.Context, f api.Fleet, in *testInput) (*feature.Output[TestResult], error) {
 	if _, known := kindRecipient.Object(f.View(), in.ID); !known {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -31,13 +31,13 @@ func TestBadInputIsExplained(t *testing.T) {
 		{"gateways/g", mail("smpp://u:canary@sms.example.com?alphabet=klingon", ""), "latin1"},
 		{"gateways/a b", mail("smtp://mail.example.com", "a@example.com"), "path.id"},
 		{"recipients/x", Recipient{Channel: "fax", Address: "1"}, "body.channel"},
-		{"recipients/x", Recipient{Channel: gateway.Email, Address: "Ann <ann@example.com>"}, "body.address"},
-		{"recipients/x", Recipient{Channel: gateway.Email, Address: "ann@example.com\r\nBcc: b@example.com"}, "body.address"},
-		{"recipients/x", Recipient{Channel: gateway.SMS, Address: "0151 1234"}, "country code"},
-		{"recipients/x", Recipient{Channel: gateway.SMS, Address: "+4915112345678", TimeZone: "Mars"}, "body.time_zone"},
-		{"recipients/x", Recipient{Channel: gateway.Webhook, Address: "file:///etc/passwd", Secret: testSecret}, "body.address"},
-		{"recipients/x", Recipient{Channel: gateway.Webhook, Address: "https://example.com/"}, "whsec_"},
-		{"recipients/x", Recipient{Channel: gateway.Webhook, Address: "https://example.com/", Secret: "canary"}, "whsec_"},
+		{"recipients/x", Recipient{Channel: channel.Email, Address: "Ann <ann@example.com>"}, "body.address"},
+		{"recipients/x", Recipient{Channel: channel.Email, Address: "ann@example.com\r\nBcc: b@example.com"}, "body.address"},
+		{"recipients/x", Recipient{Channel: channel.SMS, Address: "0151 1234"}, "country code"},
+		{"recipients/x", Recipient{Channel: channel.SMS, Address: "+4915112345678", TimeZone: "Mars"}, "body.time_zone"},
+		{"recipients/x", Recipient{Channel: channel.Webhook, Address: "file:///etc/passwd", Secret: testSecret}, "body.address"},
+		{"recipients/x", Recipient{Channel: channel.Webhook, Address: "https://example.com/"}, "whsec_"},
+		{"recipients/x", Recipient{Channel: channel.Webhook, Address: "https://example.com/", Secret: "canary"}, "whsec_"},
 		{"rules/x", Rule{Events: []string{"everything"}, Recipients: []string{"ann"}}, "incident:mail"},
 		{"rules/x", Rule{Events: []string{"incident:spam"}, Recipients: []string{"ann"}}, "syn_flood, "},
 		{"rules/x", Rule{Events: []string{"incident"}, Recipients: []string{"bob"}}, "no recipient bob"},
@@ -86,10 +86,10 @@ func TestARuleThatMatchesNothingHasAWarning(t *testing.T) {
 func TestAddressesAreTakenAsTheyAreCopied(t *testing.T) {
 	b := newBed(t)
 	for _, c := range [][3]string{
-		{gateway.SMS, "+49 (0)151 1234-5678", "+4915112345678"},
-		{gateway.SMS, "\u202a+49\u00a0151\u202f12345678\u202c", "+4915112345678"},
-		{gateway.SMS, "\u200e0049 151/12345678 ", "+4915112345678"},
-		{gateway.Email, "ann@bücher.example", "ann@bücher.example"},
+		{channel.SMS, "+49 (0)151 1234-5678", "+4915112345678"},
+		{channel.SMS, "\u202a+49\u00a0151\u202f12345678\u202c", "+4915112345678"},
+		{channel.SMS, "\u200e0049 151/12345678 ", "+4915112345678"},
+		{channel.Email, "ann@bücher.example", "ann@bücher.example"},
 	} {
 		b.set("recipients/ann", Recipient{Channel: c[0], Address: c[1]})
 		if to, _ := fsmtest.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann"); to.Address != c[2] {
@@ -118,8 +118,8 @@ func TestARefusalRepeatsNoSecret(t *testing.T) {
 		"gateways/url":       Gateway{URL: "smtp://a:canary@mail.example.com/" + long, From: "a@example.com"},
 		"gateways/body":      Gateway{URL: "https://sms.example.com", Body: "password=canary" + long},
 		"gateways/unknown":   map[string]string{"url": "smtp://mail.example.com", "password": "canary"},
-		"recipients/address": Recipient{Channel: gateway.Webhook, Address: "https://a:canary@example.com/" + long},
-		"recipients/secret":  Recipient{Channel: gateway.Webhook, Address: "https://example.com/", Secret: "canary" + long},
+		"recipients/address": Recipient{Channel: channel.Webhook, Address: "https://a:canary@example.com/" + long},
+		"recipients/secret":  Recipient{Channel: channel.Webhook, Address: "https://example.com/", Secret: "canary" + long},
 	} {
 		status, text := b.call(http.MethodPut, "/v1/notify/"+path, body)
 		if status != http.StatusUnprocessableEntity || strings.Contains(text, "canary") {
@@ -134,7 +134,7 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 	const body = "password=canary&to={to}&text={text}"
 	b.Apply(fsmtest.PutObject(kindGateway.Name(), "sms", Gateway{URL: "https://sms.example.com/canary0123456789/send", Body: body}, 0))
 	b.Apply(fsmtest.PutObject(kindGateway.Name(), "smpp", Gateway{URL: "smpp://smsc.example.com"}, 0))
-	chat := Recipient{Channel: gateway.Webhook, Address: "https://chat.example.com/hooks/canary0123456789"}
+	chat := Recipient{Channel: channel.Webhook, Address: "https://chat.example.com/hooks/canary0123456789"}
 	b.Apply(fsmtest.PutObject(kindRecipient.Name(), "chat", chat, 0))
 	_, text := b.call(http.MethodGet, "/v1/notify", nil)
 	if strings.Contains(text, "canary") || !strings.Contains(text, "https://chat.example.com/hooks/xxxxx") {
@@ -142,7 +142,7 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 	}
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/xxxxx/send", Body: "xxxxx"})
 	b.set("gateways/smpp", Gateway{URL: "smpp://smsc.example.com", From: "Palisade"})
-	b.set("recipients/chat", Recipient{Channel: gateway.Webhook, Address: "https://chat.example.com/hooks/xxxxx", Secret: testSecret})
+	b.set("recipients/chat", Recipient{Channel: channel.Webhook, Address: "https://chat.example.com/hooks/xxxxx", Secret: testSecret})
 	for _, kind := range []string{kindGateway.Name(), kindRecipient.Name()} {
 		for o := range b.View().Objects(kind) {
 			if strings.Contains(o.Data, "canary") {
@@ -178,7 +178,7 @@ func TestSecretsAreSealed(t *testing.T) {
 	const whole = "https://sms.example.com/send?key=canary1&to={to}&text={text}"
 	b.set("gateways/sms", Gateway{URL: whole})
 	b.set("gateways/mail", Gateway{URL: "smtp://a@example.com:canary2@mail.example.com", From: "a@example.com"})
-	b.set("recipients/billing", Recipient{Channel: gateway.Webhook, Address: "https://x:canary3@example.com/?canary4", Secret: testSecret})
+	b.set("recipients/billing", Recipient{Channel: channel.Webhook, Address: "https://x:canary3@example.com/?canary4", Secret: testSecret})
 	_, text := b.call(http.MethodGet, "/v1/notify", nil)
 	all := []string{text}
 	for _, c := range b.Proposals() {
@@ -195,7 +195,7 @@ func TestSecretsAreSealed(t *testing.T) {
 
 	// An object that is written back as the API shows it keeps its secrets.
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Expect: "OK"})
-	b.set("recipients/billing", Recipient{Channel: gateway.Webhook, Address: "https://x:xxxxx@example.com/?xxxxx", Language: "ru"})
+	b.set("recipients/billing", Recipient{Channel: channel.Webhook, Address: "https://x:xxxxx@example.com/?xxxxx", Language: "ru"})
 	g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
 	r, _ := fsmtest.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "billing")
 	if u, err := feature.OpenURL(b.node.Secrets, sealGateway, "sms", g.url()); u != whole || err != nil || g.Expect != "OK" {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 func TestAnSMSRequestHasItsBearerToken(t *testing.T) {
@@ -20,7 +20,7 @@ func TestAnSMSRequestHasItsBearerToken(t *testing.T) {
 	}))
 	defer provider.Close()
 	b, address := newBed(t), provider.URL+"/?text={text}"
-	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+15555550100"})
+	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+15555550100"})
 	for _, token := range []string{"canary", feature.Hidden} {
 		b.set("gateways/sms", Gateway{URL: address, Bearer: token})
 		b.sender("n1").wantTest(t, "ok")

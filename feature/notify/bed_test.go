@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
@@ -100,7 +100,7 @@ func (b *bed) set(path string, body any) {
 // tell adds a recipient who gets e-mail about some events.
 func (b *bed) tell(who string, events ...string) {
 	b.t.Helper()
-	b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+	b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 	b.set("rules/"+who, Rule{Events: events, Recipients: []string{who}})
 }
 
@@ -112,7 +112,7 @@ const testSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 // hook adds a recipient whose webhook gets some events.
 func (b *bed) hook(who, url string, events ...string) {
 	b.t.Helper()
-	b.set("recipients/"+who, Recipient{Channel: gateway.Webhook, Address: url, Secret: testSecret})
+	b.set("recipients/"+who, Recipient{Channel: channel.Webhook, Address: url, Secret: testSecret})
 	b.set("rules/"+who, Rule{Events: events, Recipients: []string{who}})
 }
 
@@ -126,7 +126,7 @@ func (b *bed) attack(from, count int) {
 	b.Apply(all)
 }
 
-// propose writes that a policy waits for a decision about an incident, as feature/answer does.
+// propose writes that a policy waits for a decision about an incident, as feature/response does.
 func (b *bed) propose(incident, vm, why string) {
 	b.t.Helper()
 	p := shared.Response{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -19,7 +19,7 @@ func TestACustomerHearsOfAReportOnceItIsConfirmed(t *testing.T) {
 	b.RunVM("web", "web", "n1", "192.0.2.77")
 	b.Apply(fsm.DeclareVM{ID: "web", Owner: "alice"})
 	for who, owners := range map[string][]string{"alice": {"alice"}, "staff": nil} {
-		b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+		b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 		b.set("rules/"+who, Rule{Events: []string{"incident"}, Recipients: []string{who}, Owners: owners})
 	}
 	l := b.leader()
@@ -65,7 +65,7 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 		e := event.forCustomers()
 		e.facts = factsOf(b.View(), e)
 		for _, language := range []string{"en", "ru"} {
-			_, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: gateway.Email, Language: language})
+			_, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: channel.Email, Language: language})
 			if !strings.Contains(text, want) || !strings.Contains(text, "TCP 443 (HTTPS)") || strings.Contains(text+e.By, "STAFF") ||
 				strings.Contains(text, "2099") != strings.Contains(want, "2099") {
 				t.Errorf("want %s, the port, no staff and no end that moves: %s", want, text)
@@ -77,7 +77,7 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 func TestRecipientsOfAnAccountAreItsContacts(t *testing.T) {
 	b := newBed(t)
 	for who, owners := range map[string][]string{"alice": {"alice"}, "bob": {"bob"}, "staff": nil} {
-		b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+		b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 		b.set("rules/"+who, Rule{Events: []string{"incident"}, Recipients: []string{who}, Owners: owners})
 	}
 	for from, want := range map[string]bool{"A <Alice@example.com>": true, "bob@example.com": false, "staff@example.com": false, "": false} {

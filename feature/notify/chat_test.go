@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/channeltest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -44,7 +44,7 @@ func newMattermost(t *testing.T) *mattermost {
 }
 
 func (m *mattermost) hook() Recipient {
-	return Recipient{Channel: gateway.Chat, Address: m.URL + "/hooks/canary0123456789"}
+	return Recipient{Channel: channel.Chat, Address: m.URL + "/hooks/canary0123456789"}
 }
 
 func TestAChatIsToldOnceAndInOrder(t *testing.T) {
@@ -92,7 +92,7 @@ func TestADeletedHookPausesARecipient(t *testing.T) {
 func TestTokensOfChatsAreSealed(t *testing.T) {
 	b, m := newBed(t), newMattermost(t)
 	const bot = "telegram://123456:canary-Abc_def@-100456"
-	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: bot})
+	b.set("recipients/bot", Recipient{Channel: channel.Chat, Address: bot})
 	b.set("recipients/noc", m.hook())
 	_, text := b.call(http.MethodGet, "/v1/notify", nil)
 	if !strings.Contains(text, "telegram://123456:xxxxx@-100456") || !strings.Contains(text, "/hooks/xxxxx") {
@@ -101,12 +101,12 @@ func TestTokensOfChatsAreSealed(t *testing.T) {
 	if text = fmt.Sprintf("%s %+v", text, b.Proposals()); strings.Contains(text, "canary") {
 		t.Error(text)
 	}
-	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:xxxxx@-100456", Language: "ru"})
+	b.set("recipients/bot", Recipient{Channel: channel.Chat, Address: "telegram://123456:xxxxx@-100456", Language: "ru"})
 	r, _ := fsmtest.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "bot")
 	if u, err := feature.OpenAddress(b.node.Secrets, sealAddress, "bot", r.url()); u != bot || r.Language != "ru" || err != nil {
 		t.Errorf("the address is %q, %v", u, err)
 	}
-	s := newSender(b.node, gatewaytest.Loopback())
+	s := newSender(b.node, channeltest.Loopback())
 	m.Close()
 	if result := s.Test(t.Context(), testQuestion{Recipient: "noc", ID: "t1"}); result.Sent || strings.Contains(result.Answer, "canary") {
 		t.Errorf("after the chat server was closed, a test message has the result %+v", result)
@@ -120,7 +120,7 @@ func TestManyEventsFitIntoAChat(t *testing.T) {
 		m.Events = append(m.Events, Occurrence{Type: blockSet, Kind: "abuse", Target: "101", By: "user:ann", Text: strings.Repeat("я", maxText)})
 	}
 	const maxBytes = 4096 // bytes, for ntfy
-	_, text := write(m, &Recipient{Channel: gateway.Chat, Language: "ru"})
+	_, text := write(m, &Recipient{Channel: channel.Chat, Language: "ru"})
 	shown := strings.Count(text, "\n") - 1
 	if len(text) > maxBytes || shown < 4 || !strings.HasSuffix(text, fmt.Sprintf("\nи ещё %d\n", m.Count-shown)) {
 		t.Errorf("%d events in %d bytes: %s", shown, len(text), text)
@@ -130,14 +130,14 @@ func TestManyEventsFitIntoAChat(t *testing.T) {
 // TestATokenIsHiddenInAPath: a server may repeat the path of a request in its answer.
 func TestATokenIsHiddenInAPath(t *testing.T) {
 	b := newBed(t)
-	b.set("recipients/bot", Recipient{Channel: gateway.Chat, Address: "telegram://123456:canary-Abc_def@@noc"})
+	b.set("recipients/bot", Recipient{Channel: channel.Chat, Address: "telegram://123456:canary-Abc_def@@noc"})
 	o, _ := b.View().Object(kindRecipient.Name(), "bot")
 	to, _ := fsmtest.ReadObject[sealedRecipient](o)
 	public := func(context.Context, string) (bool, error) { return false, nil } // in place of the DNS
 	if _, err := b.node.Inner(t.Context(), named(b.node, o, "api.telegram.org"), public); err != nil {
 		t.Fatal(err)
 	}
-	by, err := newSender(b.node, gatewaytest.Loopback()).wayTo(t.Context(), o, &to)
+	by, err := newSender(b.node, channeltest.Loopback()).wayTo(t.Context(), o, &to)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/kinds"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/chat"
-	"github.com/palisade/palisade/feature/notify/gateway/email"
-	"github.com/palisade/palisade/feature/notify/gateway/sms"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/chat"
+	"github.com/palisade/palisade/feature/notify/channel/email"
+	"github.com/palisade/palisade/feature/notify/channel/sms"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -44,7 +44,7 @@ func room(f api.Fleet, kind, id string, limit int) error {
 // checkGateway checks the body of a request. A secret in it may be xxxxx, as the API shows secrets: then the stored secret stays.
 func checkGateway(f api.Fleet, id string, g *Gateway) (object string, err error) {
 	u, err := url.Parse(g.URL)
-	if err != nil || u.Host == "" || gateway.ChannelOf(u.Scheme) == "" {
+	if err != nil || u.Host == "" || channel.ChannelOf(u.Scheme) == "" {
 		return "", api.RefuseField("body.url", nil,
 			"want a URL with a host: smtp://USER:PASSWORD@HOST for e-mail, or smpp://USER:PASSWORD@HOST, https://HOST/PATH?to={to}&text={text} or gammu://NODE for SMS")
 	}
@@ -109,26 +109,26 @@ var phoneForm = regexp.MustCompile(`^\+[0-9]{6,15}$`)
 
 func checkRecipient(f api.Fleet, id string, r *Recipient) (object string, err error) {
 	switch r.Channel {
-	case gateway.Email:
+	case channel.Email:
 		if !isMail(r.Address) {
 			return "", api.RefuseField("body.address", r.Address, "want an e-mail address such as ann@example.com")
 		}
-	case gateway.SMS:
+	case channel.SMS:
 		if number := plainNumber(r.Address); phoneForm.MatchString(number) {
 			r.Address = number
 		} else {
 			return "", api.RefuseField("body.address", r.Address, "want a phone number with + and country code, such as +4915112345678")
 		}
-	case gateway.Webhook:
+	case channel.Webhook:
 		if u, err := url.Parse(r.Address); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
 			return "", api.RefuseField("body.address", nil, "want a URL such as https://billing.example.com/palisade")
 		}
-	case gateway.Chat:
+	case channel.Chat:
 		if _, err := chat.Find(r.Address); err != nil {
 			return "", api.RefuseField("body.address", nil, "%v", err)
 		}
 	}
-	if r.Secret != "" && r.Channel != gateway.Webhook {
+	if r.Secret != "" && r.Channel != channel.Webhook {
 		return "", api.RefuseField("body.secret", nil, "only webhooks have a secret")
 	}
 	if _, err := time.LoadLocation(r.TimeZone); err != nil || r.TimeZone == "Local" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/edit"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/util/console"
 )
 
@@ -53,7 +53,7 @@ func (c *recipientSetCmd) Run(ctx context.Context, t console.Terminal) error {
 	r := Recipient{Language: c.Language, TimeZone: c.TimeZone, Account: c.Account}
 	given := 0
 	for _, way := range []struct{ channel, address, file string }{
-		{gateway.Email, c.Email, ""}, {gateway.SMS, c.SMS, ""}, {gateway.Webhook, c.Webhook, c.WebhookFile}, {gateway.Chat, c.Chat, c.ChatFile},
+		{channel.Email, c.Email, ""}, {channel.SMS, c.SMS, ""}, {channel.Webhook, c.Webhook, c.WebhookFile}, {channel.Chat, c.Chat, c.ChatFile},
 	} {
 		if way.address != "" {
 			r.Channel, r.Address = way.channel, way.address

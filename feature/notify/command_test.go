@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/testutil/texttest"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -98,7 +98,7 @@ func TestSecretsComeFromFiles(t *testing.T) {
 	to := &terminal{}
 	hook := recipientSetCmd{Name: "chat", WebhookFile: file("hook", "\n"+address+"\n"), SecretFile: file("secret", testSecret)}
 	if err := hook.Run(t.Context(), to); err != nil ||
-		to.sent != any(Recipient{Channel: gateway.Webhook, Address: address, Secret: testSecret}) {
+		to.sent != any(Recipient{Channel: channel.Webhook, Address: address, Secret: testSecret}) {
 		t.Errorf("%+v, %v", to.sent, err)
 	}
 	hook.Webhook = address

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/email"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/email"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
 )
@@ -22,7 +22,7 @@ const defaultConnections = 3
 
 // connectionLimit returns how many messages a channel may send at once. It is 0 for SMPP and phones, which have their own queues.
 func (g *Gateway) connectionLimit() int {
-	if g.channel() != gateway.Email && !strings.HasPrefix(g.URL, "http") {
+	if g.channel() != channel.Email && !strings.HasPrefix(g.URL, "http") {
 		return 0
 	}
 	return cmp.Or(g.MaxConnections, defaultConnections)
@@ -99,12 +99,12 @@ func (c *channelState) acquire(ctx context.Context, limit int, bulk bool) error 
 		}
 		freed, stalled := c.freed, min(time.Since(began), time.Since(c.delivered))
 		c.mu.Unlock()
-		if stalled >= gateway.Timeout {
-			return fmt.Errorf("no connection is free (the limit is %d), and the server has accepted nothing for %s", limit, gateway.Timeout)
+		if stalled >= channel.Timeout {
+			return fmt.Errorf("no connection is free (the limit is %d), and the server has accepted nothing for %s", limit, channel.Timeout)
 		}
 		select {
 		case <-freed:
-		case <-time.After(gateway.Timeout - stalled):
+		case <-time.After(channel.Timeout - stalled):
 		case <-stop:
 			return errors.New("this node stopped sending before a connection was free")
 		case <-ctx.Done():
@@ -139,15 +139,15 @@ func (c *channelState) wakeWaiters() {
 
 // limitedChannel sends one message through a channel, within the channel's limit of connections and as its throttle allows.
 type limitedChannel struct {
-	channel gateway.Channel
+	channel channel.Channel
 	state   *channelState
 	limit   int
 	attempt attempt
 	now     func() time.Time
 }
 
-// Send implements gateway.Channel.
-func (c *limitedChannel) Send(ctx context.Context, m gateway.Message) (answer string, err error) {
+// Send implements channel.Channel.
+func (c *limitedChannel) Send(ctx context.Context, m channel.Message) (answer string, err error) {
 	limit, err := c.state.throttle.check(c.now(), &c.attempt, c.limit)
 	if err != nil {
 		return "", err
@@ -159,7 +159,7 @@ func (c *limitedChannel) Send(ctx context.Context, m gateway.Message) (answer st
 	if err := c.state.throttle.begin(c.now(), &c.attempt); err != nil {
 		return "", err
 	}
-	failure := &gateway.LaterError{} // a panic must end the probe too
+	failure := &channel.LaterError{} // a panic must end the probe too
 	defer func() { c.state.throttle.end(c.now(), &c.attempt, failure) }()
 	answer, err = c.channel.Send(ctx, m)
 	if ctx.Err() == nil { // otherwise this node has given up, and not the server
@@ -170,13 +170,13 @@ func (c *limitedChannel) Send(ctx context.Context, m gateway.Message) (answer st
 
 // channelFailure returns what an error says about the channel, or nil if the channel works. The result has no address, because it is shown
 // with the messages to other recipients.
-func channelFailure(err error, to string) *gateway.LaterError {
-	refusal, refused := errors.AsType[*gateway.RefusedError](err)
-	if err == nil || causeOf(err) == gateway.BadRecipient || refused && refusal.Reaction == gateway.GiveUp {
+func channelFailure(err error, to string) *channel.LaterError {
+	refusal, refused := errors.AsType[*channel.RefusedError](err)
+	if err == nil || causeOf(err) == channel.BadRecipient || refused && refusal.Reaction == channel.GiveUp {
 		return nil
 	}
-	failure := &gateway.LaterError{Answer: withoutAddress(err.Error(), to)}
-	if later, ok := errors.AsType[*gateway.LaterError](err); ok {
+	failure := &channel.LaterError{Answer: withoutAddress(err.Error(), to)}
+	if later, ok := errors.AsType[*channel.LaterError](err); ok {
 		failure.After, failure.Cause = later.After, later.Cause
 	}
 	return failure

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 func TestManyMailsStayWithinTheConnectionLimit(t *testing.T) {
@@ -42,7 +42,7 @@ func TestWaitingForAConnection(t *testing.T) {
 					t.Errorf("a slow server that accepts mails: %v", err)
 					return
 				}
-				time.Sleep(gateway.Timeout - time.Second)
+				time.Sleep(channel.Timeout - time.Second)
 				c.release(true)
 			})
 		}
@@ -55,7 +55,7 @@ func TestWaitingForAConnection(t *testing.T) {
 		if err := c.acquire(context.WithValue(t.Context(), stopKey{}, term.Done()), 1, false); err == nil || time.Since(began) != 0 {
 			t.Errorf("a former leader waited for %s: %v", time.Since(began), err)
 		}
-		if err := c.acquire(t.Context(), 1, false); err == nil || time.Since(began) != gateway.Timeout {
+		if err := c.acquire(t.Context(), 1, false); err == nil || time.Since(began) != channel.Timeout {
 			t.Errorf("a mail waited %s for a server that hangs: %v", time.Since(began), err)
 		}
 	})

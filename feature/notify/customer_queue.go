@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/feature/notify/internal/customermail"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -61,7 +61,7 @@ func (w *customerWindow) record(err error) {
 
 func mailChannels(view *fsm.View) (names []string) {
 	for o, g := range kindGateway.All(view) {
-		if g.channel() == gateway.Email {
+		if g.channel() == channel.Email {
 			names = append(names, o.ID)
 		}
 	}
@@ -116,29 +116,29 @@ func (s *sender) deliverToCustomer(ctx context.Context, id string, first bool) (
 	m, _ := kindCustomerMessage.Get(view, id)
 	settings, _ := customermail.Settings(view)
 	if why := customermail.Withheld(view, m.Mail, m.Created, s.node.Now()); why != "" {
-		return delivery{}, &gateway.RefusedError{Answer: "withheld: " + why}
+		return delivery{}, &channel.RefusedError{Answer: "withheld: " + why}
 	}
 	if retried := !m.After.IsZero(); retried && hasNewerMail(view, &m.Message) {
-		return delivery{}, &gateway.RefusedError{Answer: "withheld: the customer has received a newer mail"}
+		return delivery{}, &channel.RefusedError{Answer: "withheld: the customer has received a newer mail"}
 	}
 	address := shared.ProfileOf(view, m.Mail.Account).Email
 	if address == "" {
-		return delivery{}, &gateway.RefusedError{Answer: "the account has no e-mail address"}
+		return delivery{}, &channel.RefusedError{Answer: "the account has no e-mail address"}
 	}
 	link, err := customers.NewLink(view, s.node.Secrets, m.Mail.Account, s.node.Now())
 	if err != nil && !errors.Is(err, customers.ErrNoSite) {
 		s.node.Log.Warn("a mail to a customer has no signed URL of their page", "err", err)
 	}
 	mail := customermail.Compose(view, m.Mail, link.URL)
-	letter := gateway.Message{
+	letter := channel.Message{
 		ID: id, At: m.Created, To: address, Subject: mail.Subject, Text: mail.Text,
 		From: mail.From, FromName: mail.FromName, ReplyTo: mail.ReplyTo, Bulk: true,
 	}
-	result, err := s.sendThroughGateways(ctx, letter, gatewayChoice{channel: gateway.Email, only: settings.Channel, first: first})
+	result, err := s.sendThroughGateways(ctx, letter, gatewayChoice{channel: channel.Email, only: settings.Channel, first: first})
 	result.answer = withoutAddress(result.answer, address)
-	if refusal, ok := errors.AsType[*gateway.RefusedError](err); ok {
+	if refusal, ok := errors.AsType[*channel.RefusedError](err); ok {
 		refusal.Answer = withoutAddress(refusal.Answer, address)
-	} else if later, ok := errors.AsType[*gateway.LaterError](err); ok {
+	} else if later, ok := errors.AsType[*channel.LaterError](err); ok {
 		later.Answer = withoutAddress(later.Answer, address)
 	} else if held, ok := errors.AsType[*heldError](err); ok && held.attempted {
 		held.reason = withoutAddress(held.reason, address)

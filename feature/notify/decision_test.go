@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
@@ -18,7 +18,7 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	b.tell("ann", "incident:mail")
 	b.tell("bob", "decision")
 	b.tell("eve", "incident:scan")
-	b.set("recipients/customer", Recipient{Channel: gateway.Email, Address: "c@example.com"})
+	b.set("recipients/customer", Recipient{Channel: channel.Email, Address: "c@example.com"})
 	b.set("rules/customer", Rule{Events: []string{"incident"}, Recipients: []string{"customer"}, Owners: []string{"acct"}})
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
 	b.Apply(fsm.DeclareVM{ID: "101", Owner: "acct"})
@@ -42,7 +42,7 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	m := b.messages()[0].Message
 	m.Events[0].Link = "https://192.0.2.1:8440/incidents/20261221-120000-1"
 	for _, language := range []string{"en", "ru"} {
-		_, text := write(&m, &Recipient{Channel: gateway.SMS, Language: language})
+		_, text := write(&m, &Recipient{Channel: channel.SMS, Language: language})
 		for _, want := range []string{"spam", "shop", m.Events[0].Link} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: %q lacks %q", language, text, want)
@@ -61,11 +61,11 @@ func TestAMessageSaysWhatAPolicyHasDone(t *testing.T) {
 	e := &Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Incident: "i1"}
 	e.setAnswer(b.View())
 	e.Link = "https://192.0.2.1:8440/incidents/i1"
-	subject, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: gateway.Email})
+	subject, text := write(&Message{Count: 1, Events: []Occurrence{*e}}, &Recipient{Channel: channel.Email})
 	if !strings.HasSuffix(subject, "Policy spam has acted: mail out closed") || !strings.HasSuffix(text, " "+e.Link+"\n") {
 		t.Errorf("subject %q, text %q", subject, text)
 	}
-	_, text = write(&Message{Count: 1, Events: []Occurrence{*e.forCustomers()}}, &Recipient{Channel: gateway.Email})
+	_, text = write(&Message{Count: 1, Events: []Occurrence{*e.forCustomers()}}, &Recipient{Channel: channel.Email})
 	if strings.Contains(text, "Policy") || strings.Contains(text, "https:") {
 		t.Errorf("a customer gets %q", text)
 	}

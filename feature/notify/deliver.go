@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -20,11 +20,11 @@ type delivery struct{ subject, gateway, answer string }
 // way is a channel to a recipient. It hides the channel's secrets in the answers of servers, because people read these answers.
 type way struct {
 	name string
-	gateway.Channel
+	channel.Channel
 	secrets secretTexts
 }
 
-func (w *way) send(ctx context.Context, m gateway.Message) (answer string, err error) {
+func (w *way) send(ctx context.Context, m channel.Message) (answer string, err error) {
 	answer, err = w.Send(ctx, m)
 	return w.secrets.hide(answer), w.secrets.hideIn(err)
 }
@@ -37,7 +37,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 	view := s.node.View()
 	o, known := kindRecipient.Object(view, m.Recipient)
 	if !known {
-		return delivery{}, &gateway.RefusedError{Answer: "there is no recipient " + m.Recipient}
+		return delivery{}, &channel.RefusedError{Answer: "there is no recipient " + m.Recipient}
 	}
 	to, _ := kindSealedRecipient.Decode(o)
 	m, err := m.confine(o)
@@ -47,7 +47,7 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 	m = s.withLinks(view, m.withBlocks(view))
 	subject, text := write(m, &to.Recipient)
 	result := delivery{subject: subject}
-	letter := gateway.Message{ID: id, At: m.Created, To: to.Address, Subject: subject, Text: text}
+	letter := channel.Message{ID: id, At: m.Created, To: to.Address, Subject: subject, Text: text}
 	if to.hasURL() {
 		way, err := s.wayTo(ctx, o, &to)
 		if err == nil {
@@ -85,7 +85,7 @@ func (c gatewayChoice) hurries(view *fsm.View) bool {
 
 // sendThroughGateways tries gateways in the order of their names until one takes the message. If there are several, a slow mail server
 // delays the first attempt only briefly.
-func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message, choice gatewayChoice) (delivery, error) {
+func (s *sender) sendThroughGateways(ctx context.Context, letter channel.Message, choice gatewayChoice) (delivery, error) {
 	view, result := s.node.View(), delivery{subject: letter.Subject}
 	var failures []error
 	for o, g := range kindSealedGateway.All(view) {
@@ -101,7 +101,7 @@ func (s *sender) sendThroughGateways(ctx context.Context, letter gateway.Message
 			return result, nil
 		}
 		err = fmt.Errorf("%s: %w", o.ID, err)
-		if refusal, ok := errors.AsType[*gateway.RefusedError](err); ok && refusal.Reaction == gateway.Ask {
+		if refusal, ok := errors.AsType[*channel.RefusedError](err); ok && refusal.Reaction == channel.Ask {
 			return delivery{}, err // another gateway could send it a second time
 		}
 		failures = append(failures, err)

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/chat"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/chat"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/dependency"
@@ -28,14 +28,14 @@ func dependencies(n *feature.Node, cfg *Config) (all []dependency.Server) {
 		}
 	}
 	for o, to := range kindSealedRecipient.All(view) {
-		if to.Account != "" || to.Channel != gateway.Chat && to.Channel != gateway.Webhook {
+		if to.Account != "" || to.Channel != channel.Chat && to.Channel != channel.Webhook {
 			continue
 		}
 		address, err := feature.OpenAddress(n.Secrets, sealAddress, o.ID, to.url())
 		if err != nil {
 			continue
 		}
-		if to.Channel == gateway.Webhook {
+		if to.Channel == channel.Webhook {
 			all = append(all, dependency.At("a webhook", address))
 		} else if c, err := chat.Find(address); err == nil {
 			all = append(all, dependency.At("a chat", c.URL.Hostname()))

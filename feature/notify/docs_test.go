@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway/webhook"
+	"github.com/palisade/palisade/feature/notify/channel/webhook"
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 

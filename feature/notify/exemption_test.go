@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -32,7 +32,7 @@ func newExemptionBed(t *testing.T) *exemptionBed {
 	b.tell("blocks", events[:2]...)
 	b.tell("exemptions", events[2:]...)
 	for _, owner := range []string{"alice", "bob"} {
-		b.set("recipients/"+owner, Recipient{Channel: gateway.Email, Address: owner + "@example.com"})
+		b.set("recipients/"+owner, Recipient{Channel: channel.Email, Address: owner + "@example.com"})
 		b.set("rules/"+owner, Rule{Events: events, Recipients: []string{owner}, Owners: []string{owner}})
 	}
 	b.term = b.leader()

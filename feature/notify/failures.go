@@ -3,7 +3,7 @@ package notify
 import (
 	"errors"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // asHeld returns an error as a *heldError if it is the channel's failure, and otherwise nil.
@@ -21,8 +21,8 @@ func asHeld(err error) *heldError {
 func combine(failures []error) error {
 	answer := errors.Join(failures...).Error()
 	held := &heldError{reason: answer}
-	later := &gateway.LaterError{Answer: answer, After: giveUp, Cause: gateway.BadRecipient}
-	refused := &gateway.RefusedError{Answer: answer}
+	later := &channel.LaterError{Answer: answer, After: giveUp, Cause: channel.BadRecipient}
+	refused := &channel.RefusedError{Answer: answer}
 	holds, refusals := 0, 0
 	for _, err := range failures {
 		if h := asHeld(err); h != nil {
@@ -31,16 +31,16 @@ func combine(failures []error) error {
 			}
 			held.attempted = held.attempted || h.attempted
 			holds++
-		} else if causeOf(err) != gateway.BadRecipient {
-			later.Cause = gateway.Unclear
+		} else if causeOf(err) != channel.BadRecipient {
+			later.Cause = channel.Unclear
 		}
-		if refusal, ok := errors.AsType[*gateway.RefusedError](err); ok && refusal.Reaction != gateway.Pause { // only webhooks can be paused
+		if refusal, ok := errors.AsType[*channel.RefusedError](err); ok && refusal.Reaction != channel.Pause { // only webhooks can be paused
 			refusals++
-			if refusal.Reaction == gateway.GoOn {
-				refused.Reaction = gateway.GoOn
+			if refusal.Reaction == channel.GoOn {
+				refused.Reaction = channel.GoOn
 			}
 		}
-		wait := &gateway.LaterError{}
+		wait := &channel.LaterError{}
 		_ = errors.As(err, &wait)
 		later.After = min(later.After, wait.After)
 	}
@@ -58,7 +58,7 @@ func lastAnswer(err error) string {
 	switch {
 	case asHeld(err) != nil:
 		return answerHeld + err.Error()
-	case causeOf(err) == gateway.BadRecipient:
+	case causeOf(err) == channel.BadRecipient:
 		return answerBadRecipient + err.Error()
 	}
 	return err.Error()

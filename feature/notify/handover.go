@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/fanout"
 )
@@ -16,7 +16,7 @@ import (
 const (
 	handoverTimeout = time.Second
 	// handoverWait is how long the next leader leaves such messages to the previous one. After that it sends them itself.
-	handoverWait = gateway.Timeout
+	handoverWait = channel.Timeout
 )
 
 // askHandled asks a node for the messages that it is sending, or has sent although the replicated state does not say so yet.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/reconcile"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/internal/util/outbound"
 )
@@ -77,7 +77,7 @@ func (h *heartbeat) beat(ctx context.Context) error {
 	}
 	answer, err := network.Client(outbound.Server{Host: u.Hostname(), Inner: true}, 0).Do(r)
 	if err != nil {
-		return fmt.Errorf("%s does not answer: %w", u.Hostname(), gateway.WithoutURL(err))
+		return fmt.Errorf("%s does not answer: %w", u.Hostname(), channel.WithoutURL(err))
 	}
 	defer func() { _ = answer.Body.Close() }()
 	_, _ = io.CopyN(io.Discard, answer.Body, 1<<10)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // secretTexts are the secrets of a gateway or webhook. They are removed from the answers of servers, because people read these and the
@@ -79,7 +79,7 @@ func (s secretTexts) hide(text string) string {
 
 // hideIn returns an error without the secrets. It keeps the type of the error, by which callers decide when to try again.
 func (s secretTexts) hideIn(err error) error {
-	refusal, later := (*gateway.RefusedError)(nil), (*gateway.LaterError)(nil)
+	refusal, later := (*channel.RefusedError)(nil), (*channel.LaterError)(nil)
 	held := (*heldError)(nil)
 	switch {
 	case err == nil:
@@ -89,9 +89,9 @@ func (s secretTexts) hideIn(err error) error {
 		hidden.reason = s.hide(held.reason)
 		return &hidden
 	case errors.As(err, &refusal):
-		return &gateway.RefusedError{Answer: s.hide(refusal.Answer), Reaction: refusal.Reaction}
+		return &channel.RefusedError{Answer: s.hide(refusal.Answer), Reaction: refusal.Reaction}
 	case errors.As(err, &later):
-		return &gateway.LaterError{Answer: s.hide(later.Answer), After: later.After, Cause: later.Cause}
+		return &channel.LaterError{Answer: s.hide(later.Answer), After: later.After, Cause: later.Cause}
 	}
 	return errors.New(s.hide(err.Error()))
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // lane has the state of sending to one recipient. The messages to one recipient are sent one after the other, those to different recipients
@@ -43,7 +43,7 @@ func (d *delay) fail(now time.Time, err error) {
 	d.pause = min(maxPause*2/3, max(firstPause, 2*d.pause))
 	// Jitter keeps messages that failed together from being retried together. With it, the wait is maxPause at most.
 	wait := d.pause + rand.N(d.pause/2)
-	if later := (*gateway.LaterError)(nil); errors.As(err, &later) {
+	if later := (*channel.LaterError)(nil); errors.As(err, &later) {
 		wait = max(wait, min(later.After, giveUp))
 	}
 	d.next, d.err = now.Add(wait), err.Error()
@@ -151,7 +151,7 @@ func (l *lane) record(now time.Time, err error, customer bool) {
 			l.since, l.err, l.resumes = cmp.Or(l.since, now), err.Error(), held.until
 		}
 	default:
-		l.tried, l.badRecipient, l.resumes = true, causeOf(err) == gateway.BadRecipient, time.Time{}
+		l.tried, l.badRecipient, l.resumes = true, causeOf(err) == channel.BadRecipient, time.Time{}
 		l.fail(now, err)
 	}
 }
@@ -185,18 +185,18 @@ func (s *sender) next(ctx context.Context, l *lane, o stored) (passed bool, err 
 	err = s.one(ctx, o, refused.since, first && refused.since.IsZero())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	refusal := (*gateway.RefusedError)(nil)
+	refusal := (*channel.RefusedError)(nil)
 	switch {
 	case err == nil:
 		delete(l.refused, o.ID)
 		return true, nil
-	case errors.As(err, &refusal) && refusal.Reaction == gateway.GoOn:
+	case errors.As(err, &refusal) && refusal.Reaction == channel.GoOn:
 		refused.fail(now, err)
 		l.refused[o.ID] = &refused
 		return false, nil
-	case errors.As(err, &refusal) && (refusal.Reaction == gateway.Pause || refusal.Reaction == gateway.Gone):
+	case errors.As(err, &refusal) && (refusal.Reaction == channel.Pause || refusal.Reaction == channel.Gone):
 		if to, known := kindRecipient.Object(s.node.View(), o.Recipient); known {
-			l.paused, l.gone, l.answer = to.Revision, refusal.Reaction == gateway.Gone, refusal.Answer
+			l.paused, l.gone, l.answer = to.Revision, refusal.Reaction == channel.Gone, refusal.Answer
 		}
 		return false, nil
 	}

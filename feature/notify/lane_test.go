@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -157,7 +157,7 @@ func TestNoAnswerOfAChatDelaysAlertsByMoreThanTenMinutes(t *testing.T) {
 			}
 		}))
 		t.Cleanup(chat.Close)
-		m.set("recipients/chat", Recipient{Channel: gateway.Chat, Address: chat.URL + "/hooks/secret"})
+		m.set("recipients/chat", Recipient{Channel: channel.Chat, Address: chat.URL + "/hooks/secret"})
 		m.wait("chat", m.clock(), "1-shop", "2-shop")
 		first := m.messages()[0].Message
 		first.Events[0].Name = "canary"
@@ -183,7 +183,7 @@ func TestOneGatewayRefusesAndAnotherIsDown(t *testing.T) {
 	b, refuses, down := newBed(t), newPicky(t, http.StatusBadRequest, ""), newPicky(t, http.StatusServiceUnavailable, "")
 	b.set("gateways/1", Gateway{URL: refuses.URL + "?text={text}"})
 	b.set("gateways/2", Gateway{URL: down.URL + "?text={text}"})
-	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
+	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
 	now := time.Now()
 	b.wait("ann", now, "1-shop", "2-web")
 	s := b.sender("n1")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -30,7 +30,7 @@ func TestStaffAreToldOfAMoveAndThatTheVMIsStillAway(t *testing.T) {
 					continue
 				}
 				got = append(got, m.Recipient+" "+m.Events[0].Type)
-				for _, to := range []Recipient{{Channel: gateway.Email}, {Channel: gateway.SMS, Language: "ru"}} {
+				for _, to := range []Recipient{{Channel: channel.Email}, {Channel: channel.SMS, Language: "ru"}} {
 					_, text := write(&m, &to)
 					if !strings.Contains(text, "shop") || !strings.HasSuffix(strings.TrimSpace(text), ": palisade vm move vm1 n1") {
 						t.Errorf("the %s is %q", to.Channel, text)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -202,7 +202,7 @@ func TestAProblemOrAnIncidentMakesTheStateAbnormal(t *testing.T) {
 // At midnight the new day has no traffic yet, so the message has that of the day that has just ended.
 func TestAReportAtMidnightHasTheDayBefore(t *testing.T) {
 	b := newBed(t)
-	b.set("recipients/ann", Recipient{Channel: gateway.Email, Address: "ann@example.com", TimeZone: "Asia/Kolkata"})
+	b.set("recipients/ann", Recipient{Channel: channel.Email, Address: "ann@example.com", TimeZone: "Asia/Kolkata"})
 	to, _ := fsmtest.GetObject[Recipient](b.View(), kindRecipient.Name(), "ann")
 	end := midnight(time.Now().In(to.zone())).AddDate(0, 0, 2) // after the rules are made
 	traffic := make([]Bytes, quarters)

@@ -9,8 +9,8 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/email"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/email"
 	"github.com/palisade/palisade/feature/notify/internal/oauth"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
@@ -62,7 +62,7 @@ func (s *screener) oauthCredentials(id string, g, previous *sealedGateway) (refu
 }
 
 // withOAuth returns a channel that logs in to a mail server with the OAuth credentials of g.
-func (s *sender) withOAuth(o *fsm.Object, g *sealedGateway, server email.Server) (gateway.Channel, error) {
+func (s *sender) withOAuth(o *fsm.Object, g *sealedGateway, server email.Server) (channel.Channel, error) {
 	text, err := s.node.Secrets.Open(sealOAuth, o.ID, g.SealedOAuth)
 	if err != nil {
 		return nil, fmt.Errorf("the sealed OAuth credentials can't be opened (set the channel again): %w", err)
@@ -87,11 +87,11 @@ type oauthMail struct {
 	secrets secretTexts
 }
 
-// Send implements gateway.Channel.
-func (c *oauthMail) Send(ctx context.Context, m gateway.Message) (string, error) {
+// Send implements channel.Channel.
+func (c *oauthMail) Send(ctx context.Context, m channel.Message) (string, error) {
 	token, err := c.tokens.Token(ctx)
 	if err != nil {
-		return "", &gateway.LaterError{Answer: c.secrets.hide(err.Error()), Cause: gateway.ChannelDown}
+		return "", &channel.LaterError{Answer: c.secrets.hide(err.Error()), Cause: channel.ChannelDown}
 	}
 	server := c.server
 	server.AccessToken = token

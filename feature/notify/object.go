@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // Gateway is a server or a phone that sends e-mail or SMS.
@@ -66,7 +66,7 @@ type sealedRecipient struct {
 // channel returns the channel for which the gateway takes messages.
 func (g *Gateway) channel() string {
 	scheme, _, _ := strings.Cut(g.URL, ":")
-	return gateway.ChannelOf(scheme)
+	return channel.ChannelOf(scheme)
 }
 
 func (g *sealedGateway) url() feature.SecretURL {
@@ -81,7 +81,7 @@ func (r *sealedRecipient) url() feature.SecretURL {
 }
 
 // hasURL reports whether the address is a URL, which can have secrets.
-func (r *Recipient) hasURL() bool { return r.Channel == gateway.Webhook || r.Channel == gateway.Chat }
+func (r *Recipient) hasURL() bool { return r.Channel == channel.Webhook || r.Channel == channel.Chat }
 
 // zone returns the time zone of a recipient, which was checked when it was set.
 func (r *Recipient) zone() *time.Location {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -20,7 +20,7 @@ import (
 func TestABlockedNetworkIsToldToAllItsCustomers(t *testing.T) {
 	b := newBed(t)
 	for i, who := range []string{"one", "two", "other", "staff"} {
-		b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+		b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 		rule := Rule{Events: []string{"block_set", "block_lifted"}, Recipients: []string{who}}
 		if who != "staff" {
 			rule.Owners = []string{who}
@@ -55,7 +55,7 @@ func TestABlockedNetworkIsToldToAllItsCustomers(t *testing.T) {
 func TestABuyerIsNotToldOfTheSellersAbuse(t *testing.T) {
 	b := newBed(t)
 	for _, who := range []string{"seller", "buyer", "staff"} {
-		b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+		b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 		rule := Rule{Events: []string{"incident", "incident_over", "block_lifted"}, Recipients: []string{who}}
 		if who != "staff" {
 			rule.Owners = []string{who}
@@ -101,7 +101,7 @@ func TestABuyerIsNotToldOfTheSellersAbuse(t *testing.T) {
 func TestNotesOfBlocksAreForStaff(t *testing.T) {
 	b := newBed(t)
 	for who, owners := range map[string][]string{"customer": {"acct-1"}, "staff": nil, "both": {"acct-1"}} {
-		b.set("recipients/"+who, Recipient{Channel: gateway.Email, Address: who + "@example.com"})
+		b.set("recipients/"+who, Recipient{Channel: channel.Email, Address: who + "@example.com"})
 		b.set("rules/"+who, Rule{Events: []string{"block_set"}, Recipients: []string{who}, Owners: owners})
 	}
 	b.set("rules/more", Rule{Events: []string{"block_set:abuse"}, Recipients: []string{"both"}})

@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -21,7 +21,7 @@ import (
 type phone struct{ dir string }
 
 // askPhone asks a node to send an SMS by its phone.
-const askPhone fsm.Question[gateway.Message, phoneAnswer] = "notify_phone"
+const askPhone fsm.Question[channel.Message, phoneAnswer] = "notify_phone"
 
 type phoneAnswer struct{ Answer, Error string }
 
@@ -34,7 +34,7 @@ const (
 )
 
 // Answer answers askPhone.
-func (p *phone) Answer(ctx context.Context, m gateway.Message) *phoneAnswer {
+func (p *phone) Answer(ctx context.Context, m channel.Message) *phoneAnswer {
 	answer, err := p.Send(ctx, m)
 	if err != nil {
 		return &phoneAnswer{Error: err.Error()}
@@ -44,7 +44,7 @@ func (p *phone) Answer(ctx context.Context, m gateway.Message) *phoneAnswer {
 
 // Send puts an SMS into the outbox and waits until gammu-smsd has moved it. The name of the file follows from the message: a message that
 // is there already, because another leader or an earlier attempt put it there, is not sent twice.
-func (p *phone) Send(ctx context.Context, m gateway.Message) (answer string, err error) {
+func (p *phone) Send(ctx context.Context, m channel.Message) (answer string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, phoneTimeout)
 	defer cancel()
 	if strings.Trim(m.To, "+0123456789") != "" || strings.ContainsAny(m.ID, "/_") {
@@ -92,9 +92,9 @@ type distantPhone struct {
 	at string
 }
 
-// Send implements gateway.Channel. It returns when the phone has sent the message.
-func (p *distantPhone) Send(ctx context.Context, m gateway.Message) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, gateway.Timeout)
+// Send implements channel.Channel. It returns when the phone has sent the message.
+func (p *distantPhone) Send(ctx context.Context, m channel.Message) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, channel.Timeout)
 	defer cancel()
 	report, err := p.Ask(ctx, p.at, askPhone.Ask(m))
 	if err != nil {

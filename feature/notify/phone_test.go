@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // gammu-smsd takes the number from the file's name, whose fields are separated by underscores.
@@ -27,7 +27,7 @@ func TestOnlyAWellFormedNameReachesThePhonesOutbox(t *testing.T) {
 		if err := os.Mkdir(filepath.Join(p.dir, outbox), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		answer := p.Answer(ctx, gateway.Message{To: c.to, ID: c.id, Text: "hello"})
+		answer := p.Answer(ctx, channel.Message{To: c.to, ID: c.id, Text: "hello"})
 		files, err := os.ReadDir(filepath.Join(p.dir, outbox))
 		if err != nil || len(files) != c.files || !strings.Contains(answer.Error, c.answer) {
 			t.Errorf("%s to %s: %q and the files %v, %v; want %q and %d", c.id, c.to, answer.Error, files, err, c.answer, c.files)

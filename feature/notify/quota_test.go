@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -15,7 +15,7 @@ import (
 func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	b := newBed(t)
 	b.tell("ann", "incident:traffic_month")
-	b.set("recipients/customer", Recipient{Channel: gateway.Email, Address: "c@example.com"})
+	b.set("recipients/customer", Recipient{Channel: channel.Email, Address: "c@example.com"})
 	b.set("rules/customer", Rule{Events: []string{"incident"}, Recipients: []string{"customer"}, Owners: []string{"acct"}})
 	b.leader().run(time.Second)
 	overQuota := incident.Incident{Owner: "acct", Kind: incident.TrafficMonth, Began: b.now.UTC(), Peak: 2001, Ceiling: 2000}
@@ -25,8 +25,8 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	b.leader().run(3 * time.Second)
 	got := map[string]bool{}
 	for _, m := range b.messages() {
-		_, text := write(&m.Message, &Recipient{Channel: gateway.SMS, Language: "en"})
-		_, russian := write(&m.Message, &Recipient{Channel: gateway.SMS, Language: "ru"})
+		_, text := write(&m.Message, &Recipient{Channel: channel.SMS, Language: "en"})
+		_, russian := write(&m.Message, &Recipient{Channel: channel.SMS, Language: "ru"})
 		got[m.Recipient+": "+text], got[m.Recipient+": "+russian] = true, true
 	}
 	for _, want := range []string{

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 // TestAnAcceptedSMSIsNotRepeated: each SMS that a gateway accepts is billed, also if the answer has another text than the admin expected.
@@ -23,7 +23,7 @@ func TestAnAcceptedSMSIsNotRepeated(t *testing.T) {
 	for _, name := range []string{"first", "second"} {
 		b.set("gateways/"+name, Gateway{URL: server.URL + "?to={to}&text={text}", Expect: "queued"})
 	}
-	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
+	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
 	b.set("rules/ann", Rule{Events: []string{"incident"}, Recipients: []string{"ann"}})
 	b.leader().run(time.Second)
 	b.attack(0, 1)

@@ -6,8 +6,8 @@ import (
 	"net/url"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/webhook"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/webhook"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -110,7 +110,7 @@ func (s *screener) recipient(p fsm.PutObject) (sealed *sealedRecipient, refused 
 		return nil, refused, err
 	}
 	sealed.Address, sealed.Sealed = u.Shown, []byte(u.Sealed)
-	if sealed.Channel == gateway.Chat {
+	if sealed.Channel == channel.Chat {
 		return sealed, "", nil
 	}
 	sealed.SealedSecret = previous.SealedSecret

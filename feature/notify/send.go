@@ -11,8 +11,8 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/sms"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/sms"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -211,15 +211,15 @@ func outlast(ctx context.Context, by time.Duration) (longer context.Context, can
 func (s *sender) one(ctx context.Context, o stored, refused time.Time, first bool) error {
 	m := o.Message
 	result, err := s.deliver(ctx, o.ID, &m, first)
-	refusal, now := (*gateway.RefusedError)(nil), s.node.Now()
+	refusal, now := (*channel.RefusedError)(nil), s.node.Now()
 	final := false
 	if errors.As(err, &refusal) {
 		patience := refusedTime
-		if to, _ := kindRecipient.Get(s.node.View(), m.Recipient); to.Channel == gateway.Chat {
+		if to, _ := kindRecipient.Get(s.node.View(), m.Recipient); to.Channel == channel.Chat {
 			patience = chatRefusedTime
 		}
 		refusedLong := !refused.IsZero() && now.Sub(refused) > patience
-		final = refusal.Reaction == gateway.GiveUp || refusal.Reaction == gateway.Ask || refusal.Reaction == gateway.GoOn && refusedLong
+		final = refusal.Reaction == channel.GiveUp || refusal.Reaction == channel.Ask || refusal.Reaction == channel.GoOn && refusedLong
 	}
 	held, isHeld := errors.AsType[*heldError](err)
 	switch {

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/gatewaytest"
-	"github.com/palisade/palisade/feature/notify/gateway/webhook"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/channeltest"
+	"github.com/palisade/palisade/feature/notify/channel/webhook"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -80,7 +80,7 @@ func (r *receiver) got() []string {
 func (b *bed) sender(node string) *sender {
 	n := b.node
 	n.ID = node
-	s := newSender(n, gatewaytest.Loopback())
+	s := newSender(n, channeltest.Loopback())
 	b.Set(func() {
 		topic, answer := askHandled.By(s.Handled)
 		b.Peers[node].Answers = map[string]fsm.Answerer{topic: answer}
@@ -364,9 +364,9 @@ func TestAnAnswerRepeatsNoSecret(t *testing.T) {
 		_, _ = w.Write(append([]byte("wrong login: "+r.URL.String()+" "), body...))
 	}))
 	defer server.Close()
-	b.set("recipients/sms", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
+	b.set("recipients/sms", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
 	b.hook("chat", server.URL+"/bot12345:canary-0/send", "incident")
-	s := newSender(b.node, gatewaytest.Loopback())
+	s := newSender(b.node, channeltest.Loopback())
 	for _, body := range []string{"login=canary-1&to={to}&text={text}", `{"auth":["canary-2"],"to":"{to}","text":"{text}"}`} {
 		b.set("gateways/sms", Gateway{URL: server.URL + "/v1/canary-3-0123456789?key=canary-4", Body: body})
 		for _, status = range []int{http.StatusForbidden, http.StatusOK} {
@@ -385,21 +385,21 @@ func TestWhetherAnotherGatewayCanTakeAMessage(t *testing.T) {
 	b := newBed(t)
 	b.set("gateways/a", Gateway{URL: "smtp://mail.example.com", From: "a@example.com"})
 	b.set("gateways/sms", Gateway{URL: "smpps://sms.example.com"})
-	if several(b.View(), gateway.Email) {
+	if several(b.View(), channel.Email) {
 		t.Error("a single mail server is hurried, and gets its mails again")
 	}
 	b.set("gateways/b", Gateway{URL: "smtps://mail.example.com", From: "a@example.com"})
-	if !several(b.View(), gateway.Email) || several(b.View(), gateway.SMS) {
+	if !several(b.View(), channel.Email) || several(b.View(), channel.SMS) {
 		t.Error("the second mail server is not seen")
 	}
 	for name, c := range map[string]struct {
 		choice gatewayChoice
 		want   bool
 	}{
-		"the first attempt":          {gatewayChoice{channel: gateway.Email, first: true}, true},
-		"a retry":                    {gatewayChoice{channel: gateway.Email}, false},
-		"a mail for only one server": {gatewayChoice{channel: gateway.Email, only: "a", first: true}, false},
-		"a channel with one gateway": {gatewayChoice{channel: gateway.SMS, first: true}, false},
+		"the first attempt":          {gatewayChoice{channel: channel.Email, first: true}, true},
+		"a retry":                    {gatewayChoice{channel: channel.Email}, false},
+		"a mail for only one server": {gatewayChoice{channel: channel.Email, only: "a", first: true}, false},
+		"a channel with one gateway": {gatewayChoice{channel: channel.SMS, first: true}, false},
 	} {
 		if got := c.choice.hurries(b.View()); got != c.want {
 			t.Errorf("%s has the short timeout: %t, want %t", name, got, c.want)
@@ -454,8 +454,8 @@ func TestTheFirstAnswerOfTheDNSCounts(t *testing.T) {
 // TestTestMessagesHaveARate asks as an operator's program would: again and again.
 func TestTestMessagesHaveARate(t *testing.T) {
 	b, r := newBed(t), newReceiver(t)
-	b.set("recipients/billing", Recipient{Channel: gateway.Webhook, Address: r.URL, Secret: testSecret})
-	s := newSender(b.node, gatewaytest.Loopback())
+	b.set("recipients/billing", Recipient{Channel: channel.Webhook, Address: r.URL, Secret: testSecret})
+	s := newSender(b.node, channeltest.Loopback())
 	now := time.Now()
 	s.node.Now = func() time.Time { return now }
 	b.Set(func() {
@@ -489,8 +489,8 @@ func TestATestSMSThatMayHaveBeenBilledCounts(t *testing.T) {
 	b, r := newBed(t), httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer r.Close()
 	b.set("gateways/sms", Gateway{URL: r.URL + "?to={to}&text={text}", Expect: "queued"})
-	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
-	s := newSender(b.node, gatewaytest.Loopback())
+	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
+	s := newSender(b.node, channeltest.Loopback())
 	late, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
 	for i := range maxTests {
@@ -543,9 +543,9 @@ func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b := newBed(t)
 	unreadable := sealedGateway{Gateway: Gateway{URL: "smtp://a:xxxxx@mail.example.com"}, Sealed: []byte("?")}
 	b.Apply(fsmtest.PutObject(kindGateway.Name(), "mail", unreadable, 0))
-	b.set("recipients/ann", Recipient{Channel: gateway.SMS, Address: "+4915112345678"})
-	b.set("recipients/bob", Recipient{Channel: gateway.Email, Address: "bob@example.com"})
-	s := newSender(b.node, gatewaytest.Loopback())
+	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
+	b.set("recipients/bob", Recipient{Channel: channel.Email, Address: "bob@example.com"})
+	s := newSender(b.node, channeltest.Loopback())
 	for to, want := range map[string]string{"ann": "no channel sends sms", "bob": "mail: the sealed URL can't be opened"} {
 		if got := s.Test(t.Context(), testQuestion{Recipient: to, ID: "t1"}); !strings.HasPrefix(got.Answer, want) {
 			t.Errorf("%s: %q, want %q", to, got.Answer, want)
@@ -570,12 +570,12 @@ func TestASlowServerMayStillDeliverATest(t *testing.T) {
 func TestASlowServerIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t)
-		b.set("recipients/ann", Recipient{Channel: gateway.Email, Address: "ann@example.com"})
+		b.set("recipients/ann", Recipient{Channel: channel.Email, Address: "ann@example.com"})
 		b.Set(func() {
 			topic, answer := askTest.By(func(context.Context, testQuestion) *testAnswer {
 				return &testAnswer{TestResult: TestResult{Answer: "the server is silent"}}
 			})
-			b.Peers["n1"].Answers, b.Peers["n1"].Slow = map[string]fsm.Answerer{topic: answer}, gateway.Timeout+time.Second
+			b.Peers["n1"].Answers, b.Peers["n1"].Slow = map[string]fsm.Answerer{topic: answer}, channel.Timeout+time.Second
 		})
 		if status, text := b.call(http.MethodPost, "/v1/notify/recipients/ann/test", nil); !strings.Contains(text, "the server is silent") {
 			t.Errorf("%d %s", status, text)

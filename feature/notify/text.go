@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -73,7 +73,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	words := wordsOf(to.Language)
 	d := words.draft(m, to.zone())
 	subject = d.subject
-	if to.Channel == gateway.SMS {
+	if to.Channel == channel.SMS {
 		if len(m.Events) > 0 && m.Events[0].Type == decision && m.Events[0].Link != "" { // the link is the way to decide, so it is never cut
 			link := " " + m.Events[0].Link
 			return subject, line(d.sms, max(maxSMS-len(link), maxSMS/2)) + link
@@ -87,7 +87,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 	var out strings.Builder
 	shown := 0
 	for i, e := range d.entries {
-		if to.Channel == gateway.Chat && i > 0 && out.Len()+len(e.text) >= maxChat {
+		if to.Channel == channel.Chat && i > 0 && out.Len()+len(e.text) >= maxChat {
 			break
 		}
 		out.WriteString(e.text + "\n")
@@ -97,7 +97,7 @@ func write(m *Message, to *Recipient) (subject, text string) {
 		out.WriteString(words.fill("more", map[string]string{"count": strconv.Itoa(more)}) + "\n")
 	}
 	limit := listed
-	if to.Channel == gateway.Chat { // its length is limited
+	if to.Channel == channel.Chat { // its length is limited
 		limit = 1
 	}
 	for _, link := range m.customerLinks(limit) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -52,7 +52,7 @@ func TestEqualProblemsAreOneLine(t *testing.T) {
 	} {
 		m := &Message{Topic: problem}
 		m.add(c.events, false)
-		subject, text := write(m, &Recipient{Channel: gateway.Email})
+		subject, text := write(m, &Recipient{Channel: channel.Email})
 		if text = regexp.MustCompile(`(?m)^0001.*UTC  `).ReplaceAllString(text, ""); subject != c.subject || text != c.text+"\n" {
 			t.Errorf("%s: got\n%s\n%swant\n%s\n%s", name, subject, text, c.subject, c.text)
 		}
@@ -68,7 +68,7 @@ func TestAProblemOfManyNodesHidesNoOther(t *testing.T) {
 		&Occurrence{Type: problem, Node: "n8", Kind: "disk_full", Text: "1 % is left"})
 	m := &Message{Topic: problem}
 	m.add(events, false)
-	subject, text := write(m, &Recipient{Channel: gateway.Email})
+	subject, text := write(m, &Recipient{Channel: channel.Email})
 	if subject != "problem on 50 nodes: watch-only mode is on (and 2 more)" || strings.Count(text, "\n") != 4 {
 		t.Errorf("%s\n%s", subject, text)
 	}

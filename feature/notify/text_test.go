@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -17,7 +17,7 @@ func TestTextFromElsewhereStaysText(t *testing.T) {
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "101"}, Reason: "abuse", Note: "one\nBcc: all@example.com\n\n.\nQUIT"}).Block
 	e := new(finder).ofBlock(b.View(), block, fsm.EventBlockAdded)
 	m := &Message{Topic: "block", Count: 1, Events: []Occurrence{*e}}
-	subject, text := write(m, &Recipient{Channel: gateway.Email, Language: "ru", TimeZone: "Europe/Moscow"})
+	subject, text := write(m, &Recipient{Channel: channel.Email, Language: "ru", TimeZone: "Europe/Moscow"})
 	want := "Магазин \"Ромашка\" {by} <b>'; DROP: ограничение трафика. Блокировка установлена узлом n1 (причина: злоупотребление). " +
 		"Заметка: one Bcc: all@example.com  . QUIT"
 	if subject != want || strings.Count(text, "\n") != 1 || !strings.HasSuffix(text, "MSK  "+want+"\n") {
@@ -135,12 +135,12 @@ func TestAnIncidentThatBeginsAndEndsIsOne(t *testing.T) {
 	m := &Message{Topic: "incident", Count: 2, Events: []Occurrence{
 		{Type: incidentBegun, Kind: "mail", Incident: "i1", VM: "101"}, {Type: incidentOver, Kind: "mail", Incident: "i1", VM: "101"},
 	}}
-	if subject, text := write(m, &Recipient{Channel: gateway.Email}); !strings.HasPrefix(subject, "over: spam") ||
+	if subject, text := write(m, &Recipient{Channel: channel.Email}); !strings.HasPrefix(subject, "over: spam") ||
 		strings.Count(text, "\n") != 2 {
 		t.Errorf("the subject is %q, the text %q", subject, text)
 	}
 	m.Events[1].Incident = "i2"
-	if subject, _ := write(m, &Recipient{Channel: gateway.Email}); !strings.HasPrefix(subject, "2 incidents") {
+	if subject, _ := write(m, &Recipient{Channel: channel.Email}); !strings.HasPrefix(subject, "2 incidents") {
 		t.Errorf("the subject of two is %q", subject)
 	}
 }
@@ -150,7 +150,7 @@ func TestAnSMSIsShort(t *testing.T) {
 	for range listed {
 		m.Events = append(m.Events, Occurrence{Type: blockSet, Target: "192.0.2.7", Text: strings.Repeat("я", maxText)})
 	}
-	_, text := write(m, &Recipient{Channel: gateway.SMS, Language: "ru"})
+	_, text := write(m, &Recipient{Channel: channel.SMS, Language: "ru"})
 	if n := len([]rune(text)); n > maxSMS || !strings.HasPrefix(text, "изменений блокировок: 300") {
 		t.Errorf("%d characters: %s", n, text)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 const (
@@ -60,7 +60,7 @@ func (p *pause) active() bool { return !p.since.IsZero() }
 func (p *pause) stale(now time.Time) bool { return !p.probing && now.Sub(p.next) > staleAfter }
 
 // extend starts or continues a pause. The time until the next probe grows with its age, but more slowly at a rate limit.
-func (p *pause) extend(now time.Time, failure *gateway.LaterError, bulk bool) {
+func (p *pause) extend(now time.Time, failure *channel.LaterError, bulk bool) {
 	p.since, p.limited, p.reason = cmp.Or(p.since, now), isLimit(failure.Cause), failure.Answer
 	age := now.Sub(p.since)
 	wait := max(firstPause, age)
@@ -73,15 +73,15 @@ func (p *pause) extend(now time.Time, failure *gateway.LaterError, bulk bool) {
 	p.next = now.Add(min(maxPause, max(wait, failure.After)))
 }
 
-func isLimit(c gateway.Cause) bool { return c == gateway.RateLimit || c == gateway.ConnectionLimit }
+func isLimit(c channel.Cause) bool { return c == channel.RateLimit || c == channel.ConnectionLimit }
 
-func isChannels(c gateway.Cause) bool { return c == gateway.ChannelDown || isLimit(c) }
+func isChannels(c channel.Cause) bool { return c == channel.ChannelDown || isLimit(c) }
 
-func causeOf(err error) gateway.Cause {
-	if later, ok := errors.AsType[*gateway.LaterError](err); ok {
+func causeOf(err error) channel.Cause {
+	if later, ok := errors.AsType[*channel.LaterError](err); ok {
 		return later.Cause
 	}
-	return gateway.Unclear
+	return channel.Unclear
 }
 
 // throttle pauses a channel after its failures, and slows bulk mail down after a rate limit. It is safe for concurrent use.
@@ -153,7 +153,7 @@ func (t *throttle) hold(now time.Time, a *attempt) error {
 }
 
 // end learns from the outcome of an attempt. failure is nil if the server has accepted the message, or has objected only to its recipient.
-func (t *throttle) end(now time.Time, a *attempt, failure *gateway.LaterError) {
+func (t *throttle) end(now time.Time, a *attempt, failure *channel.LaterError) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.pauseOf(a)
@@ -167,7 +167,7 @@ func (t *throttle) end(now time.Time, a *attempt, failure *gateway.LaterError) {
 			t.resume(now, a.bulk)
 		}
 		t.pace.count(now)
-	case failure.Cause == gateway.ConnectionLimit && !a.single:
+	case failure.Cause == channel.ConnectionLimit && !a.single:
 		t.singleUntil = now.Add(singleTime)
 	case p.active() && !a.probe: // it began before the pause, and says nothing new
 	case isChannels(failure.Cause):
@@ -180,7 +180,7 @@ func (t *throttle) end(now time.Time, a *attempt, failure *gateway.LaterError) {
 	}
 }
 
-func (t *throttle) fail(now time.Time, failure *gateway.LaterError, bulk bool) {
+func (t *throttle) fail(now time.Time, failure *channel.LaterError, bulk bool) {
 	if bulk && t.bulk.active() {
 		t.bulk.extend(now, failure, true)
 		return

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 )
 
 func TestThePaceFollowsTheLimit(t *testing.T) {
@@ -39,7 +39,7 @@ func TestThePaceFollowsTheLimit(t *testing.T) {
 
 func TestAPausedChannelHasOneProbeAtATime(t *testing.T) {
 	var th throttle
-	now, down := time.Now(), &gateway.LaterError{Cause: gateway.ChannelDown}
+	now, down := time.Now(), &channel.LaterError{Cause: channel.ChannelDown}
 	begin := func(a attempt, want bool) *attempt {
 		t.Helper()
 		if err := th.begin(now, &a); (err == nil) != want {
@@ -84,10 +84,10 @@ func TestAlertsUseUpThePaceWithoutWaitingForIt(t *testing.T) {
 
 func TestWhichOutcomesPauseAChannel(t *testing.T) {
 	var (
-		down, unclear = &gateway.LaterError{Cause: gateway.ChannelDown}, &gateway.LaterError{}
+		down, unclear = &channel.LaterError{Cause: channel.ChannelDown}, &channel.LaterError{}
 		mail, alert   = attempt{bulk: true, first: true}, attempt{first: true}
 	)
-	type outcomes = []*gateway.LaterError
+	type outcomes = []*channel.LaterError
 	for name, c := range map[string]struct {
 		attempt     attempt
 		outcomes    outcomes
@@ -120,7 +120,7 @@ func TestWhichOutcomesPauseAChannel(t *testing.T) {
 // failingChannel answers each message with an error.
 type failingChannel struct{ err error }
 
-func (c failingChannel) Send(context.Context, gateway.Message) (string, error) { return "", c.err }
+func (c failingChannel) Send(context.Context, channel.Message) (string, error) { return "", c.err }
 
 func TestWhatEndsAPause(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
@@ -131,15 +131,15 @@ func TestWhatEndsAPause(t *testing.T) {
 		ended bool
 	}{
 		"a delivery":             {t.Context(), nil, true},
-		"a dead domain":          {t.Context(), &gateway.LaterError{Cause: gateway.BadRecipient}, true},
-		"an unknown recipient":   {t.Context(), &gateway.RefusedError{}, true},
-		"a refused text":         {t.Context(), &gateway.RefusedError{Reaction: gateway.GoOn}, false},
-		"an attempt that we end": {stopped, &gateway.LaterError{Cause: gateway.ChannelDown}, false},
+		"a dead domain":          {t.Context(), &channel.LaterError{Cause: channel.BadRecipient}, true},
+		"an unknown recipient":   {t.Context(), &channel.RefusedError{}, true},
+		"a refused text":         {t.Context(), &channel.RefusedError{Reaction: channel.GoOn}, false},
+		"an attempt that we end": {stopped, &channel.LaterError{Cause: channel.ChannelDown}, false},
 	} {
 		now, state := time.Now(), &channelState{freed: make(chan struct{})}
 		state.throttle.staff = pause{since: now, next: now}
-		channel := limitedChannel{channel: failingChannel{c.err}, state: state, limit: 1, now: time.Now}
-		_, _ = channel.Send(c.ctx, gateway.Message{}) // it returns c.err
+		limited := limitedChannel{channel: failingChannel{c.err}, state: state, limit: 1, now: time.Now}
+		_, _ = limited.Send(c.ctx, channel.Message{}) // it returns c.err
 		if p := state.throttle.staff; p.active() == c.ended || p.next.After(now) {
 			t.Errorf("after %s, the pause is %+v", name, p)
 		}
@@ -149,7 +149,7 @@ func TestWhatEndsAPause(t *testing.T) {
 func TestTheFailuresOfSeveralChannels(t *testing.T) {
 	now := time.Now()
 	soon, late := &heldError{until: now}, &heldError{until: now.Add(time.Hour)}
-	down, dead := &gateway.LaterError{Cause: gateway.ChannelDown}, &gateway.LaterError{Cause: gateway.BadRecipient}
+	down, dead := &channel.LaterError{Cause: channel.ChannelDown}, &channel.LaterError{Cause: channel.BadRecipient}
 	for _, both := range [][]error{{soon, late}, {late, soon}} {
 		if held := asHeld(combine(both)); held == nil || !held.until.Equal(now) || held.attempted {
 			t.Errorf("two paused channels: %+v", held)
@@ -158,10 +158,10 @@ func TestTheFailuresOfSeveralChannels(t *testing.T) {
 	if held := asHeld(combine([]error{down, late})); held == nil || !held.attempted {
 		t.Errorf("a failing and a paused channel: %+v", held)
 	}
-	if err := combine([]error{late, dead}); causeOf(err) != gateway.BadRecipient {
+	if err := combine([]error{late, dead}); causeOf(err) != channel.BadRecipient {
 		t.Errorf("a paused channel and a dead domain: %#v", err)
 	}
-	if err := combine([]error{errors.New("timeout"), dead}); asHeld(err) != nil || causeOf(err) != gateway.Unclear {
+	if err := combine([]error{errors.New("timeout"), dead}); asHeld(err) != nil || causeOf(err) != channel.Unclear {
 		t.Errorf("an unclear failure and a dead domain: %#v", err)
 	}
 }

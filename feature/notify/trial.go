@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -45,16 +45,16 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 		return &testAnswer{Wait: wait}
 	}
 	m := Message{Recipient: q.Recipient, Topic: test, Created: now, Count: 1, Events: []Occurrence{{Type: test, At: now}}}
-	ctx, cancel := context.WithTimeout(ctx, gateway.Timeout) // the API waits only a little longer for the result, see testWait
+	ctx, cancel := context.WithTimeout(ctx, channel.Timeout) // the API waits only a little longer for the result, see testWait
 	defer cancel()
 	by, err := s.deliver(ctx, q.ID, &m, true)
-	refusal := (*gateway.RefusedError)(nil)
-	// After a timeout, or an answer that leaves the outcome open (gateway.Ask), the message may have been sent and billed.
-	done(err == nil || ctx.Err() != nil || errors.As(err, &refusal) && refusal.Reaction == gateway.Ask)
+	refusal := (*channel.RefusedError)(nil)
+	// After a timeout, or an answer that leaves the outcome open (channel.Ask), the message may have been sent and billed.
+	done(err == nil || ctx.Err() != nil || errors.As(err, &refusal) && refusal.Reaction == channel.Ask)
 	if err != nil {
 		answer := err.Error()
 		if ctx.Err() != nil { // err may only say that the connection was closed
-			answer = fmt.Sprintf("no answer within %s; a slow server may still deliver the notification (%s)", gateway.Timeout, answer)
+			answer = fmt.Sprintf("no answer within %s; a slow server may still deliver the notification (%s)", channel.Timeout, answer)
 		}
 		return &testAnswer{TestResult: TestResult{Answer: answer}}
 	}

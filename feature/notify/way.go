@@ -7,11 +7,11 @@ import (
 	"strconv"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/notify/gateway"
-	"github.com/palisade/palisade/feature/notify/gateway/chat"
-	"github.com/palisade/palisade/feature/notify/gateway/email"
-	"github.com/palisade/palisade/feature/notify/gateway/sms"
-	"github.com/palisade/palisade/feature/notify/gateway/webhook"
+	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/feature/notify/channel/chat"
+	"github.com/palisade/palisade/feature/notify/channel/email"
+	"github.com/palisade/palisade/feature/notify/channel/sms"
+	"github.com/palisade/palisade/feature/notify/channel/webhook"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -34,7 +34,7 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 	}
 	out := &way{name: o.ID, secrets: secretsOf(u, body)}
 	state := s.channels.get(s.node.View(), o)
-	if g.channel() == gateway.Email {
+	if g.channel() == channel.Email {
 		server := email.Server{URL: u, From: g.From, Net: s.network, Inner: inner, Hurry: a.hurry, Sessions: &state.sessions}
 		if a.test { // it has to check the login, and idle connections count toward the server's limit
 			state.sessions.Close()
@@ -75,7 +75,7 @@ func (s *sender) wayTo(ctx context.Context, o *fsm.Object, to *sealedRecipient) 
 	if err != nil {
 		return nil, errors.New("the URL can't be read") // without err, which has the URL with its secrets
 	}
-	if to.Channel == gateway.Chat {
+	if to.Channel == channel.Chat {
 		c, err := chat.Find(address)
 		if err != nil {
 			return nil, err

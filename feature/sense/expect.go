@@ -56,7 +56,7 @@ func expectRoute() api.Route {
 	}, expect)
 }
 
-// expect writes the exemption, the mark and the lifts in one log entry. feature/answer then ends the steps that are not blocks.
+// expect writes the exemption, the mark and the lifts in one log entry. feature/response then ends the steps that are not blocks.
 func expect(ctx context.Context, f api.Fleet, in *expectInput) (*feature.Output[Detailed], error) {
 	// The VM's node has a later peak than the state. It is asked first, so that the state is fresh for the compare-and-set.
 	var current *Record

@@ -17,7 +17,6 @@ import (
 	"github.com/palisade/palisade/agent/watchdog"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/allvms"
-	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"
 	"github.com/palisade/palisade/feature/apps"
 	"github.com/palisade/palisade/feature/billing"
@@ -29,6 +28,7 @@ import (
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/recipes"
 	"github.com/palisade/palisade/feature/report"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/successor"
@@ -71,7 +71,7 @@ func (n *node) features() []feature.Feature {
 	messages := notify.New()
 	messages.Config.(*notify.Config).PhoneDir = filepath.Join(n.dir, "phone")
 	return []feature.Feature{
-		allvms.New(), answer.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), lists.New(), messages,
+		allvms.New(), response.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), lists.New(), messages,
 		owners.New(), quota.New(), recipes.New(), report.New(), traffic, successor.New(), timeline.New(), upgrade.New(), upstream.New(),
 		watch.New(),
 	}

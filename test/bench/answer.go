@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -63,7 +63,7 @@ func (b *bench) flood(ctx context.Context, from string, to fleet.GuestStatus) (t
 		_ = cmd.Wait() // it was killed
 	}()
 	for {
-		var out answer.Answers
+		var out response.Answers
 		if err := b.clients[0].Get(ctx, "/v1/answers?vm="+to.VM, nil, &out); err != nil {
 			return 0, err
 		}

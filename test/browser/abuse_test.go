@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
-	"github.com/palisade/palisade/feature/notify/gateway/postfixtest"
+	"github.com/palisade/palisade/feature/notify/channel/postfixtest"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/test/rig"

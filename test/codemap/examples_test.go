@@ -19,7 +19,7 @@ var refused = map[string][]struct{ from, to string }{
 		{"cmd/palisade", "internal/testutil/wait"},
 		{"agent", "test/rig"},
 		{"httpapi", "httpapi/apitest"},
-		{"feature/notify", "feature/notify/gateway/smsctest"},
+		{"feature/notify", "feature/notify/channel/smsctest"},
 		{"feature/record", "deploy/fleet/mariadb"},
 		{"feature/sense", "agent/guests"},
 		{"feature/internal/usage", "feature/quota"},
@@ -31,7 +31,7 @@ var refused = map[string][]struct{ from, to string }{
 		{"agent/kit/listfile", "feature/lists"},
 	},
 	"Features never import each other": {
-		{"feature/answer", "feature/notify"},
+		{"feature/response", "feature/notify"},
 		{"feature/quota/internal/metering", "feature/sense/count"},
 		{"feature/move", "apphost/tunnel"},
 		{"feature/move/internal/linktest", "feature/gate"},

@@ -63,7 +63,7 @@ var folders = []folder{
 	{"agent", agent, "creates and connects all parts of a node, and runs the loops between them"},
 
 	{"feature/allvms", features, "blocks on all VMs, such as a closed port 25, and their exceptions"},
-	{"feature/answer", features, "policies: automatic responses to incidents"},
+	{"feature/response", features, "policies: automatic responses to incidents"},
 	{"feature/antispoof", features, "lets VMs send only from their registered MAC and IP addresses"},
 	{"feature/apps", features, "runs web apps on machines that other people own"},
 	{"feature/backups", features, "scheduled backups"},

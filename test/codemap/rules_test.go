@@ -178,8 +178,8 @@ var adapters = map[string][]string{
 	"github.com/gopacket/gopacket":   {"feature/sense/capture", "internal/testutil/replay"},
 	"filippo.io/age":                 {"internal/node/backup"},
 	"github.com/go-sql-driver/mysql": {"feature/record"},
-	"github.com/wneessen/go-mail":    {"feature/notify/gateway/email"},
-	"github.com/linxGnu/gosmpp":      {"feature/notify/gateway/sms", "feature/notify/gateway/smsctest"},
+	"github.com/wneessen/go-mail":    {"feature/notify/channel/email"},
+	"github.com/linxGnu/gosmpp":      {"feature/notify/channel/sms", "feature/notify/channel/smsctest"},
 	"github.com/osrg/gobgp":          {"feature/upstream/speaker"},
 
 	"github.com/google/go-containerregistry": {"apphost/image", "feature/apps/internal/registry"},

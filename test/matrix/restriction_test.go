@@ -16,10 +16,10 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/allvms"
-	"github.com/palisade/palisade/feature/answer"
 	"github.com/palisade/palisade/feature/antispoof"
 	"github.com/palisade/palisade/feature/gate"
 	"github.com/palisade/palisade/feature/quota"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/links"
@@ -99,7 +99,7 @@ func newRestrictingNode(t *testing.T, guests []*cards.Guest) *restrictingNode {
 	}
 	tables, now := nft.NewTables(nft.Options{NetNS: n.ns.FD}), func() time.Time { return n.now }
 	t.Cleanup(func() { _ = tables.Close() })
-	for _, f := range []feature.Feature{allvms.New(), answer.New(), antispoof.New(), gate.New(), quota.New()} {
+	for _, f := range []feature.Feature{allvms.New(), response.New(), antispoof.New(), gate.New(), quota.New()} {
 		parts := f.New(featuretest.Node(n.fleet, feature.Node{DataDir: t.TempDir(), Now: now}))
 		maps.Copy(n.answers, parts.Answers)
 		for _, r := range parts.Restrictions {
@@ -120,7 +120,7 @@ func (n *restrictingNode) impose(pairs cards.Pairs) {
 			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
 			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
 			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
-			cards.Attackers: fsmtest.PutObject(feature.ObjectResponse, vm, answer.Answer{VM: vm, InForce: []feature.StepInForce{
+			cards.Attackers: fsmtest.PutObject(feature.ObjectResponse, vm, response.Answer{VM: vm, InForce: []feature.StepInForce{
 				{Kind: "sources", Parameter: remote[0].String()}, {Kind: "sources", Parameter: remote[1].String()},
 			}}, 0),
 		}[p.Name]

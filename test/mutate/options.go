@@ -13,7 +13,7 @@ import (
 
 // decisions is what PACKAGES=decisions stands for: the code that decides who is blocked, billed or told.
 const decisions = `./fsm ./enforce ./agent/schedule ./httpapi/internal/blocks ./httpapi/internal/services
-	./feature/answer ./feature/billing ./feature/owners ./feature/report ./feature/successor ./internal/state/tenancy
+	./feature/response ./feature/billing ./feature/owners ./feature/report ./feature/successor ./internal/state/tenancy
 	./feature/quota ./feature/quota/internal/bill ./feature/quota/internal/ledger ./feature/quota/internal/state
 	./feature/quota/internal/statements
 	./feature/customer ./feature/notify ./feature/notify/internal/customermail ./feature/profiles`

@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/feature/allvms"
-	"github.com/palisade/palisade/feature/answer"
+	"github.com/palisade/palisade/feature/response"
 	"github.com/palisade/palisade/feature/successor"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
@@ -90,7 +90,7 @@ func newHoster(t *testing.T, seed uint64) *hoster {
 	}
 	node := featuretest.Node(h, feature.Node{})
 	api, err := httpapi.New(api.Options{
-		Backend: h.Fleet, Version: "test", Routes: append(answer.New().New(node).Routes, allvms.New().New(node).Routes...),
+		Backend: h.Fleet, Version: "test", Routes: append(response.New().New(node).Routes, allvms.New().New(node).Routes...),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func (h *hoster) elect() {
 	h.resign()
 	ctx, cancel := context.WithCancel(h.t.Context())
 	var loops sync.WaitGroup
-	for _, f := range []feature.Feature{New(), answer.New(), successor.New()} {
+	for _, f := range []feature.Feature{New(), response.New(), successor.New()} {
 		parts := f.New(featuretest.Node(h, feature.Node{}))
 		if f.Name == "successor" { // it also watches VMs on every node
 			parts.Leading = append(parts.Leading, parts.Loops...)

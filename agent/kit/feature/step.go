@@ -8,8 +8,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// Step is a kind of step that a feature adds to policies, which say what follows an incident. feature/answer carries policies out, and has
-// the steps that block.
+// Step is a kind of step that a feature adds to policies, which say what follows an incident. feature/response carries policies out, and
+// has the steps that block.
 type Step struct {
 	// Kind is one word in lower case: "move" in the step "+1m move node-7". The text behind it is the parameter, "" if there is none.
 	Kind string
@@ -22,7 +22,7 @@ type Step struct {
 	Take func(ctx context.Context, incident, vm, parameter string) error
 }
 
-// ObjectResponse is the kind of the objects that say what policies do about incidents. feature/answer writes them.
+// ObjectResponse is the kind of the objects that say what policies do about incidents. feature/response writes them.
 const ObjectResponse = shared.ResponseName
 
 // StepInForce is a step that a policy has taken for a VM.

@@ -1,5 +1,5 @@
 // Package customers has what feature/customer, which serves the customers' pages, shares with other features: the signed links, which
-// feature/notify puts into messages, and the customers' statements that they have fixed something, on which feature/answer acts.
+// feature/notify puts into messages, and the customers' statements that they have fixed something, on which feature/response acts.
 package customers
 
 import (

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/oauth2/jwt"
 
-	"github.com/palisade/palisade/feature/notify/gateway"
+	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/util/outbound"
 )
 
@@ -104,7 +104,7 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 func explain(err error) error {
 	refused, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok {
-		return fmt.Errorf("no OAuth token: %w", gateway.WithoutURL(err))
+		return fmt.Errorf("no OAuth token: %w", channel.WithoutURL(err))
 	}
 	var reason struct {
 		Code        string `json:"error"`
@@ -113,5 +113,5 @@ func explain(err error) error {
 	if json.Unmarshal(refused.Body, &reason) != nil || reason.Code == "" {
 		return errors.New("no OAuth token: the provider responds with " + refused.Response.Status)
 	}
-	return errors.New("no OAuth token: " + gateway.Brief(reason.Code+" "+reason.Description))
+	return errors.New("no OAuth token: " + channel.Brief(reason.Code+" "+reason.Description))
 }

@@ -67,7 +67,7 @@ type PolicyStep struct {
 	PublicOnly bool   `json:"public_only,omitempty"`
 }
 
-// Policies are written by feature/answer.
+// Policies are written by feature/response.
 var Policies = objects.Declare(objects.Spec[Policy]{
 	Name: "policy",
 	Formats: []objects.Format[Policy]{
@@ -120,7 +120,7 @@ type Response struct {
 // ResponseName is the name of Answers, for the constant that package feature exports.
 const ResponseName = "answer"
 
-// Responses have the ids of their incidents. feature/answer writes them.
+// Responses have the ids of their incidents. feature/response writes them.
 var Responses = objects.Declare(objects.Spec[Response]{
 	Name:  ResponseName,
 	Limit: incident.MaxObjects,

@@ -1,0 +1,87 @@
+package response
+
+import (
+	"slices"
+	"time"
+
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// States of an answer.
+const (
+	stateProposed = "proposed" // somebody has to accept it
+	stateActing   = "acting"
+	stateOver     = "over"     // the incident has ended; the blocks end by themselves
+	stateStopped  = "stopped"  // somebody declined it, or lifted one of its blocks
+	stateRefused  = "refused"  // a block is not possible, for example because the VM is protected
+	stateOutdated = "outdated" // the incident ended before anybody accepted the proposal
+)
+
+// Answer records what a policy did, or proposes to do, about one incident.
+type Answer struct {
+	VM string `json:"vm"`
+	// Account is set if the incident is about all VMs of an account together.
+	Account string    `json:"account,omitempty" doc:"Account, if the incident is about all VMs of an account together"`
+	Kind    string    `json:"kind" doc:"Of the incident"`
+	Policy  string    `json:"policy"`
+	State   string    `json:"state" enum:"proposed,acting,over,stopped,refused,outdated"`
+	Since   time.Time `json:"since" doc:"When it was proposed or, if it acts, when it began to act"`
+	By      string    `json:"by,omitempty" doc:"Who accepted or stopped it"`
+	Why     string    `json:"why,omitempty" hide:"quotes" doc:"Why it is only proposed or is refused, or why a step was left out"`
+	Until   time.Time `json:"until,omitzero" doc:"When its blocks end if the incident does not go on"`
+	Taken   int       `json:"taken,omitempty" doc:"How many steps of the policy were taken"`
+	Blocks  []string  `json:"blocks,omitempty" nullable:"false" doc:"Ids of its blocks"`
+	// SynProxy and InForce are cleared at the time Until.
+	SynProxy []wire.Port           `json:"syn_proxy,omitempty" nullable:"false" doc:"Ports at which the VM's node answers connection requests for it"`
+	InForce  []feature.StepInForce `json:"in_force,omitempty" nullable:"false" doc:"Steps in force that are not blocks"`
+
+	Deadline  time.Time   `json:"deadline,omitzero" doc:"When the first step is taken, while that is still to come"`
+	OnTrial   bool        `json:"on_trial,omitempty" doc:"The customer has said that they have fixed it, so no step is in force until the abuse returns"`
+	Trials    []time.Time `json:"trials,omitempty" nullable:"false" doc:"When its trials began"`
+	TrialFrom time.Time   `json:"trial_from,omitzero" doc:"From when the customer can have a trial; missing if they can't"`
+
+	Recommended bool `json:"recommended,omitempty" doc:"The policy is that of the recommended configuration, and not one of the fleet's"`
+}
+
+// policyIn returns the answer's policy, or nil if that was removed. own are the fleet's policies.
+func (a *Answer) policyIn(own []NamedPolicy) *NamedPolicy {
+	if a.Recommended {
+		return find(recommendedPolicies(), a.Policy)
+	}
+	return find(own, a.Policy)
+}
+
+// lasts reports whether the answer has effects that, unlike blocks, do not end by themselves.
+func (a *Answer) lasts() bool { return len(a.SynProxy)+len(a.InForce) > 0 }
+
+// end clears the effects that do not end by themselves.
+func (a *Answer) end() { a.SynProxy, a.InForce = nil, nil }
+
+// target returns the VM or account that the answer blocks.
+func (a *Answer) target() wire.Target { return wire.Target{VM: a.VM, Account: a.Account} }
+
+// open reports whether the answer waits for a decision, or still follows its incident.
+func (a *Answer) open() bool { return a.State == stateProposed || a.State == stateActing }
+
+// answers returns all answers of a state by the ids of their incidents.
+func answers(view *fsm.View) map[string]Answer {
+	out := map[string]Answer{}
+	for o, a := range kindAnswer.All(view) {
+		out[o.ID] = a
+	}
+	return out
+}
+
+// actedOn returns the VMs and accounts on which a policy has acted by itself since a time. An answer counts from the time at which it
+// begins to act, although its first step may still wait for the packets of the attack.
+func actedOn(all map[string]Answer, policy string, since time.Time) (on []wire.Target) {
+	for _, a := range all {
+		acts := a.Taken > 0 || a.State == stateActing
+		if acts && a.Policy == policy && a.By == "" && !a.Since.Before(since) && !slices.Contains(on, a.target()) {
+			on = append(on, a.target())
+		}
+	}
+	return on
+}
