@@ -9,7 +9,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/inventory"
-	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -38,7 +37,7 @@ func reviewAddresses(view *fsm.View, vms []inventory.VM) ([]inventory.VM, addres
 	needsReview := func(vm inventory.VM) bool {
 		return vm.ClonesInherit || len(vm.Assignments) > 0 || vm.AddressError != ""
 	}
-	if view.Format() < shared.AssignmentsFormat || !slices.ContainsFunc(vms, needsReview) {
+	if !slices.ContainsFunc(vms, needsReview) {
 		return vms, addressReview{}
 	}
 	r := reviewer{view: view, rivals: map[string]bool{}, assignable: map[netip.Addr]bool{}}
@@ -183,13 +182,12 @@ func keepAddresses(vm *inventory.VM, known *fsm.VM) {
 }
 
 // decideAssignments returns the op that stores a VM's assignments. Only the node that has the VM does so. reports is as for ownerDiffers.
-func (o *Observer) decideAssignments(view *fsm.View, known *fsm.VM, vm inventory.VM, reports bool) (op fsm.AssignAddresses, due bool) {
+func (o *Observer) decideAssignments(known *fsm.VM, vm inventory.VM, reports bool) (op fsm.AssignAddresses, due bool) {
 	here := known != nil && known.Node == o.node && known.State != fsm.VMMigrating
 	if vm.Phase == fsm.PhaseIncoming || !reports && !here {
 		return op, false
 	}
-	op, due = cmp.Or(known, &fsm.VM{ID: vm.ID}).Assign(fsm.SourceHypervisor, vm.Assignments)
-	return op, due && view.Format() >= shared.AssignmentsFormat
+	return cmp.Or(known, &fsm.VM{ID: vm.ID}).Assign(fsm.SourceHypervisor, vm.Assignments)
 }
 
 // UnreadableAddresses says which sources of addresses the driver can't read, "" if there are none.

@@ -9,10 +9,9 @@ import (
 	"github.com/palisade/palisade/internal/inventory"
 )
 
-// newReviewBed has an upgraded fleet, whose observers have each taken the report of one VM.
+// newReviewBed has a fleet whose observers have each taken the report of one VM.
 func newReviewBed(t *testing.T, first, second inventory.VM) *hintBed {
 	b := newHintBed(t, first, second)
-	b.upgrade()
 	b.n1.take(inventory.Report{VMs: []inventory.VM{first}})
 	b.n2.take(inventory.Report{VMs: []inventory.VM{second}})
 	b.settle(b.n1, b.n2)
@@ -22,22 +21,6 @@ func newReviewBed(t *testing.T, first, second inventory.VM) *hintBed {
 func withAssignment(vm inventory.VM, prefix string, use fsm.AddressUse) inventory.VM {
 	vm.Assignments = append(vm.Assignments, fsm.Assignment{Prefix: netip.MustParsePrefix(prefix), Use: use})
 	return vm
-}
-
-func TestAssignmentsWaitForTheUpgrade(t *testing.T) {
-	b := newHintBed(t, withAssignment(suspect("vm1", 1, ""), "192.0.2.0/28", fsm.UseOnNIC), inventory.VM{})
-	b.state.Format = lastFormatWithoutAssignments
-	made := b.block(fsm.Target{Account: "carol"})
-	b.apply(fsm.DeclareVM{ID: "vm1", Owner: "carol"})
-	b.settle(b.n1)
-	if b.have(contested) != "" {
-		t.Error("the assignment was stored before the upgrade")
-	}
-	b.upgrade()
-	b.settle(b.n1)
-	if b.have(contested) != "vm1" || b.dropsAddress(made) {
-		t.Errorf("it is the address of %q; dropped: %t", b.have(contested), b.dropsAddress(made))
-	}
 }
 
 func TestAssignmentsThatTheRegistryContradicts(t *testing.T) {

@@ -9,17 +9,7 @@ import (
 	"github.com/palisade/palisade/internal/inventory"
 )
 
-const devicesFormat = 9
-
-// storableDevices returns devices as the state stores them; none until the fleet's format has them.
-func storableDevices(view *fsm.View, devices []fsm.Device) []fsm.Device {
-	if len(devices) == 0 || view.Format() < devicesFormat && view.Writes() < devicesFormat {
-		return nil
-	}
-	return fsm.ObservedDevices(devices)
-}
-
-// reportDevices passes the devices of this node's VMs to the enforcer, which therefore depends neither on a leader nor on the format.
+// reportDevices passes the devices of this node's VMs to the enforcer, which therefore does not depend on a leader.
 func (b *Binder) reportDevices(vms []inventory.VM) {
 	devices := map[string][]fsm.Device{}
 	for _, vm := range vms {

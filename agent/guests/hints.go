@@ -24,7 +24,6 @@ type hinted struct {
 	alone   map[netip.Addr]bool   // the registry had the address for this VM, and for no other
 	refused map[netip.Addr]string // the node, VM or account that has the address, as text for messages
 	shared  bool                  // the registry has one of the addresses for another VM as well
-	stopped bool                  // its hints are only accepted while it is not blocked, see keepsStoppedHints
 }
 
 // ask records the hints in a new report. It forgets the decisions about VMs that have none any more.
@@ -47,13 +46,6 @@ func (h *hints) concernedBy(e *fsm.Event) (ids []string) {
 	switch {
 	case len(h.asked) == 0:
 		return nil
-	case e.Block != nil:
-		for id, known := range h.vms {
-			if known.stopped && (e.Block.Target.VM == id || e.Block.Target.Account != "") {
-				ids = append(ids, id)
-			}
-		}
-		return ids
 	case e.VM != nil:
 		addresses = e.VM.AllAddresses()
 	case e.Object != nil && e.Object.Kind == shared.AccountAddresses.Name():
@@ -103,8 +95,7 @@ func (h *hints) withHints(view *fsm.View, known *fsm.VM, vm inventory.VM) []fsm.
 		h.vms = make(map[string]*hinted)
 	}
 	h.vms[vm.ID] = now
-	now.stopped = vm.Phase == fsm.PhaseStopped && !keepsStoppedHints(view)
-	if len(hint.Addresses) == 0 || len(vm.NICs) == fsm.MaxNICs || now.stopped && known != nil && isBlocked(view, known) {
+	if len(hint.Addresses) == 0 || len(vm.NICs) == fsm.MaxNICs {
 		return vm.NICs
 	}
 	return append(slices.Clip(vm.NICs), hint)
@@ -132,7 +123,7 @@ func (h *hinted) takes(view *fsm.View, known *fsm.VM, vm *inventory.VM, a netip.
 		h.alone[a] = has
 		return true
 	case has && !certain && !alone:
-		// Both VMs had the address when this agent started, because an older version accepted every hint. It is not known which of them
+		// Both VMs had the address when this agent started, which a stored registry may contain. It is not known which of them
 		// owns the address. If both lost it, anti-spoofing could cut off the owner.
 		h.shared = true
 		return true
@@ -190,16 +181,6 @@ func nodeWith(view *fsm.View, a netip.Addr) string {
 		}
 	}
 	return ""
-}
-
-// isBlocked reports whether there is an active or pending block on a VM or its account.
-func isBlocked(view *fsm.View, vm *fsm.VM) bool {
-	for _, t := range []fsm.Target{{VM: vm.ID}, {Account: vm.Owner}} {
-		for range view.OpenOn(t) {
-			return true
-		}
-	}
-	return false
 }
 
 // RefusedHints describes the hints that were not accepted.

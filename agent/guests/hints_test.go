@@ -184,65 +184,6 @@ func (b *hintBed) dropsAddress(held *fsm.Block) bool {
 	return slices.ContainsFunc(c.ElementsOf(held.ID), func(e enforce.Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
 }
 
-// TestABlockDropsNoHintBeforeTheUpgrade: a block of a VM does not drop the address of its hint. That may be the victim's, even if the
-// registry does not know it.
-func TestABlockDropsNoHintBeforeTheUpgrade(t *testing.T) {
-	b := newHintBed(t, suspect("mallory", 1, contested), suspect("victim", 2, ""))
-	b.state.Format = lastFormatWithoutAssignments
-	b.settle(b.n1, b.n2)
-	made := b.block(fsm.Target{VM: "mallory"})
-	b.settle(b.n1, b.n2)
-	if b.have(contested) != "mallory" || b.dropsAddress(made) {
-		t.Errorf("%s is the address of %q; dropped: %t", contested, b.have(contested), b.dropsAddress(made))
-	}
-	// For a VM that does not run, the registry can't distinguish hints from addresses.
-	off := suspect("mallory", 1, contested)
-	off.Phase = fsm.PhaseStopped
-	b.runs(b.n1, off)
-	b.settle(b.n1, b.n2)
-	if b.have(contested) != "" || b.dropsAddress(made) {
-		t.Errorf("stopped and blocked: %s is the address of %q", contested, b.have(contested))
-	}
-	lifted := b.apply(fsm.LiftBlock{ID: made.ID}).Block
-	b.n1.touch(b.n1.concernedBy(&fsm.Event{Block: lifted})...)
-	b.settle(b.n1, b.n2)
-	if b.have(contested) != "mallory" {
-		t.Errorf("stopped: %s is the address of %q", contested, b.have(contested))
-	}
-	made = b.block(fsm.Target{VM: "mallory"})
-	b.settle(b.n1, b.n2)
-	if b.dropsAddress(made) {
-		t.Error("the address of a stopped VM that is blocked is dropped")
-	}
-}
-
-// TestAHintThatAnOlderVersionTook: an older version entered hints as the VMs' own addresses, so the registry has one address for two VMs.
-// This version turns it into a hint of both, and a block of one does not affect the other.
-func TestAHintThatAnOlderVersionTook(t *testing.T) {
-	b := newHintBed(t, suspect("mallory", 1, contested), suspect("victim", 2, contested))
-	for _, of := range []struct {
-		node, id string
-		mac      byte
-	}{{"n1", "mallory", 1}, {"n2", "victim", 2}} {
-		b.apply(fsm.ObserveVM{ID: of.id, Name: of.id, Kind: "netns", Node: of.node, Phase: fsm.PhaseRunning, Epoch: 1,
-			NICs: []fsm.NIC{{MAC: fsm.MAC{2, of.mac}, Tap: "tap-" + of.id, Addresses: []netip.Addr{netip.MustParseAddr(contested)}}}})
-	}
-	made := b.block(fsm.Target{VM: "mallory"})
-	if len(b.held("victim")) == 0 || !b.dropsAddress(made) {
-		t.Fatal("the victim is not cut off at first")
-	}
-	b.settle(b.n1, b.n2)
-	if got := b.have(contested); got != "mallory victim" {
-		t.Errorf("it is the address of %q", got)
-	}
-	if held := b.held("victim"); len(held) > 0 || b.dropsAddress(made) || len(b.held("mallory")) != 1 {
-		t.Errorf("the victim is held by %v, mallory by %v", held, b.held("mallory"))
-	}
-	if counts := b.store.View().HoldCounts(); counts["victim"] != 0 || counts["mallory"] != 1 {
-		t.Errorf("number of blocks by VM: %v, want only one of mallory", counts)
-	}
-}
-
 // TestSharedAddressesAreAProblem checks that the problem names both VMs, whichever of them runs on this node.
 func TestSharedAddressesAreAProblem(t *testing.T) {
 	b := newHintBed(t, assignedTo("mallory", 1, contested), assignedTo("victim", 2, contested))
@@ -285,21 +226,18 @@ func TestSharedAddressesAreAProblem(t *testing.T) {
 
 // TestAMissingVMDoesNotOwnItsHints: a VM counts as stopped before it is gone. A block must not drop its hints during that time.
 func TestAMissingVMDoesNotOwnItsHints(t *testing.T) {
-	for format, nics := range map[uint32]int{lastFormatWithoutAssignments: 1, fsm.Format: 2} { // now the hint is kept as a hint
-		b := newBench(t)
-		b.state.Format = format
-		o := newQuietObserver(b, nil)
-		o.removedAfter, o.missing = time.Hour, map[string]time.Time{}
-		o.away = func() bool { return false }
-		b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
-			{MAC: fsm.MAC{2, 1}}, {Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr(contested)}},
-		}})
-		known, _ := b.store.View().VM("vm1")
-		op, _ := o.decideGone(b.store.View(), known)
-		b.apply(op)
-		if vm, _ := b.store.View().VM("vm1"); vm.State != fsm.VMStopped || len(vm.NICs) != nics || len(vm.OwnAddresses()) > 0 {
-			t.Errorf("it is %s with %+v", vm.State, vm.NICs)
-		}
+	b := newBench(t)
+	o := newQuietObserver(b, nil)
+	o.removedAfter, o.missing = time.Hour, map[string]time.Time{}
+	o.away = func() bool { return false }
+	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{
+		{MAC: fsm.MAC{2, 1}}, {Network: fsm.NetworkHint, Addresses: []netip.Addr{netip.MustParseAddr(contested)}},
+	}})
+	known, _ := b.store.View().VM("vm1")
+	op, _ := o.decideGone(b.store.View(), known)
+	b.apply(op)
+	if vm, _ := b.store.View().VM("vm1"); vm.State != fsm.VMStopped || len(vm.NICs) != 2 || len(vm.OwnAddresses()) > 0 {
+		t.Errorf("it is %s with %+v", vm.State, vm.NICs)
 	}
 }
 

@@ -42,18 +42,16 @@ type Observer struct {
 	reported  []inventory.VM     // as the driver reported them
 	absent    map[port]time.Time // since when interfaces of running guests do not exist on this node; nil before the first report
 
-	mu          sync.Mutex // guards the fields below
-	known       bool       // there was a report
-	introduced  bool       // the fleet has answered the proposal of the first report
-	report      inventory.Report
-	vms         []inventory.VM       // VMs of the report, corrected by what is known about arrivals before the hypervisor reports it
-	claims      map[string]bool      // VMs that arrived here and that the state does not show here yet
-	dirty       map[string]struct{}  // VMs to compare with the state; nil: all
-	missing     map[string]time.Time // since when the hypervisor does not have these VMs any more
-	deleted     map[string]bool      // VMs that the hypervisor has deleted, until the state knows that
-	reused      map[string]uint64    // log index at which a VM came back with other network cards, until the upgrade is final
-	removedNICs map[string][]fsm.NIC // network cards of VMs that this node reported as removed; the state does not keep them
-	review      addressReview        // of vms
+	mu         sync.Mutex // guards the fields below
+	known      bool       // there was a report
+	introduced bool       // the fleet has answered the proposal of the first report
+	report     inventory.Report
+	vms        []inventory.VM       // VMs of the report, corrected by what is known about arrivals before the hypervisor reports it
+	claims     map[string]bool      // VMs that arrived here and that the state does not show here yet
+	dirty      map[string]struct{}  // VMs to compare with the state; nil: all
+	missing    map[string]time.Time // since when the hypervisor does not have these VMs any more
+	deleted    map[string]bool      // VMs that the hypervisor has deleted, until the state knows that
+	review     addressReview        // of vms
 	hints
 	arrivals
 }
@@ -106,7 +104,7 @@ func New(o Options) *Observer {
 			return slices.ContainsFunc(o.Fleet.Members(), func(m fsm.Member) bool { return !m.Alive })
 		},
 		wake: make(chan struct{}, 1), missed: make(chan struct{}, 1), removedAfter: removedAfter, distance: o.Distance,
-		claims: map[string]bool{}, missing: map[string]time.Time{}, reused: map[string]uint64{}, deleted: map[string]bool{},
+		claims: map[string]bool{}, missing: map[string]time.Time{}, deleted: map[string]bool{},
 		arrivals: newArrivals(&gate{kernel: o.Kernel, caughtUp: o.CaughtUp, readIndex: o.Fleet.ReadIndex}, listenFor),
 	}
 	o.Links.Subscribe(func(changes []links.Change) { // a tap loses its carrier when its guest ends; settle can see that at once

@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,10 +8,8 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/inventory"
-	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/platform"
-	"github.com/palisade/palisade/internal/util/text"
 )
 
 // decide compares the VMs in dirty with the state and returns the ops to propose; see inventory.Driver for the rules. The caller holds mu.
@@ -62,10 +59,10 @@ func (o *Observer) decide(view *fsm.View, now time.Time) []fsm.Op {
 		}
 		delete(o.deleted, id)
 		reports := due && op.Phase != fsm.PhaseGone // a copied VM runs here, but is reported as gone, see overTwice
-		if own := (fsm.DeclareVM{ID: id, Owner: vm.Owner, OwnerOnly: true}); o.ownerDiffers(known, vm, reports) && view.Readable(own) == nil {
-			ops = append(ops, own)
+		if o.ownerDiffers(known, vm, reports) {
+			ops = append(ops, fsm.DeclareVM{ID: id, Owner: vm.Owner, OwnerOnly: true})
 		}
-		if assign, due := o.decideAssignments(view, known, vm, reports); due {
+		if assign, due := o.decideAssignments(known, vm, reports); due {
 			ops = append(ops, assign)
 		}
 	}
@@ -129,24 +126,11 @@ func (o *Observer) decideGone(view *fsm.View, known *fsm.VM) (op fsm.ObserveVM, 
 		o.touch(known.ID) // compare it again with the next check
 		return op, false
 	}
-	removed := op
-	removed.Phase = fsm.PhaseRemoved
-	switch {
-	case view.Readable(removed) != nil: // nodes with state format 1 don't know PhaseRemoved, so the VM counts as stopped
-	case !o.missedLongEnough(view, known):
-		o.touch(known.ID) // compare it again with the next check
-	case view.Format() >= retention.ArchiveFormat:
-		return removed, true
-	default:
-		if o.removedNICs == nil {
-			o.removedNICs = make(map[string][]fsm.NIC)
-		}
-		o.removedNICs[known.ID] = known.NICs
-		return removed, true
+	if o.missedLongEnough(view, known) {
+		op.Phase = fsm.PhaseRemoved
+		return op, true
 	}
-	if !keepsStoppedHints(view) && slices.ContainsFunc(known.NICs, fsm.NIC.Hinted) {
-		op.NICs = slices.DeleteFunc(slices.Clone(known.NICs), fsm.NIC.Hinted)
-	}
+	o.touch(known.ID) // compare it again with the next check
 	return op, known.State != fsm.VMStopped
 }
 
@@ -180,13 +164,12 @@ func (o *Observer) missedLongEnough(view *fsm.View, vm *fsm.VM) bool {
 // decideOn decides what to propose for a VM that is here. known is nil if the state does not have it. The caller holds mu.
 func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now time.Time) (op fsm.ObserveVM, due bool) {
 	delete(o.missing, vm.ID)
-	cards := vm.NICs
-	vm.NICs = storableNICs(view, o.withHints(view, known, vm))
+	vm.NICs = o.withHints(view, known, vm)
 	op = fsm.ObserveVM{ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: o.node, Phase: vm.Phase, NICs: vm.NICs}
-	vm.Devices = storableDevices(view, vm.Devices)
+	vm.Devices = fsm.ObservedDevices(vm.Devices)
 	op.Devices = vm.Devices
-	op.Fingerprint = newFingerprint(view, known, vm)
-	op.Label, op.OwnerLabel = newLabels(view, known, vm)
+	op.Fingerprint = newFingerprint(known, vm)
+	op.Label, op.OwnerLabel = newLabels(known, vm)
 	if vm.Phase == fsm.PhaseIncoming {
 		var wait bool
 		if op.Migration, wait = o.confirmed(vm.ID, now); wait {
@@ -204,13 +187,8 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 		return op, true
 	}
 	o.addIdentity(view, known, vm, &op)
-	if known != nil && o.reused[vm.ID] == 0 && view.Format() < retention.ArchiveFormat &&
-		(otherCards(known.NICs, cards) || known.State == fsm.VMGone && otherCards(o.removedNICs[vm.ID], cards)) {
-		o.reused[vm.ID] = view.Index()
-	}
-	delete(o.removedNICs, vm.ID)
 	confirms := op.Migration != "" && known != nil && known.Migration != nil && known.Migration.Phase == fsm.MigrationArming
-	addsDetails := op.Reuse != nil || op.Fingerprint != "" || op.Label != "" || op.OwnerLabel != "" || hintsUnmarked(view, known, vm)
+	addsDetails := op.Reuse != nil || op.Fingerprint != "" || op.Label != "" || op.OwnerLabel != "" || hintsUnmarked(known, vm)
 	switch {
 	case known != nil && shows(known, vm, o.node) && !confirms && !addsDetails:
 		delete(o.claims, vm.ID)
@@ -227,13 +205,6 @@ func (o *Observer) decideOn(view *fsm.View, known *fsm.VM, vm inventory.VM, now 
 		return op, false // another node has reported it later than this one
 	}
 	return op, true
-}
-
-// otherCards reports whether a VM has none of its earlier network cards.
-func otherCards(before, now []fsm.NIC) bool {
-	return len(before) > 0 && len(now) > 0 && !slices.ContainsFunc(now, func(n fsm.NIC) bool {
-		return slices.ContainsFunc(before, func(b fsm.NIC) bool { return b.MAC == n.MAC })
-	})
 }
 
 // shows reports whether the state already has what this node reports of a VM.
@@ -287,30 +258,4 @@ func findVM(vms []inventory.VM, id string) (inventory.VM, bool) {
 		return inventory.VM{}, false
 	}
 	return vms[i], true
-}
-
-// ReusedIDs describes VMs that may have got the id of a deleted VM and are blocked because of it. Proxmox VE gives a new guest the lowest
-// free number. Once the upgrade to retention.ArchiveFormat is final, feature/successor asks instead.
-func (o *Observer) ReusedIDs() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	view := o.store.View()
-	var texts []string
-	for _, id := range slices.Sorted(maps.Keys(o.reused)) {
-		var blocks []string
-		if vm, known := view.VM(id); known {
-			for _, b := range view.Holding(vm) {
-				if b.Index <= o.reused[id] && (b.Target.VM != "" || b.Target.Account != "") {
-					blocks = append(blocks, b.ID)
-				}
-			}
-		}
-		if len(blocks) == 0 {
-			delete(o.reused, id)
-			continue
-		}
-		texts = append(texts, fmt.Sprintf("VM %s came back with other NICs, and is still blocked by %s", id,
-			strings.Join(blocks, ", ")))
-	}
-	return text.FirstFew(texts, 3, "; ")
 }

@@ -17,9 +17,6 @@ import (
 // addIdentity completes the observation of a VM that returns, or that may have got the id of another one. known is nil if the state does
 // not have the id. The caller holds mu.
 func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, op *fsm.ObserveVM) {
-	if view.Format() < retention.ArchiveFormat {
-		return
-	}
 	if known == nil {
 		// Blocks outlive a VM that was removed from the registry, and nothing says whose they were.
 		if retention.Blocked(view, &fsm.VM{ID: vm.ID}) && idscope.Numbered(view, &fsm.VM{ID: vm.ID, Node: o.node}) {
@@ -30,7 +27,7 @@ func (o *Observer) addIdentity(view *fsm.View, known *fsm.VM, vm inventory.VM, o
 	deletedHere := o.deleted[vm.ID] && known.Node == o.node
 	if mayBeAnother(view, known, vm, deletedHere || known.Archived()) {
 		op.Reuse = &fsm.Reuse{Owner: vm.Owner, Settings: objects.OfLife(view, vm.ID), Revision: known.Revision}
-		op.Reuse.InUse = view.Format() >= retention.MachineFormat && (shared.HasOpenCase(view, vm.ID) || syncstate.IsPaid(view, known))
+		op.Reuse.InUse = shared.HasOpenCase(view, vm.ID) || syncstate.IsPaid(view, known)
 		op.Fingerprint, op.Label, op.OwnerLabel = vm.Fingerprint, vm.Label, vm.OwnerLabel
 	}
 	if known.State == fsm.VMGone || op.Reuse != nil {
@@ -113,7 +110,7 @@ func mayBeAnother(view *fsm.View, known *fsm.VM, vm inventory.VM, deleted bool) 
 // decideArchive returns the op that archives a VM which the hypervisor has deleted, once the state has it as gone. The caller holds mu.
 func (o *Observer) decideArchive(view *fsm.View, id string) (op fsm.ArchiveVM, due bool) {
 	known, exists := view.VM(id)
-	if !exists || known.Archived() || known.Node != o.node || view.Format() < retention.ArchiveFormat {
+	if !exists || known.Archived() || known.Node != o.node {
 		delete(o.deleted, id)
 		return op, false
 	}

@@ -136,14 +136,7 @@ func TestWhatANodeClaims(t *testing.T) {
 		"a VM that vanished": {
 			func(b *bench) { observed(b, "n1", "vm1", fsm.PhaseRunning, 3) }, nil, nil, []claim{{fsm.PhaseRemoved, 3}},
 		},
-		"a VM that vanished, in a fleet with a node of format 1": {
-			func(b *bench) {
-				b.state.Format = 1
-				b.apply(fsm.PutNode{Node: fsm.Node{ID: "old", Format: 1}})
-				observed(b, "n1", "vm1", fsm.PhaseRunning, 3)
-			}, nil, nil, []claim{{fsm.PhaseGone, 3}},
-		},
-		"a VM that an older build reported as stopped when it vanished": {
+		"a VM that was reported as stopped when it vanished": {
 			func(b *bench) {
 				observed(b, "n1", "vm1", fsm.PhaseRunning, 3)
 				observed(b, "n1", "vm1", fsm.PhaseGone, 3)
@@ -198,44 +191,6 @@ func TestWhatANodeClaims(t *testing.T) {
 				t.Errorf("proposes %v, want %v", got, tt.want)
 			}
 		})
-	}
-}
-
-// TestAnIDThatIsGivenAgainIsTold: a new guest has the id of a deleted one, and is blocked because of that until somebody lifts the block.
-func TestAnIDThatIsGivenAgainIsTold(t *testing.T) {
-	b := newBench(t)
-	b.state.Format = 11 // from 12 on, the state itself notices a reused id
-	old := vm("vm1", fsm.PhaseRunning)
-	old.NICs = []fsm.NIC{{MAC: fsm.MAC{2, 1}, Tap: "tap1"}, {MAC: fsm.MAC{2, 2}, Tap: "tap2"}}
-	see := func(o *Observer) {
-		t.Helper()
-		for _, op := range o.decide(b.store.View(), time.Now()) {
-			b.apply(op)
-		}
-	}
-	o := newQuietObserver(b, []inventory.VM{old}, "vm1")
-	see(o)
-	meant := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}}).Block
-	one := old
-	one.NICs = old.NICs[1:]
-	o.vms, o.dirty = []inventory.VM{one}, nil
-	see(o)
-	if s := o.ReusedIDs(); s != "" {
-		t.Errorf("a guest that has lost a card: %q", s)
-	}
-	o.vms, o.dirty = nil, nil
-	see(o)
-	successor := vm("vm1", fsm.PhaseRunning)
-	successor.NICs = []fsm.NIC{{MAC: fsm.MAC{2, 9}, Tap: "tap1"}}
-	o.vms, o.dirty = []inventory.VM{successor}, nil
-	see(o)
-	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, Reason: "abuse"}) // this one is meant for the new guest
-	if s := o.ReusedIDs(); !strings.Contains(s, "VM vm1") || !strings.HasSuffix(s, "blocked by "+meant.ID) {
-		t.Errorf("it says %q", s)
-	}
-	b.apply(fsm.LiftBlock{ID: meant.ID})
-	if s := o.ReusedIDs(); s != "" {
-		t.Errorf("after that was lifted: %q", s)
 	}
 }
 

@@ -11,15 +11,6 @@ import (
 
 var contestedPrefix = netip.MustParsePrefix(contested + "/32")
 
-const lastFormatWithoutAssignments = 9
-
-// upgrade raises the format of the log to the one with assignments.
-func (b *hintBed) upgrade() {
-	b.state.Format = fsm.Format
-	b.apply(fsm.AssignAddresses{ID: "unknown", Source: "neutron"})
-	b.n1.dirty, b.n2.dirty = nil, nil
-}
-
 func (b *hintBed) stored(id string) *fsm.VM {
 	vm, _ := b.store.View().VM(id)
 	return vm
@@ -56,41 +47,15 @@ func TestAHintYieldsToAnotherAccount(t *testing.T) {
 	}
 }
 
-func TestLabelsAreStoredAfterTheUpgrade(t *testing.T) {
+func TestLabelsAreStored(t *testing.T) {
 	guest := suspect("vm1", 1, "")
 	guest.Label, guest.OwnerLabel = "shop\n", "acme"
 	b := newHintBed(t, guest, inventory.VM{})
-	b.state.Format = lastFormatWithoutAssignments
-	b.settle(b.n1)
-	if vm := b.stored("vm1"); vm.Label != "" {
-		t.Errorf("before the upgrade: %+v", vm)
-	}
-	b.upgrade()
 	b.settle(b.n1)
 	guest.Label = "renamed"
 	b.runs(b.n1, guest)
 	b.settle(b.n1)
 	if vm := b.stored("vm1"); vm.Label != "renamed" || vm.OwnerLabel != "acme" {
-		t.Errorf("after the upgrade: %+v", vm)
-	}
-}
-
-func TestAStoppedVMDoesNotOwnItsHintsAfterTheUpgrade(t *testing.T) {
-	guest := suspect("mallory", 1, contested)
-	guest.Phase = fsm.PhaseStopped
-	b := newHintBed(t, guest, inventory.VM{})
-	b.state.Format = lastFormatWithoutAssignments
-	b.settle(b.n1)
-	if len(b.stored("mallory").OwnAddresses()) != 1 {
-		t.Error("an entry of an older format applies differently than before")
-	}
-	b.upgrade()
-	b.settle(b.n1)
-	if b.dropsAddress(b.block(fsm.Target{VM: "mallory"})) {
-		t.Error("the block drops the hint")
-	}
-	b.settle(b.n1)
-	if vm := b.stored("mallory"); len(vm.HeldAddresses()) > 0 || b.have(contested) != "mallory" {
-		t.Errorf("want only a hint: %+v", vm.NICs)
+		t.Errorf("stored %+v", vm)
 	}
 }
