@@ -40,9 +40,6 @@ func openDevices(v *fsm.View, b *fsm.Block, l enforce.Local) string {
 			continue
 		}
 		why := vmdevice.Bypass(devices, b)
-		if why == "" && vmdevice.CoversProxies(b) && v.Format() < vmdevice.Format {
-			why = "its proxy devices are blocked once the fleet's upgrade is final"
-		}
 		if why != "" && slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
 			return fmt.Sprintf("VM %s: %s", id, why)
 		}

@@ -48,9 +48,6 @@ func hasProxies(view *fsm.View, l enforce.Local) bool {
 }
 
 func decide(s *restrict.State) (measures []restrict.Measure[terms]) {
-	if s.View.Format() < vmdevice.Format {
-		return nil
-	}
 	for _, vm := range s.VMs {
 		if _, protected := s.View.ProtectedVMs()[vm.ID]; protected || !slices.ContainsFunc(s.Local.Devices.Get(vm.ID), isProxy) {
 			continue

@@ -12,7 +12,6 @@ import (
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/vmdevice"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
@@ -79,7 +78,6 @@ func TestKindsOfBlocks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ns, state, r := nstest.New(t), fsmtest.New(t), New(nil)
-			state.Format = vmdevice.Format - 1
 			ns.IP("link set lo up")
 			handle, err := os.Open("/run/netns/" + ns.Name)
 			must(t, err)
@@ -101,16 +99,9 @@ func TestKindsOfBlocks(t *testing.T) {
 					}
 				}
 			}
-			state.Apply(fsm.FormFleet{
-				ID: "f1", CA: fsm.CA{ID: "c1", Certificate: []byte("der"), SealedKey: []byte("sealed")},
-				GossipKey: fsm.GossipKey{ID: "g1", SealedKey: []byte("sealed")},
-				Node:      fsm.Admission{ID: "n1", Format: fsm.Format, Address: "192.0.2.1:7701", Gossip: "192.0.2.1:7702", KeyHash: [32]byte{1}},
-			})
-			state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
 			state.Apply(fsm.DeclareVM{ID: "vm1"})
 			test.block.Target.VM = "vm1"
-			check(test.block, nil) // an earlier release could not remove the rules
-			check(fsm.FinishUpgrade{Format: fsm.Format}, test.blocked)
+			check(test.block, test.blocked)
 			reload := exec.Command("ip", "netns", "exec", ns.Name, "sh", "-c", "nft list ruleset | unshare -n nft -f -")
 			if out, err := reload.CombinedOutput(); err != nil {
 				t.Errorf("nft can't load the rules as it prints them: %v: %s", err, out)

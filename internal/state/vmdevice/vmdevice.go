@@ -9,9 +9,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Format is the first format whose releases block the ports of proxies. An earlier release would never remove these rules.
-const Format = 9
-
 // Reasons for fsm.Device.Unenforceable that several drivers give.
 const (
 	Unknown     = "Palisade does not know this type of device"
