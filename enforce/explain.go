@@ -195,10 +195,7 @@ func (e *explainer) ofVM(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
 // filtered reports whether a VM is on this node, and its packets pass the rules of features.
 func (e *explainer) filtered(vm *fsm.VM) bool {
 	nics := e.local.NICs.Get(vm.ID)
-	const devicesFormat = 8 // since then, features have rules on macvtap and on the kernel datapath of Open vSwitch
-	return len(nics) > 0 && !slices.ContainsFunc(nics, func(n fsm.NIC) bool {
-		return n.Network == fsm.NetworkUserspace || n.OnDevice() && e.view.Format() < devicesFormat
-	})
+	return len(nics) > 0 && !slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.Network == fsm.NetworkUserspace })
 }
 
 // ofAllVMs finds the blocks on all VMs that apply to a VM at one end of the packet.

@@ -299,22 +299,19 @@ func TestExplainAppliesBlocksOnAllVMsOnlyWhereTheyAreEnforced(t *testing.T) {
 	smtp := []fsm.PortRange{{Protocol: protocolTCP, First: 25, Last: 25}}
 	for _, c := range []struct {
 		network string
-		format  uint32 // of the log
 		want    fsm.Verdict
 	}{
-		{fsm.NetworkBridge, 7, fsm.VerdictDrop},
-		{fsm.NetworkMacvtap, 7, fsm.VerdictPass},
-		{fsm.NetworkMacvtap, 8, fsm.VerdictDrop},
-		{fsm.NetworkOpenVSwitch, 7, fsm.VerdictPass},
-		{fsm.NetworkOpenVSwitch, 8, fsm.VerdictDrop},
-		{fsm.NetworkUserspace, fsm.Format, fsm.VerdictPass},
+		{fsm.NetworkBridge, fsm.VerdictDrop},
+		{fsm.NetworkMacvtap, fsm.VerdictDrop},
+		{fsm.NetworkOpenVSwitch, fsm.VerdictDrop},
+		{fsm.NetworkUserspace, fsm.VerdictPass},
 	} {
 		view := fsm.NewStore().View()
 		for _, op := range []fsm.Op{
 			fsm.DeclareVM{ID: "vm1", Addresses: []netip.Prefix{prefix("203.0.113.1/32")}},
 			fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: smtp}},
 		} {
-			view = view.After(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op, Format: c.format})
+			view = view.After(fsm.Command{Time: time.Unix(1, 0), Actor: "test", Op: op, Format: fsm.Format})
 		}
 		l := Local{Node: "n1", NICs: MapOf(map[string][]fsm.NIC{"vm1": {{MAC: hw(1), Tap: "tap1", Network: c.network}}})}
 		e := Explain(view, l, fsm.Packet{Src: addr("203.0.113.1"), Dst: addr("192.0.2.1"), Protocol: protocolTCP, DstPort: 25})

@@ -14,11 +14,7 @@ import (
 // Venet is the interface that the containers of OpenVZ share.
 const Venet = "venet0"
 
-const (
-	// devicesFormat is the first format whose releases know our tables of the family netdev. An earlier one would never remove them.
-	devicesFormat = 8
-	maxNameBytes  = 15 // of a network interface
-)
+const maxNameBytes = 15 // of a network interface
 
 // Guest is a VM of this node, as rules see it.
 type Guest struct {
@@ -56,9 +52,9 @@ func (c Card) CountsHeader(d fsm.Direction) bool {
 }
 
 // Unseen returns why rules miss packets of a VM with these interfaces, "" if they see all.
-func Unseen(view *fsm.View, nics ...fsm.NIC) string {
+func Unseen(_ *fsm.View, nics ...fsm.NIC) string {
 	for _, n := range nics {
-		if why := unseen(n, view.Format() >= devicesFormat); why != "" {
+		if why := unseen(n); why != "" {
 			return why
 		}
 	}
@@ -66,16 +62,13 @@ func Unseen(view *fsm.View, nics ...fsm.NIC) string {
 }
 
 // Seen reports whether rules see any packet of a VM with these interfaces.
-func Seen(view *fsm.View, nics []fsm.NIC) bool {
-	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return Unseen(view, n) == "" && len((&host{}).cardsOf(n)) > 0 })
+func Seen(_ *fsm.View, nics []fsm.NIC) bool {
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return unseen(n) == "" && len((&host{}).cardsOf(n)) > 0 })
 }
 
-func unseen(n fsm.NIC, devices bool) string {
-	switch {
-	case !n.Enforceable() || n.Network == fsm.NetworkUserspace:
+func unseen(n fsm.NIC) string {
+	if !n.Enforceable() || n.Network == fsm.NetworkUserspace {
 		return fmt.Sprintf("packets of its interface %v (%s) do not pass the rules of its node", n.MAC, n.Network)
-	case n.OnDevice() && !devices:
-		return fmt.Sprintf("its interface %v (%s) gets these rules once the fleet's upgrade is final", n.MAC, n.Network)
 	}
 	return ""
 }
@@ -108,15 +101,14 @@ func tapOwners(guests iter.Seq2[string, []fsm.NIC]) map[string]string {
 // host has what decides how rules see the cards of a node.
 type host struct {
 	*State
-	devices bool // tables of the family netdev may be used
-	shared  map[string]bool
-	owners  map[string]string // see tapOwners
-	links   map[string]links.Link
+	shared map[string]bool
+	owners map[string]string // see tapOwners
+	links  map[string]links.Link
 }
 
 // guestsOf returns the VMs of a node by their ids.
-func guestsOf(s *State, interfaces []Link, devices bool) map[string]Guest {
-	h := &host{State: s, devices: devices, shared: SharedTaps(s.Local.NICs.All()), links: map[string]links.Link{}}
+func guestsOf(s *State, interfaces []Link) map[string]Guest {
+	h := &host{State: s, shared: SharedTaps(s.Local.NICs.All()), links: map[string]links.Link{}}
 	h.owners = tapOwners(s.Local.NICs.All())
 	for _, l := range interfaces {
 		h.links[l.Name] = l.Link
@@ -142,7 +134,7 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 		if !g.Here || n.Hinted() {
 			continue
 		}
-		if why := unseen(n, h.devices); why != "" {
+		if why := unseen(n); why != "" {
 			g.Unseen = why
 			continue
 		}
@@ -200,7 +192,7 @@ func (h *host) cardsOf(n fsm.NIC) (cards []Card) {
 // cardsAtBoot returns a card by its fixed tap, or by the addresses that no other VM has. Rules can't see the MAC address to which a packet
 // is routed, so a routed card is also recognized by its VM's IP addresses.
 func (h *host) cardsAtBoot(vm *fsm.VM, n fsm.NIC) (cards []Card) {
-	if n.Hinted() || unseen(n, false) != "" { // no chain can be attached to a device before it exists
+	if n.Hinted() || unseen(n) != "" || n.OnDevice() { // no chain can be attached to a device before it exists
 		return nil
 	}
 	if owner, inUse := h.owners[n.Tap]; fsm.FixedTap(n.Tap) && !h.shared[n.Tap] && (!inUse || owner == vm.ID) {

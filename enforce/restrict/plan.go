@@ -31,8 +31,8 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 		return next, nil
 	}
 	if len(p.Measures) > 0 {
-		changed.Devices = changed.Devices || c.View.Format() >= devicesFormat
-		p.Guests = guestsOf(s, p.Links, changed.Devices)
+		changed.Devices = true
+		p.Guests = guestsOf(s, p.Links)
 	}
 	if p.View == nil { // an outdated state may give an address to the wrong VM
 		keepCardsAtBoot(p.Guests, r.record.Guests)

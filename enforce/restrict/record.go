@@ -20,7 +20,7 @@ import (
 // record is what a node saves of a restriction. It is enough to write the tables without the replicated state.
 type record[T any] struct {
 	Index      uint64           `json:"index"`             // log index of the last change
-	Devices    bool             `json:"devices,omitempty"` // the fleet has reached devicesFormat
+	Devices    bool             `json:"devices,omitempty"` // true with any measure: release 0.10.0 needs it for rules on devices
 	Measures   []Measure[T]     `json:"measures,omitempty"`
 	Guests     map[string]Guest `json:"guests,omitempty"`
 	Interfaces []int            `json:"interfaces,omitempty"` // sorted indexes of all that the node had
