@@ -9,7 +9,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
-	"github.com/palisade/palisade/internal/state/retention"
 )
 
 // OwnerRefusal returns why a caller with the scope billing may not give a VM to an owner, or nil. It refuses if the old or the new owner
@@ -65,9 +64,6 @@ func (p *MistakeCheck) isNewFor(vm *fsm.VM, b *fsm.Block) bool {
 func endsRestriction(v *fsm.View, vm *fsm.VM, sameService bool) string {
 	if cmp.Or(vm.Owner, vm.LastOwner) == "" || vm.Predecessor != nil {
 		return ""
-	}
-	if v.Format() < retention.MachineFormat && shared.HasOpenCase(v, vm.ID) {
-		return "has an abuse case, which another owner would end until the upgrade is final"
 	}
 	for policy := range shared.Policies.OfVM(v, vm.ID) {
 		for b := range v.OpenOn(fsm.Target{VM: vm.ID}) {

@@ -44,7 +44,7 @@ func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 		case r.in.DryRun:
 			result.NewOwner = c.Client
 		default:
-			ops = append(ops, c.Op(v))
+			ops = append(ops, c.Op())
 		}
 	}
 	if len(refused) > 0 {
@@ -68,12 +68,12 @@ func (r *reconcileRun) ownerRefusal(v *fsm.View, check *api.MistakeCheck, c *ser
 	if why := r.transferRefusal(c.VM); why != "" && c.IsTransfer() {
 		return why
 	}
-	if res, _ := v.Try(fsm.Command{Actor: api.CallerOf(r.ctx).Actor, Time: r.s.Now(), Op: c.Op(v)}); res.Err != nil {
+	if res, _ := v.Try(fsm.Command{Actor: api.CallerOf(r.ctx).Actor, Time: r.s.Now(), Op: c.Op()}); res.Err != nil {
 		return res.Err.Error()
 	}
 	p := check.OwnerRefusal(c.VM, c.Client, c.SameService)
 	if p == nil && retention.Blocked(v, &fsm.VM{ID: c.VM.ID, Owner: c.Client}) {
-		p = check.Refusal(c.Op(v), false, func() api.Fields { return api.Fields{} })
+		p = check.Refusal(c.Op(), false, func() api.Fields { return api.Fields{} })
 	}
 	if p != nil {
 		r.refusals[c.VM.ID] = p.Detail

@@ -23,11 +23,8 @@ func countVMs(v *fsm.View, counts *wire.Counts) {
 				!slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return len(n.Addresses) > 0 }) {
 				counts.VMsWithoutAddress++
 			}
-		case vm.Archived(), !policy.HasSettings(vm):
-		case policy.Keeps(vm):
+		case !vm.Archived() && policy.HasSettings(vm):
 			counts.VMsGoneKept++
-		default:
-			counts.VMsGoneExpiring++
 		}
 	}
 }

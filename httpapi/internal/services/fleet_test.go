@@ -258,7 +258,7 @@ func (f *testFleet) changeOwners() (changed bool) {
 			f.refusals = append(f.refusals, c.Refusal)
 			continue
 		}
-		f.applyAs(f.actor, c.Op(f.View()))
+		f.applyAs(f.actor, c.Op())
 		f.changes, changed = append(f.changes, c), true
 	}
 	return changed

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/platform"
 )
@@ -27,12 +26,10 @@ type OwnerChange struct {
 func (c *OwnerChange) IsTransfer() bool { return c.VM.ConfirmedOwner() != "" }
 
 // Op returns the op that makes the change.
-func (c *OwnerChange) Op(view *fsm.View) fsm.Op {
-	op := fsm.DeclareVM{ID: c.VM.ID, Owner: c.Client, OwnerOnly: true, IfRevision: c.VM.Revision}
-	if view.Format() >= retention.MachineFormat {
-		op.ByBilling, op.SameService = true, c.SameService
+func (c *OwnerChange) Op() fsm.Op {
+	return fsm.DeclareVM{
+		ID: c.VM.ID, Owner: c.Client, OwnerOnly: true, IfRevision: c.VM.Revision, ByBilling: true, SameService: c.SameService,
 	}
-	return op
 }
 
 // clientOf returns the client to store for a reported service. A service that has moved keeps its former client while that one owns its

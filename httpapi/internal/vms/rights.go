@@ -10,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -55,9 +54,7 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 		if p := mayOwn(c, vm, op); p != nil || op.KeepOwner {
 			return p
 		}
-		if v.Format() >= retention.MachineFormat {
-			op.ByBilling, op.SameService = true, keepsService(v, vm, op.Owner)
-		}
+		op.ByBilling, op.SameService = true, keepsService(v, vm, op.Owner)
 		return s.NewMistakeCheck(ctx, v).OwnerRefusal(vm, op.Owner, op.SameService)
 	}
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {

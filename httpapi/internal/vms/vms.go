@@ -278,7 +278,7 @@ func (s *Resource) forgetVM(ctx context.Context, in *forgetVMInput) (*api.Delete
 		}
 	}
 	op := fsm.ForgetVM{ID: id}
-	if vm, known := v.VM(id); known && leavesBlocks(v, vm) && v.Readable(fsm.ForgetVM{Archive: true}) == nil {
+	if vm, known := v.VM(id); known && leavesBlocks(v, vm) {
 		// A retry would make another op, because the settings are gone by then.
 		actor := api.CallerOf(ctx).Actor
 		first, retried := v.Remembered(actor, api.PresentKey(v, s.Clock(), actor, in.Key, ""))

@@ -9,24 +9,16 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-const (
-	// ArchiveFormat is the first data format that archives VMs and keeps the lives of an id apart.
-	ArchiveFormat = 12
-	// MaxArchived is how many VMs the archive holds.
-	MaxArchived = 10_000
-)
+// MaxArchived is how many VMs the archive holds.
+const MaxArchived = 10_000
 
 // Plan returns the ops that archive the VMs which have been gone for long enough, and that shrink the archive to a capacity. Each group of
 // ops must be applied atomically.
 func Plan(view *fsm.View, now time.Time, capacity int) (groups [][]fsm.Op) {
 	settings, policy := view.Settings(), New(view)
 	for vm := range view.VMs("") {
-		switch {
-		case vm.State != fsm.VMGone, vm.Archived(), now.Sub(vm.GoneAt) < settings.KeepsGoneVMs():
-		case view.Format() >= ArchiveFormat:
+		if vm.State == fsm.VMGone && !vm.Archived() && now.Sub(vm.GoneAt) >= settings.KeepsGoneVMs() {
 			groups = append(groups, []fsm.Op{fsm.ArchiveVM{ID: vm.ID, IfRevision: vm.Revision}})
-		case !policy.Keeps(vm):
-			groups = append(groups, []fsm.Op{fsm.ForgetVM{ID: vm.ID, IfRevision: vm.Revision}})
 		}
 	}
 	for _, vm := range policy.surplus(capacity) {

@@ -10,9 +10,6 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// MachineFormat is the first data format that tells billing's changes of an owner from a sale by staff.
-const MachineFormat = 16
-
 // EarlierLives iterates over the archived VMs whose id has gone to another customer.
 func EarlierLives(view *fsm.View, id string) iter.Seq[*fsm.VM] {
 	return func(yield func(*fsm.VM) bool) {
@@ -38,9 +35,6 @@ func MachineOf(view *fsm.View, c *incident.Incident) *fsm.VM {
 		}
 	}
 	if vm == nil || !vm.SoldAt.IsZero() && !since.After(vm.SoldAt) {
-		return nil
-	}
-	if view.Format() < MachineFormat && vm.Owner != c.Owner && (vm.Sale != nil || view.Format() < ArchiveFormat) { // sales have no time yet
 		return nil
 	}
 	heir, _ := view.VM(shared.LastReplacement(view, vm.ID))

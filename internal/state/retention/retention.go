@@ -23,21 +23,6 @@ type Policy struct {
 // New returns the policy for a state.
 func New(view *fsm.View) *Policy { return &Policy{view: view} }
 
-// Keeps reports whether a gone VM stays in the registry however long it is gone. All do once the fleet has an archive. Before that:
-//
-// Protected VMs stay, and so do those of a blocked account: only the registry knows their owner, and they must be blocked if they come
-// back. A VM with settings stays because libvirt can't tell a transient domain that is powered off from a deleted one. That is only safe
-// with a UUID: an id such as pve-142 may go to the next customer, who must not inherit the settings.
-func (p *Policy) Keeps(vm *fsm.VM) bool {
-	if _, protected := p.view.ProtectedVMs()[vm.ID]; protected || p.view.Format() >= ArchiveFormat {
-		return true
-	}
-	for range p.view.OpenOn(fsm.Target{Account: vm.Owner}) {
-		return true
-	}
-	return uuid.MatchString(vm.ID) && p.HasSettings(vm)
-}
-
 // HasSettings reports whether removing a gone VM would lose something that a person or a billing system may have set. A platform's owner
 // does not count, because it returns with the domain. Nor does that of an Incus container, which is usually its project.
 func (p *Policy) HasSettings(vm *fsm.VM) bool {
