@@ -172,14 +172,18 @@ func TestAnswersNameTheBlocksThatStay(t *testing.T) {
 	d.wantCutOff("web mail")
 }
 
-func TestUnblockingDuringAnUpgrade(t *testing.T) {
-	f := apitest.NewUpgraded(t, 8)
-	d := helpDesk{&syncing{t, f, newServer(t, f)}}
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}})
-	d.wantRefusal(d.post(operatorToken, "/b1/unblock", `{"duration":"1d"}`), "upgrade")
-	d.support("/b1/unblock", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)))
-	d.support("/b1/unblock", "{}")
-	d.want("")
+// TestLiftingInTheFirstFormat: a fleet whose format can't be raised yet must still be able to lift blocks.
+func TestLiftingInTheFirstFormat(t *testing.T) {
+	for _, path := range []string{"/v1/blocks/b1", "/v1/blocks?account=alice&reason=abuse"} {
+		f := apitest.NewUpgraded(t, 1)
+		d := helpDesk{&syncing{t, f, newServer(t, f)}}
+		f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "alice"}, Reason: "abuse"})
+		d.wantRefusal(d.post(operatorToken, "/b1/unblock", `{"duration":"1d"}`), "upgrade")
+		if res := newServer(t, f).do(t, request{method: http.MethodDelete, path: path}); res.StatusCode != http.StatusOK {
+			t.Errorf("DELETE %s: %d", path, res.StatusCode)
+		}
+		d.want("")
+	}
 }
 
 func TestAGracePeriodPostponesBillingsNextStep(t *testing.T) {

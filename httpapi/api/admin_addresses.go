@@ -41,7 +41,7 @@ func (a *Authenticator) RememberAddress(ctx context.Context, actor, from string,
 	}
 	v, admin := a.backend.View(), fsm.Administrator{Address: address.Unmap().WithZone(""), Actor: actor}
 	put, needed := v.RememberAdministrator(admin, used)
-	if !needed || v.Readable(put) != nil || !a.addressTries.due(admin, a.clock()) {
+	if !needed || !a.addressTries.due(admin, a.clock()) {
 		return
 	}
 	if ops := v.MakeRoomFor(put, actor, maxAddressesOfActor); len(ops) > 0 {

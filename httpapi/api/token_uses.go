@@ -64,10 +64,7 @@ func (a *Authenticator) useToken(r *http.Request, t *fsm.Token, hash [sha256.Siz
 		a.RememberAddress(r.Context(), c.Actor, c.From, a.clock())
 	}
 	if a.tokenUses.due(t, c.From, a.clock()) {
-		op := fsm.TouchToken{Name: t.Name}
-		if a.backend.View().Readable(op) == nil { // uses are only recorded once all nodes are upgraded
-			a.recordUse(r.Context(), fsm.Command{Actor: c.Actor, From: c.From, Op: op})
-		}
+		a.recordUse(r.Context(), fsm.Command{Actor: c.Actor, From: c.From, Op: fsm.TouchToken{Name: t.Name}})
 	}
 	return c, nil
 }

@@ -48,9 +48,6 @@ func anyExemption(view *fsm.View) bool {
 
 // findIneffective describes the active blocks that cover a VM's address although the VM is exempt from their cause.
 func findIneffective(view *fsm.View, now time.Time) (found []string) {
-	if !view.HasExemptions() {
-		return nil
-	}
 	for e := range view.Exemptions() {
 		expired := !e.EndsAt.IsZero() && !e.EndsAt.After(now)
 		if expired || e.From.On.AllVMs { // blocks on all VMs do not depend on addresses

@@ -47,7 +47,7 @@ func (s *Resource) login(ctx context.Context, in *loginInput) (*loginOutput, err
 	}
 	op := fsm.CreateSession{User: user.Name, UserRevision: user.Revision, Note: true}
 	if s.Opts.Backend.View().Readable(op) != nil {
-		op.Note = false // nodes of an older build can't read it, and logins must work during an upgrade
+		op.Note = false // staff must be able to log in while the fleet's format can't be raised
 	}
 	trustedDevice := ""
 	if knownDevice {

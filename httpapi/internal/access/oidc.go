@@ -43,14 +43,11 @@ func (in *beginOIDCInput) Resolve(ctx huma.Context) []error {
 	return nil
 }
 
-// redirectedFormat is the command format of the first release that accepts the parameter "redirected". redirect_url may lead to any node.
-const redirectedFormat = 13
-
 // canonicalLogin returns the login's URL on the host of redirect_url, or "" if the browser is there already. A login must begin on that
 // host, because the browser would not send it another host's cookie. Redirected prevents a loop behind a proxy that rewrites Host.
 func (s *Resource) canonicalLogin(in *beginOIDCInput) string {
 	u, err := url.Parse(s.Opts.OIDC.RedirectURL())
-	if err != nil || in.Redirected || strings.EqualFold(u.Hostname(), in.host) || s.Opts.Backend.View().Writes() < redirectedFormat {
+	if err != nil || in.Redirected || strings.EqualFold(u.Hostname(), in.host) {
 		return ""
 	}
 	u.Path, u.RawQuery = strings.TrimSuffix(u.Path, "/callback"), "redirected=true"
@@ -113,7 +110,7 @@ func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redire
 	}
 	op := fsm.CreateSession{User: user, DisplayName: who.DisplayName, Scope: api.Scope(who.Scope)}
 	if s.Opts.Backend.View().Readable(op) != nil {
-		op.DisplayName = "" // nodes of an older build can't read it, and logins must work during an upgrade
+		op.DisplayName = "" // staff must be able to log in while the fleet's format can't be raised
 	}
 	_, session, err := s.startSession(ctx, op)
 	if err != nil {

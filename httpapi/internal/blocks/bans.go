@@ -108,7 +108,7 @@ func (s *Resource) putBan(ctx context.Context, in *putBanInput) (*banOutput, err
 	if refused := s.checkBan(ctx, r, add); refused != nil {
 		return nil, api.Refusal(refused, r.fields)
 	}
-	add.Defer = r.view.HasExemptions() // fail2ban would not repeat the ban once the address is no longer allowed
+	add.Defer = true // fail2ban would not repeat the ban once the address is no longer allowed
 	var op fsm.Op = add
 	if len(r.blocks) > 0 {
 		var end time.Time

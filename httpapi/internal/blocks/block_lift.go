@@ -26,7 +26,7 @@ func (s *Resource) checkLiftNote(ctx context.Context, v *fsm.View, op fsm.LiftBl
 	command := s.Command(ctx, "", op)
 	command.Time = s.Now()
 	res, _ := v.Try(command)
-	return cmp.Or(v.Readable(op), res.Err)
+	return res.Err
 }
 
 type liftReasonInput struct {

@@ -120,7 +120,7 @@ func (s *Resource) asGracePeriod(ctx context.Context, op *fsm.PatchBlock) error 
 	if ownProgram || !ofProgram && b.GraceUntil().IsZero() {
 		return nil
 	}
-	op.Grace = v.HasExemptions()
+	op.Grace = true
 	if b.State == fsm.BlockPending && op.StartsAt.After(b.StartsAt) {
 		if p := s.checkUnblock(ctx, v, b, fsm.Unblock{Until: *op.StartsAt}); p != nil {
 			return p

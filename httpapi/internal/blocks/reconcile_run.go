@@ -29,16 +29,13 @@ type reconcileRun struct {
 	refusals            map[string]string
 	asked, platformOwns map[string]bool // by VM; see askPlatforms
 
-	acceptsAddresses, trustsNames bool
-	ownersWarning                 string // see checkNames
+	trustsNames   bool
+	ownersWarning string // see checkNames
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	v, state := changes.view, changes.state
-	if refused := v.Readable(fsm.PutObject{}); refused != nil {
-		return api.Refusal(refused, api.Fields{})
-	}
-	r.acceptsAddresses, r.trustsNames = v.Format() >= syncstate.AddressesFormat, state.TrustsNames
+	r.trustsNames = state.TrustsNames
 	if err := r.checkNames(state); err != nil {
 		return err
 	}
@@ -60,7 +57,7 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		fleet.LastAddresses = func(gone *fsm.VM) []string { return r.lastAddresses(v, gone) }
 	}
 	r.plan = services.Reconcile(fleet, &r.report)
-	if ops := r.plan.ArchiveUnseen(); len(ops) > 0 && names.ids && !r.archived && v.Readable(fsm.Batch{Ops: ops}) == nil {
+	if ops := r.plan.ArchiveUnseen(); len(ops) > 0 && names.ids && !r.archived {
 		return r.archiveUnseen(changes, ops)
 	}
 	if r.askPlatforms() && len(r.plan.Contested) > 0 {
@@ -192,7 +189,7 @@ func (r *reconcileRun) result() services.ReconcileResult {
 		r.out.Results[0].Block.Restriction = r.s.leftBy(r.ctx, r.changed[0], nil, r.out.StillBlocked)
 	}
 	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings}
-	out.AcceptsAddresses, out.TrustsNames = r.acceptsAddresses, r.trustsNames
+	out.AcceptsAddresses, out.TrustsNames = true, r.trustsNames
 	if r.report.Table != nil {
 		out.Vanished, out.IgnoredColumns = r.plan.Vanished, r.report.Table.IgnoredColumns
 	}

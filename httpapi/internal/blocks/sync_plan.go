@@ -122,9 +122,7 @@ func (p *syncPlan) want(t fsm.Target, l syncLine, replaces string) {
 	if shared.IsDeclined(p.view, replaces, t.VM) {
 		replaces = ""
 	}
-	if p.view.HasExemptions() { // the block then starts on time, whenever the next sync comes
-		op.Defer, op.Replaces = true, replaces
-	}
+	op.Defer, op.Replaces = true, replaces // the block then starts on time, whenever the next sync comes
 	if err := api.Permit(p.caller, op, nil); err != nil {
 		p.elements = append(p.elements, element{line: l.number, problem: api.ProblemIn(err)})
 		return

@@ -63,7 +63,7 @@ func (r *syncRun) attempt(apply func(*syncPlan) error) (*syncPlan, error) {
 	r.index = max(r.index, v.Index())
 	c := api.CallerOf(r.ctx)
 	state := syncstate.Read(v, c.Actor, r.in.Reason)
-	if state.Revision == 0 && state.Writable() && !r.in.DryRun {
+	if state.Revision == 0 && !r.in.DryRun {
 		if _, err := r.write(state, nil); err != nil {
 			return nil, err
 		}
@@ -231,9 +231,7 @@ func (r *syncRun) count(plan *syncPlan, op fsm.Op, b *fsm.Block) {
 
 // write commits all ops or none, and returns their results. It returns errOvertaken if one is refused: all of them were tried before.
 func (r *syncRun) write(state *syncstate.State, ops []fsm.Op) ([]fsm.Result, error) {
-	if state.Writable() {
-		ops = slices.Insert(ops, 0, fsm.Op(state.Claim()))
-	}
+	ops = slices.Insert(ops, 0, fsm.Op(state.Claim()))
 	res, err := r.s.Send(r.ctx, syncstate.NewKey(), fsm.Batch{Ops: ops, Atomic: true})
 	switch {
 	case errors.Is(err, fsm.ErrUnknown), errors.Is(err, context.DeadlineExceeded):
@@ -252,9 +250,6 @@ func (r *syncRun) write(state *syncstate.State, ops []fsm.Op) ([]fsm.Result, err
 		return nil, errOvertaken
 	}
 	r.index = res.Index
-	if !state.Writable() {
-		return res.Items, nil
-	}
 	state.Revision = res.Index
 	return res.Items[1:], nil
 }
@@ -281,7 +276,7 @@ func (r *syncRun) addRefused(elements []element) string {
 // record commits the ops that store the lines of the blocks, the run's time and its refusals. If nothing is new, it writes nothing.
 func (r *syncRun) record(state *syncstate.State, ops []fsm.Op, refusal string) error {
 	sampled := state.Schedule.Record(r.s.Now())
-	if !state.Writable() || len(ops) == 0 && refusal == state.Refusal && !sampled {
+	if len(ops) == 0 && refusal == state.Refusal && !sampled {
 		return nil
 	}
 	state.Refusal = refusal

@@ -70,7 +70,7 @@ func (s *Resource) unblock(ctx context.Context, in *unblockInput) (*blockOutput,
 	if in.DryRun {
 		return nil, s.previewUnblock(ctx, v, &u, fields)
 	}
-	res, err := s.Propose(ctx, in.WriteInput, u.op(), fields)
+	res, err := s.Propose(ctx, in.WriteInput, u.Unblock, fields)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 // previewUnblock returns the answer to a dry run.
 func (s *Resource) previewUnblock(ctx context.Context, v *fsm.View, u *unblock, fields api.Fields) *preview {
-	command := s.Command(ctx, "", u.op())
+	command := s.Command(ctx, "", u.Unblock)
 	command.Time = s.Now()
 	out := &preview{wire.Preview{Impact: s.impactOf(v, u.subject, u.ID)}}
 	hideUnreadable(api.CallerOf(ctx), out.Impact)

@@ -18,14 +18,11 @@ type unblock struct {
 	fsm.Unblock
 	subject fsm.Target   // what the caller wants to free: the target of the block, or a part of it
 	parts   []fsm.Target // the exceptions that the block gets for it
-	oldLog  bool         // the fleet's upgrade is not final, so the log can't take an Unblock yet
 }
 
 func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wire.Problem) {
 	length, p := api.ParseDuration("body.duration", r.Duration)
-	u := unblock{Unblock: fsm.Unblock{ID: b.ID, At: r.At, Until: r.Until, Duration: length}, subject: b.Target}
-	u.oldLog = v.Readable(u.Unblock) != nil
-	u.Note = r.Note
+	u := unblock{Unblock: fsm.Unblock{ID: b.ID, At: r.At, Until: r.Until, Duration: length, Note: r.Note}, subject: b.Target}
 	if p = cmp.Or(p, api.CheckTime("body.at", r.At), api.CheckTime("body.until", r.Until)); p != nil || r.Only == nil {
 		return u, p
 	}
@@ -54,9 +51,6 @@ func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wi
 	if addresses := addressesIn(v, vm, b.Target); len(addresses) > 0 {
 		u.parts = addresses
 	}
-	if !v.HasExemptions() {
-		u.Only = u.parts
-	}
 	return u, nil
 }
 
@@ -70,17 +64,6 @@ func addressesIn(v *fsm.View, vm *fsm.VM, t fsm.Target) (found []fsm.Target) {
 		}
 	}
 	return found
-}
-
-// op returns the command for the log. Unblocking now and at a time must also work in the middle of an upgrade.
-func (u *unblock) op() fsm.Op {
-	switch {
-	case !u.oldLog || !u.Until.IsZero() || u.Duration != 0 || len(u.Only) > 0 || u.Note != "":
-		return u.Unblock
-	case u.At.IsZero():
-		return fsm.LiftBlock{ID: u.ID, IfRevision: u.IfRevision}
-	}
-	return fsm.PatchBlock{ID: u.ID, IfRevision: u.IfRevision, EndsAt: &u.At}
 }
 
 // checkUnblock refuses what the caller may not grant, and what would not have the effect that the caller expects.

@@ -138,12 +138,8 @@ func (p *planner) forceListBlock(ctx context.Context, b *fsm.Block) *wire.Proble
 	if b == nil || b.Target.List == "" || b.Forced {
 		return nil
 	}
-	op := fsm.PatchBlock{ID: b.ID, Force: true}
-	if p.base.Writes() < fsm.FormatOf(op) {
-		return nil
-	}
 	p.draft.server.Fleet().WarnOverridden(ctx, []string{fmt.Sprintf("the limit of addresses for block %s on %s", b.ID, b.Target)})
-	return p.draft.add(ctx, op)
+	return p.draft.add(ctx, fsm.PatchBlock{ID: b.ID, Force: true})
 }
 
 // normalizeBlock returns an entry as the state would have it, with defaults and sorted ports. It leaves the draft unchanged.
@@ -197,5 +193,5 @@ func losesExemptions(view *fsm.View, old, replacement *fsm.Block) bool {
 		}
 	}
 	forSale, _ := shared.ExceptionsForSale.Get(view, old.ID)
-	return forSale.Allowed || len(slices.Collect(shared.Exceptions.OfBlock(view, old.ID))) > 0
+	return forSale.Allowed
 }

@@ -51,7 +51,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 	case 0:
 		share = before.MinListShare
 	case fsm.DefaultMinListShare:
-		share = 0 // 0 stands for the default, and older builds can read it
+		share = 0 // 0 stands for the default
 	}
 	forget, p1 := changedSpan("body.forget_vms_after", in.Body.ForgetVMsAfter, before.ForgetVMsAfter, fsm.DefaultForgetVMsAfter)
 	idle, p2 := changedSpan("body.session_idle", in.Body.SessionIdle, before.SessionIdle, fsm.DefaultSessionIdle)
@@ -91,7 +91,7 @@ func (s *Resource) putSettings(ctx context.Context, in *putSettingsInput) (*api.
 }
 
 // changedSpan returns the value that a duration setting has after a request. The value stays the same if the request leaves it out. The
-// default is stored as 0, because older builds can read that.
+// default is stored as 0.
 func changedSpan(location, text string, before, standard time.Duration) (time.Duration, *wire.Problem) {
 	if text == "" {
 		return before, nil

@@ -22,9 +22,6 @@ func (l *addressList) UnmarshalJSON(data []byte) error {
 
 // takeAddresses stores the addresses of the current lines with their services. The leader gives them to the VMs; see feature/billing.
 func (p *planner) takeAddresses() {
-	if p.View.Format() < syncstate.AddressesFormat {
-		return
-	}
 	untrusted, ignored := p.report.ByName && !p.State.TrustsNames, false
 	var malformed []string
 	for _, s := range p.services {

@@ -76,7 +76,7 @@ type ReconcileResult struct {
 	Vanished       []string `json:"vanished,omitempty" nullable:"false" doc:"Ids of services that have ended, because a complete table has no row for them"`
 	IgnoredColumns []string `json:"ignored_columns,omitempty" nullable:"false" doc:"The table's other columns, at most 20"`
 
-	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"All nodes understand the field addresses. Release 0.9 refuses a line that has it"`
+	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"Always true: lines may have the field addresses"`
 	TrustsNames      bool `json:"trusts_names,omitempty" doc:"An admin has vouched for the caller's names, so by=name may set owners and addresses"`
 }
 

@@ -36,7 +36,7 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 	if !unrecorded {
 		return own
 	}
-	if strings.HasPrefix(s.Actor, "token:") || !s.Writable() {
+	if strings.HasPrefix(s.Actor, "token:") {
 		s.inherit(own, nil)
 		return own
 	}

@@ -1,6 +1,5 @@
 // Package syncstate is what the fleet remembers of "block sync", for each caller and reason: which blocks the sync has made, which line
-// asked for each of them, and whether the last run was clean. It is kept in objects of the replicated state, which earlier releases
-// store without reading them, so it works during an upgrade, too.
+// asked for each of them, and whether the last run was clean. It is kept in objects of the replicated state.
 package syncstate
 
 import (
@@ -114,9 +113,6 @@ func Digest(line string) string {
 	sum := sha256.Sum256([]byte(line))
 	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
-
-// Writable reports whether all nodes can store the state. Those of the first release can't.
-func (s *State) Writable() bool { return s.view.Readable(fsm.PutObject{}) == nil }
 
 // Claim returns the op that must be the first one in each atomic batch of a sync. It is refused with fsm.CodeRevision if another sync has
 // written since Revision. While Revision is 0 it can't be refused, so it must be committed alone first.
