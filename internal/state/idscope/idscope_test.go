@@ -43,7 +43,7 @@ func fleetWith(t *testing.T, nodes map[string][]fsm.IDScope) *fsm.View {
 	t.Helper()
 	state := fsmtest.New(t)
 	for id, scopes := range nodes {
-		state.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: Format, IDScopes: scopes}})
+		state.Apply(fsm.PutNode{Node: fsm.Node{ID: id, Format: fsm.Format, IDScopes: scopes}})
 	}
 	for _, id := range []string{"pve-100", "ct-101"} {
 		state.Apply(fsm.ObserveVM{ID: id, Kind: "lxc", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})

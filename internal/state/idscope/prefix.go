@@ -24,7 +24,7 @@ type Usage struct {
 
 // UsageOf returns the scopes and ids that a fleet uses.
 func UsageOf(view *fsm.View) *Usage {
-	u := &Usage{Complete: view.Writes() >= Format}
+	u := &Usage{Complete: true}
 	var retired []fsm.IDScope
 	for n := range view.Nodes() {
 		if !n.Member() {

@@ -2,9 +2,6 @@ package sealed
 
 import "github.com/palisade/palisade/fsm"
 
-// pairFormat is that of the first release whose non-voters keep a seal key.
-const pairFormat = 16
-
 // Pair returns the two nodes of a fleet in which only two can vote, and nil for any other fleet. Only one of them votes, but both have the
 // seal key, so that either can send notifications, write backups and recover the fleet.
 func Pair(view *fsm.View) (ids []string) {
@@ -12,7 +9,7 @@ func Pair(view *fsm.View) (ids []string) {
 		if n.Remote {
 			continue
 		}
-		if len(ids) == 2 || n.Format < pairFormat {
+		if len(ids) == 2 {
 			return nil
 		}
 		ids = append(ids, n.ID)
