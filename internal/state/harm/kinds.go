@@ -18,5 +18,4 @@ const (
 // Records is the kind of the stored records.
 var Records = objects.Declare(objects.Spec[Stored]{
 	Name: "harm", Limit: maxRecords + reserved,
-	Formats: []objects.Format[Stored]{{Since: 17, Uses: func(s *Stored) bool { return !s.Dismissed }, Lost: "reports of known harm"}},
 })

@@ -11,9 +11,7 @@ type storedText struct {
 	Text string `json:"text"`
 }
 
-var kindText = objects.Declare(objects.Spec[storedText]{
-	Name: "customer-text", Limit: 20_000, Formats: []objects.Format[storedText]{{Since: 16}},
-})
+var kindText = objects.Declare(objects.Spec[storedText]{Name: "customer-text", Limit: 20_000})
 
 // textIndex finds texts by their language, and by their key. No key has the form of a tag.
 var textIndex = kindText.Index(func(id string, _ *storedText) []string { return strings.Split(id, ".") })
@@ -31,6 +29,4 @@ type Site struct {
 }
 
 // Sites is declared here because the suspension page needs it, and the agent can't import a feature.
-var Sites = objects.Declare(objects.Spec[Site]{
-	Name: "customer-site", Formats: []objects.Format[Site]{{Since: 16, Uses: func(s *Site) bool { return *s != Site{} }}},
-})
+var Sites = objects.Declare(objects.Spec[Site]{Name: "customer-site"})

@@ -13,7 +13,6 @@ type BackupSchedule struct {
 
 // BackupSchedules has at most one object. feature/backups writes it.
 var BackupSchedules = objects.Declare(objects.Spec[BackupSchedule]{
-	Name:    "backup-schedule",
-	Limit:   1,
-	Formats: []objects.Format[BackupSchedule]{{Since: 13, Lost: "scheduled backups"}},
+	Name:  "backup-schedule",
+	Limit: 1,
 })

@@ -40,10 +40,8 @@ type AccountToken struct {
 
 // AccountTokens have the hashes of the tokens as their ids, in hexadecimal digits. feature/customer writes them.
 var AccountTokens = objects.Declare(objects.Spec[AccountToken]{
-	Name: "customer-token",
-	// An older node would accept the token after it has expired.
-	Formats: []objects.Format[AccountToken]{{Since: 8, Uses: func(t *AccountToken) bool { return !t.ExpiresAt.IsZero() }}},
-	Owner:   func(_ string, t *AccountToken) objects.Owner { return objects.Owner{Account: t.Account} },
+	Name:  "customer-token",
+	Owner: func(_ string, t *AccountToken) objects.Owner { return objects.Owner{Account: t.Account} },
 	Restore: &objects.Restore[AccountToken]{
 		Title: func(_ string, t *AccountToken, o objects.Owner) string { return "token " + t.ID + " of " + o.String() },
 		Rules: objects.RestoreRules{Ignored: []string{"last_used_at"}, Advice: "create a new token after the restore", KeepRemoval: true},

@@ -18,9 +18,8 @@ type CustomerMail struct {
 
 // CustomerMails has one object while customers are mailed. feature/notify writes it.
 var CustomerMails = objects.Declare(objects.Spec[CustomerMail]{
-	Name:    "customer-mail",
-	Limit:   1,
-	Formats: []objects.Format[CustomerMail]{{Since: 16}},
+	Name:  "customer-mail",
+	Limit: 1,
 })
 
 // AccountRecipient precedes the account in the recipient of a mail to a customer. No other recipient's name has a space.

@@ -45,13 +45,11 @@ var ExceptionsForSale = objects.Declare(objects.Spec[BlockBilling]{
 
 // Networks say which addresses are private. Read them with fsm.View.Networks.
 var Networks = objects.Declare(objects.Spec[fsm.Network]{
-	Name:    fsm.ObjectNetwork,
-	Limit:   1000, // the list is searched for each address of a blocked VM
-	Formats: []objects.Format[fsm.Network]{{Since: 6, Lost: "shared and private networks"}},
+	Name:  fsm.ObjectNetwork,
+	Limit: 1000, // the list is searched for each address of a blocked VM
 })
 
 // Passive says that the fleet or a node enforces nothing.
 var Passive = objects.Declare(objects.Spec[fsm.Passive]{
-	Name:    fsm.ObjectPassive,
-	Formats: []objects.Format[fsm.Passive]{{Since: 6, Lost: "watch only and bypass, so that all blocks come into force"}},
+	Name: fsm.ObjectPassive,
 })

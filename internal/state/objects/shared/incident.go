@@ -1,7 +1,6 @@
 package shared
 
 import (
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -69,12 +68,7 @@ type PolicyStep struct {
 
 // Policies are written by feature/response.
 var Policies = objects.Declare(objects.Spec[Policy]{
-	Name: "policy",
-	Formats: []objects.Format[Policy]{
-		{Since: 6, Uses: (*Policy).hasStepsOfFormat6, Lost: "policies with new kinds of steps"},
-		{Since: 9, Uses: (*Policy).hasPublicOnly},   // an older leader would block private traffic too
-		{Since: 13, Uses: (*Policy).hasMinDuration}, // an older leader would act at once
-	},
+	Name:      "policy",
 	Owner:     func(_ string, p *Policy) objects.Owner { return objects.Owner{VM: p.VM, Account: p.Account} },
 	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[Policy]{
@@ -82,17 +76,6 @@ var Policies = objects.Declare(objects.Spec[Policy]{
 		Rules: objects.RestoreRules{CustomersOnly: true, Ignored: []string{"generation", "warning"}, Advice: repeatChange},
 	},
 })
-
-func (p *Policy) hasStepsOfFormat6() bool {
-	older := []string{"drop", "reject", "limit", "ports", "redirect", "sources", "synproxy"}
-	return slices.ContainsFunc(p.Steps, func(s PolicyStep) bool { return !slices.Contains(older, s.Kind) })
-}
-
-func (p *Policy) hasMinDuration() bool { return p.MinDuration != "" }
-
-func (p *Policy) hasPublicOnly() bool {
-	return slices.ContainsFunc(p.Steps, func(s PolicyStep) bool { return s.PublicOnly })
-}
 
 // Response is what a policy did, or proposes to do, about one incident.
 type Response struct {

@@ -27,7 +27,6 @@ const LinkName = "link"
 // Links have their VXLAN network identifiers as ids. feature/move writes them.
 var Links = objects.Declare(objects.Spec[Link]{
 	Name:      LinkName,
-	Formats:   []objects.Format[Link]{{Since: 6, Lost: "tunnels of VMs to their home segments"}},
 	Owner:     func(_ string, l *Link) objects.Owner { return objects.Owner{VM: l.VM} },
 	Lifecycle: objects.Lifecycle{EndsWithLife: true},
 })

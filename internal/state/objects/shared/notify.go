@@ -11,11 +11,7 @@ type Recipient struct {
 
 // Recipients are written by feature/notify.
 var Recipients = objects.Declare(objects.Spec[Recipient]{
-	Name: "notify-recipient",
-	Formats: []objects.Format[Recipient]{
-		{Since: 6, Uses: func(r *Recipient) bool { return r.Channel == "chat" }, Lost: "chats"},
-		{Since: 13, Uses: func(r *Recipient) bool { return r.Account != "" }}, // an older leader would send it everybody's events
-	},
+	Name:   "notify-recipient",
 	Access: objects.Access{Private: true},
 })
 
@@ -29,7 +25,6 @@ type NotifyRule struct {
 
 // NotifyRules are written by feature/notify.
 var NotifyRules = objects.Declare(objects.Spec[NotifyRule]{
-	Name:    "notify-rule",
-	Formats: []objects.Format[NotifyRule]{{Since: 6, Uses: func(r *NotifyRule) bool { return r.Days != "" }, Lost: "the days of rules"}},
-	Access:  objects.Access{Private: true},
+	Name:   "notify-rule",
+	Access: objects.Access{Private: true},
 })

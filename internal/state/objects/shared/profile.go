@@ -19,10 +19,9 @@ type Profile struct {
 
 // Profiles have ids from ProfileID. feature/profiles writes them. Their events and audit records lack the values.
 var Profiles = objects.Declare(objects.Spec[Profile]{
-	Name:    fsm.ObjectProfile,
-	Limit:   50_000,
-	Formats: []objects.Format[Profile]{{Since: 16}},
-	Owner:   func(_ string, p *Profile) objects.Owner { return objects.Owner{Account: p.Account} },
+	Name:  fsm.ObjectProfile,
+	Limit: 50_000,
+	Owner: func(_ string, p *Profile) objects.Owner { return objects.Owner{Account: p.Account} },
 	Restore: &objects.Restore[Profile]{
 		Title: func(_ string, _ *Profile, o objects.Owner) string { return "the contact data of " + o.String() },
 		Rules: objects.RestoreRules{Compared: []string{"name", "email", "language", "set_by_staff"}},
