@@ -2,7 +2,6 @@ package configwatch
 
 import (
 	"context"
-	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,37 +53,5 @@ func TestTheFleetKeepsItsKeysUntilAllNodesAreEdited(t *testing.T) {
 		want("b.example", lacking)
 		restart("n3", nil)
 		want("", "")
-	})
-}
-
-func TestNewKeysAreComparedOnceTheUpgradeIsFinal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		fleet := apitest.NewUpgraded(t, 16)
-		fleet.Admit("n2")
-		fleet.Admit("n3")
-		leader := New(nil).New(featuretest.Node(fleet, feature.Node{}))
-		go func() { _ = leader.Leading[0].Run(t.Context()) }()
-		problem := func() string {
-			time.Sleep(time.Second)
-			return leader.Problems[0].Look(time.Now())
-		}
-		keys := sharedconfig.Keys{"api.proxies": "a", "api.oidc.issuer": "b", "audit.keep_days": "7", "lists.dir": "c"}
-		featuretest.ShareConfig(t, fleet, keys, "n1", "n2")
-		if got := problem(); got != "" {
-			t.Errorf("n3 may run the earlier release, but the problem is %q", got)
-		}
-		if got := keys.ComparedIn(16).Differences(sharedconfig.OfFleet(fleet.View())); got != nil {
-			t.Errorf("a joining node is told %q", got)
-		}
-		stored, _ := fleet.View().Object("node-config", "n1")
-		var earlier struct{ Keys sharedconfig.Keys }
-		if err := json.Unmarshal([]byte(stored.Data), &earlier); err != nil || len(earlier.Keys) > 0 {
-			t.Errorf("a leader of the earlier release would compare %v: %v", earlier.Keys, err)
-		}
-		fleet.Apply(fsm.FinishUpgrade{Format: fsm.Format}) // no node publishes after this, as if all were down
-		const want = "[api.oidc] on n3 lacks issuer; [api] on n3 lacks proxies; [audit] on n3 lacks keep_days; [lists] on n3 lacks dir"
-		if got := problem(); got != want {
-			t.Errorf("the problem is %q, want %q", got, want)
-		}
 	})
 }

@@ -10,22 +10,17 @@ import (
 	"github.com/palisade/palisade/internal/util/text"
 )
 
-// format is that of the first release whose nodes publish their keys.
-const format = 16
-
 // nodeKeys is what one member has published.
 type nodeKeys struct {
 	id   string
 	keys Keys
 }
 
-// ofMembers returns the keys of all members that run a release which publishes them, the oldest member first.
+// ofMembers returns the keys of all members, the oldest member first.
 func ofMembers(view *fsm.View) (all []nodeKeys) {
 	for _, n := range slices.SortedStableFunc(view.Members(), func(a, b *fsm.Node) int { return a.JoinedAt.Compare(b.JoinedAt) }) {
-		if n.Format >= format {
-			r, _ := published.Get(view, n.ID)
-			all = append(all, nodeKeys{n.ID, r.all().ComparedIn(view.Format())})
-		}
+		r, _ := published.Get(view, n.ID)
+		all = append(all, nodeKeys{n.ID, r.all().ComparedIn(view.Format())})
 	}
 	return all
 }
@@ -73,11 +68,10 @@ func Publish(view *fsm.View, node string, own Keys) []fsm.Op {
 			next[key] = value
 		}
 	}
-	op := published.Put(node, recordOf(next), nil)
-	if maps.Equal(next, old) || view.Readable(op) != nil {
+	if maps.Equal(next, old) {
 		return nil
 	}
-	return []fsm.Op{op}
+	return []fsm.Op{published.Put(node, record{Keys: next}, nil)}
 }
 
 // Agree returns the ops that store the values on which all members agree, and that forget retired nodes.
@@ -88,9 +82,6 @@ func Agree(view *fsm.View) (ops []fsm.Op) {
 		}
 	}
 	nodes := ofMembers(view)
-	if len(nodes) < len(slices.Collect(view.Members())) {
-		return ops
-	}
 	stored, _ := agreed.Object(view, fleetID)
 	old, _ := agreed.Decode(stored)
 	next := Keys{}

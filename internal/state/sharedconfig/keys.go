@@ -47,25 +47,6 @@ func Digest[T any](list []T) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(slices.Compact(texts), "\n"))))
 }
 
-// addedKeysFormat is the data format from which nodes also compare the keys of addedInFormat17. Older nodes don't publish them.
-const addedKeysFormat = 17
-
-func addedInFormat17(key string) bool {
-	section, _, _ := strings.Cut(key, ".")
-	return section == "api" || section == "audit" || section == "lists"
-}
-
-// ComparedIn returns the keys that a fleet with this format compares. Nodes of an earlier release would seem to lack the others.
-func (k Keys) ComparedIn(format uint32) Keys {
-	compared := Keys{}
-	for key, value := range k {
-		if format >= addedKeysFormat || !addedInFormat17(key) {
-			compared[key] = value
-		}
-	}
-	return compared
-}
-
 func match(a, b string) bool { return a == b || a != "" && b != "" && (a == Any || b == Any) }
 
 // Differences returns a line for each section that is not as in the fleet, such as "[apps] lacks domain". It shows no values.

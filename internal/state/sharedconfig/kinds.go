@@ -1,8 +1,6 @@
 package sharedconfig
 
 import (
-	"maps"
-
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
@@ -11,21 +9,8 @@ const fleetID = "fleet"
 
 type record struct {
 	Keys Keys `json:"keys"`
-	// Later has a node's keys that the release with format 16 does not publish. Its leader must not see them.
+	// Later is only read; see all.
 	Later Keys `json:"later,omitempty"`
-}
-
-func recordOf(all Keys) record {
-	r := record{Keys: all.ComparedIn(format), Later: maps.Clone(all)}
-	maps.DeleteFunc(r.Later, func(key, _ string) bool { return !addedInFormat17(key) })
-	return r
-}
-
-func (r record) all() Keys {
-	all := Keys{}
-	maps.Copy(all, r.Keys)
-	maps.Copy(all, r.Later)
-	return all
 }
 
 var (
