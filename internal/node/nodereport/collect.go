@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// checkEvery is how often the leader looks for missing reports, and so how often it asks nodes of earlier releases.
+	// checkEvery is how often the leader looks for missing reports.
 	checkEvery   = 5 * time.Second
 	overdueAfter = Interval + askTimeout
 	retryEvery   = 10 * time.Second // for a node that does not answer
@@ -90,8 +90,6 @@ func (x *Exchange) overdue() (nodes []string) {
 	for n := range view.Members() {
 		e, maxAge := x.entries[n.ID], overdueAfter
 		switch {
-		case n.Format < reportingFormat:
-			maxAge = 0
 		case e.Err != nil:
 			maxAge = retryEvery
 		case dead[n.ID]:

@@ -223,31 +223,3 @@ func TestAnOvertakenReportIsDropped(t *testing.T) {
 		b.sees("after an earlier report has arrived", "n2", "green")
 	})
 }
-
-func TestAFleetWithANodeOfAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := &bed{Fleet: apitest.NewUpgraded(t, reportingFormat-1), t: t, nodes: map[string]*node{}, calls: map[string]int{}, leader: "n2"}
-		b.Admit("n2")
-		b.Apply(fsm.PutNode{Node: fsm.Node{ID: "n2", Format: reportingFormat - 1}})
-		b.add("n1")
-		b.add("n2")
-		b.stopLeading = func() {}
-		go func() {
-			for x := b.nodes["n1"]; !x.AllReport() && loop.Sleep(t.Context(), time.Second); {
-				if x.StandsIn() {
-					x.Latest(t.Context(), colours())
-				}
-			}
-		}()
-		if calls := b.pass(3 * time.Second); calls["n1"] != 3 {
-			t.Errorf("under the earlier leader, the calls are %v", calls)
-		}
-		b.elect("n1")
-		b.pass(time.Second)
-		b.set(func() { b.nodes["n2"].colour = "red" })
-		if calls := b.pass(checkEvery); calls["n1"] != 1 {
-			t.Errorf("under the new leader, the calls are %v", calls)
-		}
-		b.sees("although it sends no reports", "n2", "red")
-	})
-}

@@ -149,14 +149,3 @@ func (x *Exchange) NodesOf(ctx context.Context, s Subject) []string {
 func (x *Exchange) Knowing(ctx context.Context, s Subject) fanout.Nodes {
 	return fanout.Nodes{IDs: x.NodesOf(ctx, s), Call: x.ask, Timeout: askTimeout}
 }
-
-// AskAbout asks the nodes that may have data about a subject, and returns the replies that come in time.
-//
-// Deprecated: use fanout.Ask with Knowing. Other modules can reach this method through feature.Node.
-func (x *Exchange) AskAbout(ctx context.Context, s Subject, q fsm.Query) (replies []*fsm.Report) {
-	reports, _ := x.Knowing(ctx, s).Reports(ctx, q, 0) // this signature has no room for silent nodes
-	for _, report := range reports {
-		replies = append(replies, report)
-	}
-	return replies
-}
