@@ -35,7 +35,7 @@ func newStoppedNode(t *testing.T) *stoppedNode {
 	data, err := fsmtest.Marshal(fsm.Command{Time: time.Now(), Actor: "unix:0", Op: fsm.DeclareVM{ID: "latest-vm"}})
 	n.must(err)
 	n.open(1, func(s *logstore.Store) error {
-		return errors.Join(s.SetFormat(fsm.Format), s.Logs.StoreLog(&raft.Log{Index: 4, Term: 1, Data: data}))
+		return s.Logs.StoreLog(&raft.Log{Index: 4, Term: 1, Data: data})
 	})
 	return n
 }

@@ -18,11 +18,6 @@ func (c *Cluster) followState(ctx context.Context) {
 			if r, ok := members.FromView(view); ok {
 				c.enforce(r)
 			}
-			if d := c.opened.Load(); d != nil { // nil while the cluster stops
-				if err := d.SetFormat(view.Format()); err != nil {
-					c.log.Error("the log can't be moved to files of its own; it stays in raft.db until the next start", "err", err)
-				}
-			}
 			if n, known := view.Node(c.id); known && !n.Member() {
 				c.finish(peer.NewRetiredError(c.id, n.RetiredAt))
 			}

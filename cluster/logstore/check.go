@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -38,13 +37,6 @@ func damageOr(err error) error {
 
 // inUse reports whether an error means that another process has the log file open.
 func inUse(err error) bool { return errors.Is(err, bolterrors.ErrTimeout) }
-
-// span is the range of entries in a log. Builds up to format 3 could leave a node's old entries in place when the leader sent it a
-// snapshot, and then append new entries after a gap. In such a log, first is the first entry after the gap.
-type span struct {
-	first, last uint64
-	gap         bool
-}
 
 // checkBolt reads every key and value of a bbolt file, and returns the range of log entries in it. It does so read-only and in this
 // goroutine, where it can catch the panic of bbolt on a bad page, and the SIGBUS of a truncated file.
@@ -104,25 +96,6 @@ func loadFreelist(path string) error {
 		return err
 	}
 	return db.Close()
-}
-
-// add records the next key of the log.
-func (in *span) add(key []byte) error {
-	if len(key) != 8 {
-		return damagef("log key of %d bytes", len(key))
-	}
-	index := binary.BigEndian.Uint64(key)
-	switch {
-	case in.last == 0:
-		in.first = index
-	case index == in.last+1:
-	case !in.gap && index > in.last:
-		in.first, in.gap = index, true
-	default:
-		return damagef("entry %d follows entry %d", index, in.last)
-	}
-	in.last = index
-	return nil
 }
 
 // readWhole reads a whole file from the disk, to distinguish a failure of the disk from a missing page. With a memory map, both cause the

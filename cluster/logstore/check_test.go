@@ -27,7 +27,6 @@ func TestEntriesBeforeASnapshotAreDeleted(t *testing.T) {
 func TestALogThatLostItsEndIsSetAside(t *testing.T) {
 	dir := filepath.Join(diskDir(t), "raft")
 	s := reopen(t, nil, dir)
-	move(t, s)
 	store(t, s, 1, 9)
 	if err := s.SetCommitted(8); err != nil {
 		t.Fatal(err)

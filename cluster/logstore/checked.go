@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"io"
 	"runtime/trace"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,7 +14,6 @@ import (
 // logs keeps a checksum with each entry, and refuses to read an entry that was changed on the disk.
 type logs struct {
 	dog      *watchdog
-	moving   sync.RWMutex // held by Store.SetFormat while it changes inner
 	inner    raft.LogStore
 	appended func(took time.Duration) // may be nil
 }
@@ -27,20 +25,14 @@ var _ raft.MonotonicLogStore = (*logs)(nil)
 func (*logs) IsMonotonic() bool { return true }
 
 func (l *logs) FirstIndex() (uint64, error) {
-	l.moving.RLock()
-	defer l.moving.RUnlock()
 	return get(l.dog, "read of the first index", 1, l.inner.FirstIndex)
 }
 
 func (l *logs) LastIndex() (uint64, error) {
-	l.moving.RLock()
-	defer l.moving.RUnlock()
 	return get(l.dog, "read of the last index", 1, l.inner.LastIndex)
 }
 
 func (l *logs) GetLog(index uint64, entry *raft.Log) error {
-	l.moving.RLock()
-	defer l.moving.RUnlock()
 	return l.dog.do("read of the log", 1, func() error {
 		if err := l.inner.GetLog(index, entry); err != nil {
 			return err
@@ -64,8 +56,6 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 		sealed[i].Extensions = Checksum(entry)
 		refs[i] = &sealed[i]
 	}
-	l.moving.RLock()
-	defer l.moving.RUnlock()
 	begin := time.Now()
 	trace.Log(context.Background(), "block", "writing")
 	err := l.dog.do("append to the log", 1, func() error { return l.inner.StoreLogs(refs) })
@@ -77,8 +67,6 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 }
 
 func (l *logs) DeleteRange(lo, hi uint64) error {
-	l.moving.RLock()
-	defer l.moving.RUnlock()
 	return l.dog.do("truncation of the log", 1, func() error { return l.inner.DeleteRange(lo, hi) })
 }
 

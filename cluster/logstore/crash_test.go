@@ -37,7 +37,7 @@ func TestSlowACrashDuringTheRepair(t *testing.T) {
 	for kill, finished := 1, false; !finished && !t.Failed(); kill++ {
 		dir := t.TempDir()
 		s := openSmall(t, dir)
-		must(t, s.SetFormat(4), appendBatch(s, 1, 10), s.Close())
+		must(t, appendBatch(s, 1, 10), s.Close())
 		r, calls := newRecording(t, dir), 0
 		finished = r.run("rotation", func() bool {
 			if len(r.states()) > 0 {
@@ -54,7 +54,7 @@ func TestSlowACrashDuringTheRepair(t *testing.T) {
 func TestACrashWhileATornWriteIsErased(t *testing.T) {
 	dir := t.TempDir()
 	s := openSmall(t, dir)
-	must(t, s.SetFormat(4), appendBatch(s, 1, 10), appendBatch(s, 1, 3000), s.Close())
+	must(t, appendBatch(s, 1, 10), appendBatch(s, 1, 3000), s.Close())
 	path := onlySegment(t, s.Where())
 	torn, err := os.ReadFile(path)
 	must(t, err)
@@ -145,7 +145,7 @@ func (c crash) verify(t *testing.T, dir string, allowed []string) {
 		t.Fatalf("the store has\n%s\nwant one of\n%s\nset aside: %v", got, strings.Join(allowed, "\n"), ListAside(s.Where()))
 	}
 	for _, size := range []int{600, smallSegment} {
-		must(t, s.SetFormat(4), appendBatch(s, 9, size))
+		must(t, appendBatch(s, 9, size))
 		want := describe(t, s)
 		must(t, s.Close())
 		s = openSmall(t, dir)

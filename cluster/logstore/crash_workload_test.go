@@ -102,14 +102,12 @@ func runWorkload(t *testing.T, name, dataDir string) {
 	switch name {
 	case "votes":
 		step(s.SetGated(true))
-		step(s.SetFormat(4))
 		step(s.SetGated(false))
 		step(s.Stable.SetUint64([]byte(keyTerm), 2))
 		step(s.Stable.Set([]byte(keyVote), []byte("n2")))
 		step(s.SetGated(true))
 	case "log":
-		step(appendBatch(s, 1, 100, 2000)) // in bolt
-		step(s.SetFormat(4))
+		step(appendBatch(s, 1, 100, 2000))
 		step(appendBatch(s, 1, 700, 700, 700))
 		step(s.SetCommitted(3))
 		step(appendBatch(s, 1, smallSegment)) // seals the file
@@ -119,7 +117,6 @@ func runWorkload(t *testing.T, name, dataDir string) {
 		step(s.Logs.DeleteRange(5, 9)) // deletes whole files
 		step(appendBatch(s, 3, 10))
 	case "snapshots":
-		step(s.SetFormat(4))
 		step(appendBatch(s, 1, 10, smallSegment))
 		step(appendBatch(s, 1, 10, 10, 10, 10, 10))
 		step(takeSnapshot(s, 3, 1))

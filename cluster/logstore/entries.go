@@ -3,14 +3,12 @@ package logstore
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	wal "github.com/hashicorp/raft-wal"
 	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -23,8 +21,6 @@ import (
 
 const (
 	entriesDir   = "log"
-	movingDir    = "log.moving"
-	movedAtOnce  = 512      // entries
 	segmentBytes = 16 << 20 // size of each file of the log, allocated when the file is created
 )
 
@@ -100,126 +96,6 @@ func (o segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 // Close closes the files.
 func (e *logFiles) Close() error {
 	return errors.Join(e.WAL.Close(), e.meta.Close()) // WAL.Close leaves meta open
-}
-
-// openLog opens the log of a store. Its entries are in bolt until SetFormat moves them to the directory entriesDir. A crash during the move
-// leaves all of them in bolt.
-//
-// Builds up to format 3 know only the log in bolt. If such a build runs after the move, it finds no entries, and takes the value of
-// keyRejoin for a shut gate, so it does not vote before a leader has brought it up to date. The entries that it then writes to bolt are
-// newer than those in the files.
-func openLog(o Options, bolt *raftboltdb.BoltStore, in span) (raft.LogStore, error) {
-	path := filepath.Join(o.Dir, entriesDir)
-	gate, err1 := number(bolt, keyRejoin)
-	own, err2 := number(bolt, keyGate)
-	_, err3 := os.Stat(path)
-	gone := errors.Is(err3, fs.ErrNotExist)
-	switch {
-	case err1 != nil || err2 != nil || err3 != nil && !gone:
-		return nil, errors.Join(err1, err2, err3)
-	case in.last > 0 || gone && gate != gateOpen:
-		return bolt, errors.Join(stayInBolt(bolt, in, gate, own), os.RemoveAll(path))
-	case gone:
-		return nil, damagef("%s is gone", path)
-	case gate != own && (gate != gateShut || own == gateOpen): // an older build has shut the gate, and was never brought up to date
-		if err := setGate(bolt, gateOpen); err != nil {
-			return nil, err
-		}
-	}
-	log, err := openFiles(path, o)
-	if err != nil {
-		return nil, fmt.Errorf("the log %s: %w", path, err)
-	}
-	return log, nil
-}
-
-// stayInBolt undoes what an interrupted move has left in a store whose entries are in bolt.
-func stayInBolt(bolt *raftboltdb.BoltStore, in span, gate, own uint64) (err error) {
-	if gate == gateOpen {
-		err = bolt.SetUint64([]byte(keyRejoin), gateOpenBefore4)
-	}
-	if own != 0 && err == nil {
-		err = bolt.SetUint64([]byte(keyGate), 0)
-	}
-	if in.gap && err == nil {
-		err = bolt.DeleteRange(1, in.first-1)
-	}
-	return err
-}
-
-// SetFormat tells the store which format the log of the fleet has. From format 4 on, the entries are in files of their own, which need one
-// sync for each append instead of two. The first call with such a format moves them there, while raft's calls wait. After an error, they
-// stay where they are.
-func (s *Store) SetFormat(format uint32) error {
-	if format < 4 || s.bolt == nil {
-		return nil
-	}
-	l := s.log
-	l.moving.Lock()
-	defer l.moving.Unlock()
-	if l.inner != raft.LogStore(s.bolt) {
-		return nil
-	}
-	files, err := s.moveEntries()
-	if err != nil {
-		return fmt.Errorf("move the log to %s: %w", filepath.Join(s.opts.Dir, entriesDir), err)
-	}
-	l.inner = files
-	return nil
-}
-
-func (s *Store) moveEntries() (*logFiles, error) {
-	path, moving := filepath.Join(s.opts.Dir, entriesDir), filepath.Join(s.opts.Dir, movingDir)
-	first, err1 := s.bolt.FirstIndex()
-	last, err2 := s.bolt.LastIndex()
-	if err := errors.Join(err1, err2, os.RemoveAll(moving)); err != nil {
-		return nil, err
-	}
-	to, err := openFiles(moving, s.opts)
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(copyEntries(to, s.bolt, first, last), to.Close()); err != nil {
-		return nil, err
-	}
-	if err := errors.Join(os.Rename(moving, path), files.SyncDir(s.opts.Dir)); err != nil {
-		return nil, err
-	}
-	log, err := openFiles(path, s.opts)
-	if err != nil {
-		return nil, err
-	}
-	gate, err := number(s.bolt, keyRejoin)
-	if gate == gateOpenBefore4 {
-		gate = gateOpen
-	}
-	if err == nil {
-		err = setGate(s.bolt, gate)
-	}
-	if err == nil && last > 0 {
-		err = s.bolt.DeleteRange(first, last)
-	}
-	if err != nil {
-		return nil, errors.Join(err, log.Close())
-	}
-	return log, nil
-}
-
-func copyEntries(to, from raft.LogStore, first, last uint64) error {
-	for next := first; next != 0 && next <= last; {
-		batch := make([]*raft.Log, 0, movedAtOnce)
-		for ; next <= last && len(batch) < movedAtOnce; next++ {
-			entry := &raft.Log{}
-			if err := from.GetLog(next, entry); err != nil { // the entry includes its checksum
-				return err
-			}
-			batch = append(batch, entry)
-		}
-		if err := to.StoreLogs(batch); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // aheadFile reads a file of the log in large pieces while the log is opened. The WAL library makes a system call for the header of each

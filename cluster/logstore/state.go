@@ -71,21 +71,12 @@ func (s *Store) Gated() (bool, error) {
 
 // SetGated changes what Gated returns.
 func (s *Store) SetGated(on bool) error {
-	s.log.moving.RLock()
-	defer s.log.moving.RUnlock()
-	_, moved := s.log.inner.(*logFiles)
-	switch {
-	case moved && on:
+	if on {
 		return setGate(s.Stable, gateShut)
-	case moved:
-		return setGate(s.Stable, gateOpen)
-	case on:
-		return s.Stable.SetUint64([]byte(keyRejoin), gateShut)
 	}
-	return s.Stable.SetUint64([]byte(keyRejoin), gateOpenBefore4)
+	return setGate(s.Stable, gateOpen)
 }
 
-// setGate sets the gate of a store whose log is moved.
 func setGate(in raft.StableStore, gate uint64) error {
 	return errors.Join(in.SetUint64([]byte(keyGate), gate), in.SetUint64([]byte(keyRejoin), gate))
 }

@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	logFile       = "raft.db"   // votes, our own keys, and the entries of the log until SetFormat moves them
+	logFile       = "raft.db"   // votes, and our own keys
 	snapshotsDir  = "snapshots" // raft's own name
 	keptSnapshots = 2
 	lockTime      = 3 * time.Second // how long to wait for another process that has the log file open
@@ -46,7 +46,8 @@ type Options struct {
 	Appended func(took time.Duration)
 	Logger   *slog.Logger
 
-	segmentSize int // replaces segmentBytes in tests
+	segmentSize int  // replaces segmentBytes in tests
+	keepLayout  bool // an old log stays in raft.db
 }
 
 // Backend stores the data of a Store.
@@ -105,7 +106,9 @@ func OpenStopped(dir string, logger *slog.Logger) (*Store, error) {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
 		return nil, nil //nolint:nilnil // a missing store is not an error
 	}
-	s, err := open(offline(dir, logger))
+	o := offline(dir, logger)
+	o.keepLayout = true // so that a dry run changes nothing
+	s, err := open(o)
 	if inUse(err) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrInUse)
 	}
@@ -165,6 +168,11 @@ func open(o Options) (*Store, error) {
 	}
 	if err := errors.Join(s.checkNewest(), s.checkEntries(), files.SyncDir(o.Dir)); err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+	if !o.keepLayout {
+		if err := s.moveToFiles(); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
 	}
 	return s, nil
 }
