@@ -79,8 +79,9 @@ type Cluster struct {
 	callCtx    context.Context                 //nolint:containedctx // ends the calls that this node has under way
 	endCalls   context.CancelFunc
 
-	sealing   sync.Mutex // held from the choice of a seal key until it is on the disk
-	admitting sync.Mutex // held by the leader while it admits a node
+	sealing   sync.Mutex    // held from the choice of a seal key until it is on the disk
+	admitting sync.Mutex    // held by the leader while it admits a node
+	raising   chan struct{} // a lock, held while this node raises the log to fsm.Floor
 }
 
 // gossiper is the part of gossip.Gossip that the cluster needs.
@@ -132,7 +133,7 @@ func newCluster(o Options, w environment) (*Cluster, error) {
 	c := &Cluster{
 		id: o.ID, opts: o, identity: o.Identity, timing: o.Timing.withDefaults(), store: o.Store, log: o.Logger.With("part", "cluster"), env: w,
 		ready: make(chan struct{}), batcher: &batcher{max: maxRounds, large: largeRound, wait: gather},
-		started: time.Now(), greeted: make(chan struct{}), forwarders: map[string]*forwarder{},
+		started: time.Now(), greeted: make(chan struct{}), forwarders: map[string]*forwarder{}, raising: make(chan struct{}, 1),
 	}
 	c.load = sync.OnceValues(c.openStore)
 	c.prober.c = c

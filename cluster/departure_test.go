@@ -24,7 +24,6 @@ func TestSlowRetiredVotersLearnOfTheRecovery(t *testing.T) {
 			o.GossipBind = ""
 		}
 	}).start().ready()
-	f.commit(fsm.FinishUpgrade{Format: fsm.Format})
 	f.awaitSealKey(0)
 	survivor := f.follower()
 	lost := slices.DeleteFunc(slices.Clone(f.nodes), func(n *node) bool { return n == survivor })

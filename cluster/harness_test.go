@@ -258,19 +258,23 @@ type born struct {
 	keys      gossip.Keys
 	commands  [][]byte
 	index     uint64
+	format    uint32 // of the commands
 	state     *fsm.Store
 	creds     map[string]*identity.Credentials
 }
 
 // bear forms a fleet of these nodes. All but the first were admitted with a token each.
-func bear(t testing.TB, peers []members.Peer) *born {
+func bear(t testing.TB, peers []members.Peer) *born { return bearIn(t, fsm.Format, peers) }
+
+// bearIn is like bear, for a log with another format.
+func bearIn(t testing.TB, format uint32, peers []members.Peer) *born {
 	t.Helper()
 	first := peers[0]
 	nb, err := makeFleet(FormOptions{Node: first.ID, Address: first.Address, Gossip: first.Gossip}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &born{newFleet: nb, t: t, fleet: nb.op.ID, index: 1, state: fsm.NewStore(),
+	b := &born{newFleet: nb, t: t, fleet: nb.op.ID, index: 1, format: format, state: fsm.NewStore(),
 		creds: map[string]*identity.Credentials{first.ID: nb.cred}}
 	b.apply(nb.op)
 	key, err := pki.Open(nb.seal, pki.AuthorityPurpose(b.fleet, nb.op.CA.ID), nb.op.CA.SealedKey)
@@ -293,7 +297,7 @@ func bear(t testing.TB, peers []members.Peer) *born {
 
 func (b *born) apply(op fsm.Op) fsm.Result {
 	b.t.Helper()
-	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "test", Op: op, Format: b.state.View().Writes()})
+	data, err := fsm.MarshalCommand(fsm.Command{Time: time.Now(), Actor: "test", Op: op, Format: b.format})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -261,12 +261,17 @@ func (w *memEnvironment) Announce(msg []byte) {
 
 // memFleet returns n nodes on a memNet that do not run yet. All of them will vote unless tune changes that.
 func memFleet(t testing.TB, n int, tune ...func(w *memEnvironment, o *Options)) (*fleet, *memNet) {
-	net := &memNet{worlds: map[string]*memEnvironment{}, cuts: map[[2]string]bool{}}
 	var list []members.Peer
 	for i := range n {
 		list = append(list, memPeer(i+1))
 	}
-	f := &fleet{t: t, voters: odd(n), born: bear(t, list)}
+	return memFleetOf(t, bear(t, list), list, tune...)
+}
+
+// memFleetOf is memFleet for a fleet that is formed already. Only the nodes in list run.
+func memFleetOf(t testing.TB, b *born, list []members.Peer, tune ...func(w *memEnvironment, o *Options)) (*fleet, *memNet) {
+	net := &memNet{worlds: map[string]*memEnvironment{}, cuts: map[[2]string]bool{}}
+	f := &fleet{t: t, voters: odd(len(list)), born: b}
 	for i, p := range list {
 		store := newMemStore()
 		if i == 0 {

@@ -29,7 +29,6 @@ func TestARecordNamesTheAuthenticatedNode(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 3, steady).start().ready()
 	leader, other := f.leader(), f.follower()
-	leader.propose(fsm.Command{Actor: "test", Op: fsm.FinishUpgrade{Format: fsm.Format}})
 	for _, n := range f.nodes {
 		n.propose(fsm.Command{Actor: "unix:0", Op: fsm.DeclareVM{ID: "vm-" + n.id}})
 		if got := leader.recordedNode("unix:0"); got != n.id {

@@ -32,7 +32,7 @@ var errNoLeader = errors.New("no leader is known")
 //
 // With a nil error the command is committed, and this node's Store has applied Result.Index unless it lags by more than a second.
 // Result.Err has the refusal of the state machine, if there is one. A command that some node can't read yet is refused, too
-// (fsm.CodeUpgrade): then Result.Index is 0 and nothing was written.
+// (fsm.CodeUpgrade): then Result.Index is 0 and nothing was written. If the log is below fsm.Floor, it is raised first.
 //
 // Otherwise the error says what happened. fsm.ErrUnavailable: the command is certainly in no log. fsm.ErrUnknown: the command may be in a
 // log. Any other error: it can't be proposed at all.
@@ -41,14 +41,19 @@ var errNoLeader = errors.New("no leader is known")
 // without a Key is never sent again once it may have been appended. The leader sets Command.Time and Command.Node.
 func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	begin := time.Now()
-	res, err := c.propose(ctx, cmd)
+	ctx, cancel := c.withDeadline(ctx)
+	defer cancel()
+	propose := c.propose
+	if c.store.View().Format() < fsm.Floor {
+		propose = c.proposeBelowFloor
+	}
+	res, err := propose(ctx, cmd)
 	c.metrics.proposed(time.Since(begin), err)
 	return res, err
 }
 
+// propose sends a command to the leader until it has an outcome. ctx must have a deadline.
 func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
-	ctx, cancel := c.withDeadline(ctx)
-	defer cancel()
 	cmd.Time, cmd.Node = time.Time{}, ""
 	data, err := encodeCommand(cmd)
 	if err != nil {

@@ -160,6 +160,7 @@ func (c *Cluster) Run(ctx context.Context) (err error) {
 		return err
 	}
 	spawn(func(ctx context.Context) error { c.awaitReady(ctx); return nil })
+	spawn(func(ctx context.Context) error { c.keepFloor(ctx); return nil })
 	spawn(func(ctx context.Context) error { c.prober.run(ctx); return nil })
 	for {
 		if mode.nonVoter {

@@ -18,11 +18,10 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// rotatableFleet returns three voters that have the seal key, and whose log has the newest format.
+// rotatableFleet returns three voters that have the seal key.
 func rotatableFleet(t *testing.T) *fleet {
 	t.Helper()
 	f := realFleet(t, 3).start().ready()
-	f.commit(fsm.FinishUpgrade{Format: fsm.Format})
 	f.awaitSealKey(0)
 	return f
 }

@@ -10,7 +10,6 @@ import (
 func TestBothOfTwoNodesHaveTheSealKeyUnlessOneIsRemote(t *testing.T) {
 	t.Parallel()
 	f := realFleet(t, 2).start().ready()
-	f.commit(fsm.FinishUpgrade{Format: fsm.Format})
 	f.awaitSealKey(0)
 	f.commit(fsm.ReplaceSealKey{Generation: 1})
 	f.awaitSealKey(1)

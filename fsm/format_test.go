@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"net/netip"
-	"slices"
-	"strings"
 	"testing"
 )
 
@@ -49,99 +47,6 @@ func TestFormatOfTheLog(t *testing.T) {
 	var unsupported *UnsupportedError
 	if err := NewStore().Restore(&image); !errors.As(err, &unsupported) || unsupported.Version != Format+1 {
 		t.Errorf("restoring a snapshot in a format that this build can't read gave %v", err)
-	}
-}
-
-// TestReadableNamesWhoIsBehind: nodes that can't read an op are named. A node that never reported its format counts as old.
-func TestReadableNamesWhoIsBehind(t *testing.T) {
-	s := NewStore()
-	log := newLog(s)
-	log.format = 1
-	log.ok(t, PutNode{Node{ID: "old", Version: "v0.9", Format: 1}})
-	log.ok(t, PutNode{Node{ID: "mute"}})
-	log.ok(t, PutNode{Node{ID: "new", Format: 7}})
-	v := s.View()
-	if refused := v.Readable(LiftBlock{ID: "b1"}); refused != nil {
-		t.Errorf("an op that all nodes can read is refused: %v", refused)
-	}
-	finish := FinishUpgrade{Format: 7}
-	refused := v.Readable(finish)
-	if refused == nil || refused.Code != CodeUpgrade {
-		t.Fatalf("refused with %v", refused)
-	}
-	for _, want := range []string{"format 7", "old (reads 1, version v0.9)", "mute (reads 1)"} {
-		if !strings.Contains(refused.Detail, want) {
-			t.Errorf("%q does not say %q", refused.Detail, want)
-		}
-	}
-	if strings.Contains(refused.Detail, "new") {
-		t.Errorf("%q names a node that reads it", refused.Detail)
-	}
-	log.ok(t, PutNode{Node{ID: "old", Version: "v1", Format: 7}})
-	log.ok(t, PutNode{Node{ID: "mute", Format: 8}})
-	if refused := s.View().Readable(finish); refused != nil {
-		t.Errorf("all are upgraded: %v", refused)
-	}
-	nodes := slices.Collect(s.View().Nodes())
-	if nodes[2].Format != 7 {
-		t.Errorf("the last node is %+v", nodes[2])
-	}
-}
-
-// TestNothingNewBeforeTheFinish: until an upgrade is finished, nothing is written that the earlier build of a node can't read.
-func TestNothingNewBeforeTheFinish(t *testing.T) {
-	touch, finish := TouchToken{Name: "t"}, FinishUpgrade{Format: Format} // touch needs format 4
-	for from, want := range map[uint32]uint32{
-		1:                 1,
-		lastWithoutFinish: lastWithoutFinish, // builds without FinishUpgrade write the highest format that all nodes can read
-	} {
-		s := NewStore()
-		log := newLog(s)
-		log.format = 1
-		form := forming()
-		form.Node.Format = 1
-		log.ok(t, form)
-		for _, id := range []string{"n2", "n3"} {
-			log.ok(t, creating("t"+id[1:], id))
-			admit := admitting("t"+id[1:], id)
-			admit.Node.Format = 1
-			log.ok(t, admit)
-		}
-		announce := func(id string, format uint32) {
-			t.Helper()
-			log.format = s.View().Writes() // as the leader does
-			log.ok(t, PutNode{Node{ID: id, Format: format}})
-			log.format = 1
-		}
-		for _, id := range []string{"n1", "n2", "n3"} {
-			announce(id, from)
-		}
-		for _, id := range []string{"n1", "n2", "n3", "n1"} { // n1 reports again after the last node was upgraded
-			if refused := s.View().Readable(finish); id != "n1" && (refused == nil || !strings.Contains(refused.Detail, "n3 (reads")) {
-				t.Errorf("from %d: finished while n3 is old: %v", from, refused)
-			}
-			announce(id, Format)
-			if got := s.View().Writes(); got != want {
-				t.Errorf("from %d: with %s upgraded, the fleet writes format %d, want %d", from, id, got, want)
-			}
-		}
-		if u := s.View().Upgrade(); u.From != want || u.To != Format || len(u.Behind) > 0 {
-			t.Errorf("from %d: all are upgraded, and the upgrade is %+v", from, u)
-		}
-		if refused := s.View().Readable(touch); (refused == nil) != (want >= 4) || refused != nil &&
-			!strings.Contains(refused.Detail, "palisade upgrade finish") {
-			t.Errorf("from %d: %v", from, refused)
-		}
-		if refused := s.View().Readable(finish); refused != nil {
-			t.Errorf("from %d: all are upgraded: %v", from, refused)
-		}
-		f := log.ok(t, finish).Fleet
-		if repeated := log.ok(t, finish).Fleet; repeated.Revision != f.Revision || f.Format != Format {
-			t.Errorf("finished twice: %+v, then %+v", f, repeated)
-		}
-		if u := s.View().Upgrade(); u.From != Format || u.To != Format || s.View().Readable(touch) != nil {
-			t.Errorf("from %d: after the finish, the upgrade is %+v", from, u)
-		}
 	}
 }
 

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"fmt"
-	"math"
-)
+import "fmt"
 
 // FinishUpgrade makes Format the format of the log. From then on, no node can return to a build that does not read it. View.Readable
 // refuses the op while a node has such a build.
@@ -23,35 +20,18 @@ func (op FinishUpgrade) apply(a *applier) Result {
 	return Result{Fleet: a.putFleet(f, EventFleetUpgraded)}
 }
 
-// lastWithoutFinish is the format of the last builds that do not know FinishUpgrade. They write whatever all nodes can read.
-const lastWithoutFinish = 4
-
 // Format returns the format of the log, which is the highest that an entry has needed so far. A build that does not read it can't join
 // this fleet.
 func (v *View) Format() uint32 { return max(v.format, 1) }
 
 // Writes returns the highest format that new entries may have. This is the format of the log, which only FinishUpgrade raises: until then,
-// each node can return to the build that it had before. While the fleet has a build that does not know FinishUpgrade, the highest format
-// that all nodes read is allowed, too. If the state has no nodes, because it has not received them from the fleet yet, Writes returns the
-// highest format that this build reads.
+// each node can return to the build that it had before. If the state has no nodes, because it has not received them from the fleet yet,
+// Writes returns the highest format that this build reads.
 func (v *View) Writes() uint32 {
-	lowest, highest := v.reads()
-	switch {
-	case highest == 0:
-		return Format
-	case lowest <= lastWithoutFinish:
-		return max(v.Format(), lowest)
+	for range v.Members() {
+		return v.Format()
 	}
-	return v.Format()
-}
-
-// reads returns the lowest and the highest format that members of the fleet read.
-func (v *View) reads() (lowest, highest uint32) {
-	lowest = math.MaxUint32
-	for n := range v.Members() {
-		lowest, highest = min(lowest, n.reads()), max(highest, n.reads())
-	}
-	return lowest, highest
+	return Format
 }
 
 func (n *Node) reads() uint32 { return max(n.Format, 1) }
@@ -64,8 +44,10 @@ type Upgrade struct {
 
 // Upgrade returns how far the upgrade of the fleet is.
 func (v *View) Upgrade() Upgrade {
-	_, highest := v.reads()
-	to := max(highest, v.Format())
+	to := v.Format()
+	for n := range v.Members() {
+		to = max(to, n.reads())
+	}
 	return Upgrade{v.Format(), to, v.behind(to)}
 }
 
@@ -79,33 +61,48 @@ func (v *View) behind(format uint32) (nodes []*Node) {
 	return nodes
 }
 
-// Readable returns nil if the op may be written to the log now. Otherwise it returns a refusal with CodeUpgrade that names the nodes whose
-// builds can't read the op, or says that the upgrade must be finished first. An entry that a node can't read would halt its state machine,
-// so the leader asks before it appends one.
-func (v *View) Readable(op Op) *Error { return v.ReadableFormat(op, FormatOf(op)) }
+// Readable returns nil if the op may be proposed now. Otherwise it returns a refusal with CodeUpgrade that names the nodes whose builds
+// can't read the op, or says that the upgrade must be finished first. It takes into account what a proposal does below Floor: it waits for
+// the raise, or uses InLogFormat.
+func (v *View) Readable(op Op) *Error {
+	if v.RaiseDue() && FormatOf(op) <= Floor {
+		return nil
+	}
+	op = v.InLogFormat(op)
+	return v.ReadableFormat(op, FormatOf(op))
+}
 
-// ReadableFormat is Readable for an op whose format the caller knows.
+// ReadableFormat returns nil if an op that needs a format may be appended to the log as it is, and otherwise a refusal as Readable does. An
+// entry that a node can't read would halt its state machine, so the leader asks before it appends one.
 func (v *View) ReadableFormat(op Op, needed uint32) *Error {
 	writes := v.Writes()
+	if v.HeldBelowFloor() && (needed > writes || !admitsBelowFloor(op)) {
+		return v.refusedBelowFloor()
+	}
 	if needed <= writes {
 		return nil
 	}
-	var behind []string
-	for _, n := range v.behind(needed) {
-		version := ""
-		if n.Version != "" {
-			version = ", version " + n.Version
-		}
-		behind = append(behind, fmt.Sprintf("%s (reads %d%s)", n.ID, n.reads(), version))
-	}
-	if len(behind) > 0 {
+	if behind := v.behind(needed); len(behind) > 0 {
 		return &Error{CodeUpgrade, "",
 			fmt.Sprintf("this needs command format %d, which these nodes do not read yet: %s; upgrade them first, nothing was written",
-				needed, listed(behind))}
+				needed, describeBuilds(behind))}
 	}
 	if _, finish := op.(FinishUpgrade); finish {
 		return nil
 	}
 	return &Error{CodeUpgrade, "", fmt.Sprintf(`this needs command format %d, and the fleet writes format %d until its upgrade is final: `+
 		`run "palisade upgrade finish" first, after which no node can go back to the earlier version; nothing was written`, needed, writes)}
+}
+
+// describeBuilds lists nodes with the formats and versions of their builds.
+func describeBuilds(nodes []*Node) string {
+	var all []string
+	for _, n := range nodes {
+		version := ""
+		if n.Version != "" {
+			version = ", version " + n.Version
+		}
+		all = append(all, fmt.Sprintf("%s (reads %d%s)", n.ID, n.reads(), version))
+	}
+	return listed(all)
 }

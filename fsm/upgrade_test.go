@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"io"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,5 +64,50 @@ func eachRecord(t *rapid.T, image []byte, see func(record)) {
 			t.Fatal(err)
 		}
 		see(r)
+	}
+}
+
+// TestReadableNamesWhoIsBehind: nodes that can't read an op are named.
+func TestReadableNamesWhoIsBehind(t *testing.T) {
+	s := NewStore()
+	log := newLog(s)
+	log.format = Floor
+	log.ok(t, PutNode{Node{ID: "old", Version: "v0.10", Format: Floor}})
+	log.ok(t, PutNode{Node{ID: "new", Format: Floor + 1}})
+	if refused := s.View().Readable(PutObject{}); refused != nil {
+		t.Errorf("an op that all nodes can read is refused: %v", refused)
+	}
+	finish := FinishUpgrade{Format: Floor + 1}
+	refused := s.View().Readable(finish)
+	if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "yet: old (reads 17, version v0.10);") {
+		t.Fatalf("refused with %v", refused)
+	}
+	log.ok(t, PutNode{Node{ID: "old", Format: Floor + 1}})
+	if refused := s.View().Readable(finish); refused != nil {
+		t.Errorf("all are upgraded: %v", refused)
+	}
+	if u := s.View().Upgrade(); u.From != Floor || u.To != Floor+1 || len(u.Behind) > 0 {
+		t.Errorf("all are upgraded, and the upgrade is %+v", u)
+	}
+	refused = s.View().ReadableFormat(PutObject{}, Floor+1)
+	if refused == nil || !strings.Contains(refused.Detail, "palisade upgrade finish") {
+		t.Errorf("before the finish, a new op is refused with %v", refused)
+	}
+}
+
+func TestFinishingTwiceChangesNothing(t *testing.T) {
+	s := NewStore()
+	log := newLog(s)
+	log.format = 1
+	form := forming()
+	form.Node.Format = Format
+	log.ok(t, form)
+	finish := FinishUpgrade{Format: Format}
+	f := log.ok(t, finish).Fleet
+	if repeated := log.ok(t, finish).Fleet; repeated.Revision != f.Revision || f.Format != Format {
+		t.Errorf("finished twice: %+v, then %+v", f, repeated)
+	}
+	if u := s.View().Upgrade(); u.From != Format || u.To != Format {
+		t.Errorf("after the finish, the upgrade is %+v", u)
 	}
 }

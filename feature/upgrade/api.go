@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -43,11 +42,6 @@ func routes() []api.Route {
 
 func finish(ctx context.Context, f api.Fleet, in *api.WriteInput) (*output, error) {
 	if u := f.View().Upgrade(); u.To > u.From {
-		if first := kinds.BeforeFinish(f.View()); first != nil && len(u.Behind) == 0 {
-			if _, err := f.Propose(ctx, api.WriteInput{}, first, api.Fields{}); err != nil {
-				return nil, err
-			}
-		}
 		if _, err := f.Propose(ctx, *in, fsm.FinishUpgrade{Format: u.To}, api.Fields{}); err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -48,6 +49,10 @@ func printState(t console.Terminal, u *wire.Upgrade) error {
 	text := u.Text() + "\n"
 	if u.State == wire.UpgradeFinal && u.FinishAfter != wire.FinishNever {
 		text += fmt.Sprintf("Later upgrades become final automatically when all nodes have had the new version for %s.\n", u.FinishAfter)
+	}
+	if u.State == wire.UpgradeRolling && u.Format < fsm.Floor {
+		text += fmt.Sprintf("The upgrade must go through %s: upgrade these nodes to %[1]s first, or retire them. "+
+			"Until then, most changes are refused.\n", fsm.FloorRelease)
 	}
 	if len(u.Lost) > 0 {
 		text += "The earlier version does not know these, so going back would stop them:\n  " + strings.Join(u.Lost, "\n  ") + "\n"

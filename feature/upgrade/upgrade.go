@@ -10,7 +10,6 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
-	"github.com/palisade/palisade/feature/internal/kinds"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -36,6 +35,18 @@ func New() feature.Feature {
 				Code: "upgrade_unfinished", Severity: fsm.Warning, After: reportAfter,
 				Advice: "Upgrade or retire the nodes that are behind. Once all is well, run palisade upgrade finish; no node can go back to the earlier version after that.",
 				Look:   func(time.Time) string { text, _ := f.unfinished.Load().(string); return text },
+			}, {
+				Code: "release_skipped", Severity: fsm.Critical,
+				Advice: "Upgrade the nodes that are named to " + fsm.FloorRelease + " first, or retire those that will not return. " +
+					"Until then, blocks stay in force and can be lifted, but most other changes are refused.",
+				Look: func(time.Time) string {
+					select {
+					case <-n.CaughtUp:
+						return skipped(n.View(), n.ID)
+					default:
+						return "" // the state may be from long ago
+					}
+				},
 			}},
 			Routes: routes(),
 		}
@@ -61,18 +72,12 @@ func (f *finisher) round(ctx context.Context) (time.Duration, error) {
 	u := api.UpgradeOf(view)
 	f.unfinished.Store(problem(u))
 	if op := next(view, u, f.node.Now()); op != nil {
-		return reconcile.Idle, f.write(ctx, view, op) // the write triggers the next round
+		return reconcile.Idle, f.write(ctx, op) // the write triggers the next round
 	}
 	return min(reconcile.Until(u.FinalAt, f.node.Now()), longestWait), nil
 }
 
-func (f *finisher) write(ctx context.Context, view *fsm.View, op fsm.Op) error {
-	_, finishes := op.(fsm.FinishUpgrade)
-	if first := kinds.BeforeFinish(view); finishes && first != nil {
-		if _, err := f.node.Commit(ctx, "node:"+f.node.ID, first); err != nil {
-			return err
-		}
-	}
+func (f *finisher) write(ctx context.Context, op fsm.Op) error {
 	res, err := f.node.Propose(ctx, fsm.Command{Actor: "node:" + f.node.ID, Op: op})
 	if err == nil && res.Err != nil {
 		err = res.Err
@@ -90,15 +95,26 @@ func next(view *fsm.View, u wire.Upgrade, now time.Time) fsm.Op {
 	case u.State != wire.UpgradeWaiting:
 		return nil
 	case ready.Format != u.Next:
-		op := shared.Upgrades.Put(api.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
-		if view.Readable(op) != nil {
-			return nil
-		}
-		return op
+		return shared.Upgrades.Put(api.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
 	case !u.FinalAt.IsZero() && !now.Before(u.FinalAt):
 		return fsm.FinishUpgrade{Format: u.Next}
 	}
 	return nil
+}
+
+// skipped names the members that keep the log below fsm.Floor, or that can't read it since a recovery has raised it; "" if there are none.
+// Every node reports this, because the leader may be one of them. A node's own entry is from before its start.
+func skipped(view *fsm.View, self string) string {
+	var old []string
+	for _, n := range view.BelowFloor() {
+		if n.ID != self {
+			old = append(old, n.ID)
+		}
+	}
+	if len(old) == 0 {
+		return ""
+	}
+	return "the upgrade must go through " + fsm.FloorRelease + ": these nodes last ran an older release: " + strings.Join(old, ", ")
 }
 
 // problem returns why an upgrade needs an administrator, or "" if there is none to finish or it becomes final by itself.

@@ -24,10 +24,12 @@ type ReadyUpgrade struct {
 	Since  time.Time `json:"since"`
 }
 
-// UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself. The first release can't read the objects with
-// that time, so an upgrade from the first release always waits for an administrator.
+// UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself.
 func UpgradeOf(v *fsm.View) wire.Upgrade {
 	u := v.Upgrade()
+	if v.HeldBelowFloor() {
+		u.Behind = v.BelowFloor()
+	}
 	out := wire.Upgrade{State: wire.UpgradeWaiting, Format: u.From, Next: u.To, Behind: []string{}}
 	for _, n := range u.Behind {
 		out.Behind, out.State = append(out.Behind, n.ID), wire.UpgradeRolling
@@ -37,9 +39,6 @@ func UpgradeOf(v *fsm.View) wire.Upgrade {
 	}
 	timer, _ := shared.Upgrades.Get(v, UpgradeTimer)
 	out.FinishAfter = cmp.Or(timer.FinishAfter, finishAfter)
-	if v.Readable(fsm.PutObject{}) != nil {
-		out.FinishAfter = wire.FinishNever
-	}
 	ready, _ := shared.Upgrades.Get(v, UpgradeReady)
 	if after, err := wire.ParseDuration(out.FinishAfter); err == nil && out.State == wire.UpgradeWaiting && ready.Format == u.To {
 		out.FinalAt = ready.Since.Add(after)

@@ -97,7 +97,8 @@ func New(t testing.TB, others ...string) *Fleet {
 	return f
 }
 
-// NewUpgraded returns a fleet whose log has an older format. Its only node has this build, and the upgrade is not finished.
+// NewUpgraded returns a fleet whose log has an older format. Its only node has this build, and the upgrade is not finished. Unlike
+// a cluster, it does not raise its log to fsm.Floor, so that a test can store data as that format did.
 func NewUpgraded(t testing.TB, format uint32) *Fleet {
 	f := empty(t, nil)
 	f.format = format
@@ -145,7 +146,10 @@ func (f *Fleet) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) 
 			c.Op = instead
 		}
 	}
-	if refused := f.store.View().Readable(c.Op); refused != nil {
+	if f.View().HeldBelowFloor() {
+		c.Op = f.View().InLogFormat(c.Op)
+	}
+	if refused := f.View().ReadableFormat(c.Op, fsm.FormatOf(c.Op)); refused != nil {
 		return fsm.Result{Err: refused}, nil
 	}
 	c.Time, c.Format = time.Now().Add(f.later), cmp.Or(f.format, f.store.View().Writes())

@@ -143,6 +143,7 @@ var folders = []folder{
 	{"internal/state/causes", state, "says which blocks restrict a VM, why, and what ends them"},
 	{"internal/state/dependency", state, "names the outside servers that a node needs, so that feeds spare them"},
 	{"internal/state/fleetconfig", state, "reads and writes the fleet's configuration file"},
+	{"internal/state/floor", state, "raises the log of an old fleet to the lowest format that this build writes"},
 	{"internal/state/follow", state, "lets periodic work read only what has changed"},
 	{"internal/state/gateallow", state, "says which sources pass a block of the kind `gate`"},
 	{"internal/state/harm", state, "records what is known to be wrong for a customer, and tells when that is over"},

@@ -5,9 +5,7 @@ package kinds
 import (
 	"slices"
 
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
-	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // generations has the kinds that each release has added. A release that adds kinds appends a line.
@@ -36,31 +34,4 @@ func Later(generation int) []string {
 // Known reports whether a kind existed in a generation.
 func Known(generation int, kind string) bool {
 	return slices.Contains(slices.Concat(generations()[:min(generation, Present())]...), kind)
-}
-
-// secondFormat is the command format of the release with the second generation.
-const secondFormat = 6
-
-// markID is the id of the object that says where the first generation ends; see shared.Upgrade.Index.
-const markID = "first-kinds"
-
-// Of returns the generation of an object. stored is the one in its data. The first two generations did not store it, so their objects are
-// told apart by the format that the fleet had when they were written.
-func Of(view *fsm.View, o *fsm.Object, stored int) int {
-	if stored > 0 {
-		return stored
-	}
-	if end, _ := shared.Upgrades.Get(view, markID); view.Format() < secondFormat || o.Revision <= end.Index {
-		return 1
-	}
-	return 2
-}
-
-// BeforeFinish returns the op that must be committed before an upgrade becomes final, so that Of stays correct; nil if none is needed.
-func BeforeFinish(view *fsm.View) fsm.Op {
-	op := shared.Upgrades.Put(markID, shared.Upgrade{Index: view.Index()}, nil)
-	if view.Format() >= secondFormat || view.Readable(op) != nil {
-		return nil
-	}
-	return op
 }

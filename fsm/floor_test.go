@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"net/netip"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+// heldAt returns a state with a format, and a member that reads no more.
+func heldAt(t *testing.T, format uint32) *View {
+	s := NewStore()
+	log := newLog(s)
+	log.format = format
+	log.ok(t, PutNode{Node{ID: "old", Version: "v0", Format: format}})
+	log.ok(t, PutNode{Node{ID: "new", Format: Format}})
+	return s.View()
+}
+
+func TestOldMembersAreNoDeadEnd(t *testing.T) {
+	gateways, at := []netip.Addr{netip.MustParseAddr("192.0.2.1")}, time.Unix(1_800_000_000, 0)
+	for format := uint32(1); format < Floor; format++ {
+		v := heldAt(t, format)
+		for _, op := range []Op{
+			PutNode{Node{ID: "new", Format: Format, AssignableGateways: gateways, IDScopes: []IDScope{{Driver: "proxmox"}}}},
+			RetireNode{ID: "old"}, AdmitNode{}, RenewNode{}, CreateSession{Note: true}, CreateSession{DisplayName: "Ann", Scope: ScopeAdmin},
+			AddBlock{}, LiftBlock{}, LiftReason{}, Unblock{ID: "b1"}, Unblock{ID: "b1", At: at}, Batch{Ops: []Op{FireBlock{}}},
+		} {
+			if refused := v.Readable(op); refused != nil || FormatOf(v.InLogFormat(op)) > format {
+				t.Errorf("format %d does not take %+v: %v", format, op, refused)
+			}
+		}
+		for _, op := range []Op{
+			FinishUpgrade{Format: Floor}, AddBlock{Terms: Terms{NewOnly: true}}, PutObject{Kind: "policy"},
+			Batch{Ops: []Op{AddBlock{}, PutObject{Kind: "policy"}}},
+		} {
+			refused := v.Readable(op)
+			if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "before 0.10.0: old (reads") {
+				t.Errorf("format %d refuses %+v with %v", format, op, refused)
+			}
+		}
+	}
+	if refused := heldAt(t, Floor-1).Readable(PutObject{Kind: ObjectPassive}); refused != nil {
+		t.Errorf("a bypass can't be recorded: %v", refused)
+	}
+}
+
+func TestInLogFormatKeepsTheMeaning(t *testing.T) {
+	gateways, at := []netip.Addr{netip.MustParseAddr("192.0.2.1")}, time.Unix(1_800_000_000, 0)
+	scopes := []IDScope{{Driver: "proxmox"}}
+	for _, c := range []struct {
+		format   uint32
+		op, want Op // want is nil if op stays as it is
+	}{
+		{8, Unblock{ID: "b1", IfRevision: 7}, LiftBlock{ID: "b1", IfRevision: 7}},
+		{8, Unblock{ID: "b1", IfRevision: 7, At: at}, PatchBlock{ID: "b1", IfRevision: 7, EndsAt: &at}},
+		{8, Unblock{ID: "b1", Until: at}, nil},
+		{8, Unblock{ID: "b1", Duration: time.Hour}, nil},
+		{8, Unblock{ID: "b1", Only: []Target{{VM: "vm1"}}}, nil},
+		{8, Unblock{ID: "b1", Note: "paid"}, nil},
+		{9, Unblock{ID: "b1"}, nil},
+		{14, PutNode{Node{AssignableGateways: gateways, IDScopes: scopes}}, PutNode{Node{IDScopes: scopes}}},
+		{15, PutNode{Node{AssignableGateways: gateways, IDScopes: scopes}}, nil},
+		{12, CreateSession{DisplayName: "Ann", Note: true}, CreateSession{Note: true}},
+		{16, AddBlock{Terms: Terms{NewOnly: true}}, nil},
+	} {
+		if c.want == nil {
+			c.want = c.op
+		}
+		if got := heldAt(t, c.format).InLogFormat(c.op); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("in format %d, %+v becomes %+v, want %+v", c.format, c.op, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+// Package floor has the ops that raise the log of a fleet to fsm.Floor. A running fleet, a recovery and a restore all use them.
+package floor
+
+import (
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
+)
+
+// Ops returns the ops that raise a state to fsm.Floor, none if it has that format. Each needs its own log entry, in this order. They can be
+// repeated, also by several nodes at once. Whether all members can read the result is for the caller to check.
+func Ops(view *fsm.View) []fsm.Op {
+	if view.Format() >= fsm.Floor {
+		return nil
+	}
+	return append(markFirstKinds(view), fsm.FinishUpgrade{Format: fsm.Floor})
+}
+
+// secondKindsFormat is the format of the first release with the second generation of kinds of incidents, see feature/internal/kinds.
+const secondKindsFormat = 6
+
+// firstKindsID is the id of the object that says where the first generation ends; see shared.Upgrade.Index.
+const firstKindsID = "first-kinds"
+
+// markFirstKinds returns the op that keeps HasFirstKinds correct once the format no longer tells. Formats 1 and 2 have no objects.
+func markFirstKinds(view *fsm.View) []fsm.Op {
+	op := shared.Upgrades.Put(firstKindsID, shared.Upgrade{Index: view.Index()}, nil)
+	if view.Format() >= secondKindsFormat || view.Format() < fsm.FormatOf(op) {
+		return nil
+	}
+	return []fsm.Op{op}
+}
+
+// HasFirstKinds reports whether an object was written while the fleet knew only the first generation of kinds of incidents.
+func HasFirstKinds(view *fsm.View, o *fsm.Object) bool {
+	end, _ := shared.Upgrades.Get(view, firstKindsID)
+	return view.Format() < secondKindsFormat || o.Revision <= end.Index
+}
