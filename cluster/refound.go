@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/cluster/gossip"
@@ -17,6 +18,7 @@ import (
 	"github.com/palisade/palisade/cluster/members"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/pki"
+	"github.com/palisade/palisade/internal/state/floor"
 	"github.com/palisade/palisade/internal/state/sealed"
 	"github.com/palisade/palisade/internal/util/files"
 )
@@ -38,7 +40,7 @@ type RefoundOptions struct {
 	// Addresses of this node, see Peer. An empty one stays as it was. A new member needs Address and Gossip.
 	Address, Gossip, API string
 
-	Commands []fsm.Op // applied after the beginning of the epoch; a refused one is an error
+	Commands []fsm.Op // applied after the beginning of the epoch and the raise to fsm.Floor; a refused one is an error
 	Retire   []string // nodes that were retired after the state was saved
 	Why      string   // recorded reason for setting the old store aside
 	Lifetime time.Duration
@@ -181,7 +183,8 @@ func (r *refounding) begin() (*fsm.Store, error) {
 		return nil, err
 	}
 	index := max(r.o.View.Index(), r.o.Index) + fsm.EpochIndexGap
-	_, err = applyFirst(state, index, r.now, r.o.Actor, append([]fsm.Op{op}, r.o.Commands...))
+	// The members' entries do not hold the raise back: they say which builds ran when the state was saved, and only this node votes now.
+	_, err = applyFirst(state, index, r.now, r.o.Actor, slices.Concat([]fsm.Op{op}, floor.Ops(r.o.View), r.o.Commands))
 	return state, err
 }
 

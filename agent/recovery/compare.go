@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/floor"
 )
 
 // Loss is a block, or an agreement such as a protected prefix, that exists now and that the restored state lacks.
@@ -242,7 +243,7 @@ func Returns(from, to *fsm.View) []Return {
 }
 
 // Keep returns the ops that carry over all losses that can be carried over. Call Try first, and apply the ops directly after
-// fsm.BeginEpoch: exceptions refer to the ids that their blocks get then.
+// fsm.BeginEpoch and the raise to fsm.Floor: exceptions refer to the ids that their blocks get then.
 func Keep(losses []Loss) []fsm.Op {
 	var out []fsm.Op
 	for _, l := range losses {
@@ -251,12 +252,18 @@ func Keep(losses []Loss) []fsm.Op {
 	return out
 }
 
-// Try applies the ops of the losses to a copy of the restored state (to). If an op is refused, the loss gets the reason as Unkept. Try
-// also completes the ops of exceptions, because the new id of a block depends on which blocks before it are refused.
+// Try applies the ops of the losses to a copy of the restored state (to), which it raises to fsm.Floor as the restore does. If an op is
+// refused, the loss gets the reason as Unkept. Try also completes the ops of exceptions, because the new id of a block depends on which
+// blocks before it are refused.
 func Try(to *fsm.View, losses []Loss) error {
 	state, err := to.Clone()
 	if err != nil {
 		return err
+	}
+	for _, op := range floor.Ops(to) {
+		if _, err := try(state, op); err != nil {
+			return err
+		}
 	}
 	newIDs := map[string]string{} // of blocks, by their old ids
 	for i := range losses {
@@ -269,8 +276,9 @@ func Try(to *fsm.View, losses []Loss) error {
 			}
 			l.ops, l.dependent = append(l.ops, d.putFor(id)), nil
 		}
-		for _, op := range l.ops {
-			res, err := try(state, op)
+		for k := range l.ops {
+			l.ops[k] = onExemption(state.View(), l.ops[k])
+			res, err := try(state, l.ops[k])
 			if err != nil {
 				return err
 			}

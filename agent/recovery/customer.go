@@ -33,7 +33,7 @@ func epoch(v *fsm.View) uint64 {
 
 // lives finds the ids that have gone to another customer since the backup. All later comparisons see the earlier VMs archived.
 func (c *comparison) lives() {
-	if !c.backupIsStale || c.to.Format() < fsm.FormatOf(fsm.ReplaceVM{}) {
+	if !c.backupIsStale {
 		return
 	}
 	var all []fsm.Op
@@ -48,9 +48,23 @@ func (c *comparison) lives() {
 		}, true)
 		all = append(all, c.out[len(c.out)-1].ops...)
 	}
-	for ops := range slices.Chunk(all, fsm.MaxBatchOps) {
-		c.to = c.to.After(fsm.Command{Time: c.to.Time(), Actor: "restore", Op: fsm.Batch{Ops: ops}})
+	c.assume(all)
+}
+
+// assume makes all later comparisons see the restored state as it is after some ops. View.After would refuse the ops that the format of an
+// old backup lacks, which the restore raises first.
+func (c *comparison) assume(ops []fsm.Op) {
+	if len(ops) == 0 {
+		return
 	}
+	state, err := c.to.Clone()
+	if err != nil {
+		return // Try fails for the same reason
+	}
+	for chunk := range slices.Chunk(ops, fsm.MaxBatchOps) {
+		_, _ = try(state, fsm.Batch{Ops: chunk}) // Try reports what goes wrong with these ops
+	}
+	c.to = state.View()
 }
 
 // owners finds the VMs whose owner has changed since the backup.
@@ -72,7 +86,7 @@ func (c *comparison) owners() {
 		}
 		l := Loss{Agreed: true, ops: c.register(vm.ID), What: fmt.Sprintf("VM %s (%s) belongs to %s, but in the restored state to %s",
 			vm.ID, vm.Name, objects.Owner{Account: vm.Owner}, objects.Owner{Account: restored.Owner})}
-		if known { // without OwnerOnly, which the format of an old fleet can't express
+		if known {
 			op := fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}
 			c.keepKindOfChange(&op, vm, restored)
 			l.ops = []fsm.Op{op}
@@ -83,9 +97,8 @@ func (c *comparison) owners() {
 
 // keepKindOfChange keeps an op that carries over a VM's owner from being a sale by staff, unless the original change was one.
 func (c *comparison) keepKindOfChange(op *fsm.DeclareVM, vm, restored *fsm.VM) {
-	recorded := min(c.from.Format(), c.to.Format()) >= fsm.FormatOf(fsm.DeclareVM{ByBilling: true})
 	switch {
-	case !recorded, vm.Owner == restored.Owner, vm.Life != restored.Life, vm.SoldAt.After(restored.SoldAt):
+	case !recordsKindOfChange(c.from), vm.Owner == restored.Owner, vm.Life != restored.Life, vm.SoldAt.After(restored.SoldAt):
 	case vm.Sale != nil && vm.Sale.Index > restored.Revision:
 		op.ByBilling = true
 	case vm.ServiceMove != nil:
@@ -128,9 +141,8 @@ func (c *comparison) objects() {
 			}
 		}
 		for _, id := range slices.Sorted(maps.Keys(objectIDs)) {
-			old := readRecord(c.from, kind, id)
-			if migrated := old == nil && kind.Name() == fsm.ObjectException && c.from.HasExemptions(); !migrated {
-				c.object(old, readRecord(c.to, kind, id))
+			if !c.becameExemption(kind.Name(), id) {
+				c.object(readRecord(c.from, kind, id), readRecord(c.to, kind, id))
 			}
 		}
 	}

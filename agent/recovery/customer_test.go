@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/floor"
 )
 
 const kindForSale = "exceptions_for_sale"
@@ -56,7 +57,7 @@ func restore(t *testing.T, now, backup *log) []Loss {
 	if err := Try(backup.view(), losses); err != nil {
 		t.Fatal(err)
 	}
-	for _, op := range append([]fsm.Op{beginEpoch()}, Keep(losses)...) {
+	for _, op := range slices.Concat([]fsm.Op{beginEpoch()}, floor.Ops(backup.view()), Keep(losses)) {
 		backup.do(op)
 	}
 	return losses
@@ -86,6 +87,9 @@ func TestLossesOfCustomers(t *testing.T) {
 		"withdrawn exception": {format: exceptionFormat,
 			both: ops{exception("b1", "vm1")}, later: ops{deletion("exception", "b1-vm1")},
 			lost: "the exception of VM vm1 from block b1 was removed", unblocks: true},
+		"changed exception": {format: exceptionFormat, both: ops{exception("b1", "vm1")},
+			later: ops{put("exception", "b1-vm1", `{"id":"b1-vm1","block":"b1","vm":"vm1","ends_at":"2000-01-01T00:00:00Z"}`)},
+			lost:  "the exception of VM vm1 from block b1 was changed"},
 		"expired exception": {format: exceptionFormat,
 			both:  ops{put("exception", "e", `{"block":"b1","vm":"vm1","ends_at":"1970-01-01T00:00:05Z"}`)},
 			later: ops{deletion("exception", "e")}},
@@ -168,10 +172,16 @@ func TestAnExceptionIsLostWithARefusedBlock(t *testing.T) {
 }
 
 func TestARestoreKeepsTheLivesOfAnIDApart(t *testing.T) {
+	for _, format := range []uint32{8, fsm.Format} { // of the backup; 8 has neither lives nor an archive
+		keepsLivesApart(t, format)
+	}
+}
+
+func keepsLivesApart(t *testing.T, format uint32) {
 	block, quota := fsm.AddBlock{Target: fsm.Target{VM: "vm1"}}, put("quota", "vm:vm1", `{"bytes":20}`)
 	next := fsm.ReplaceVM{ID: "vm1", Settings: []fsm.ObjectRef{{Kind: "quota", ID: "vm:vm1"}}}
-	now, backup := states(t, []fsm.Op{fsm.FinishUpgrade{Format: fsm.Format}, owned("vm1", "ann"), block, quota},
-		[]fsm.Op{next, owned("vm1", "bob"), block, next, owned("vm1", "eve"), quota})
+	now, backup := statesInFormat(t, format, []fsm.Op{owned("vm1", "ann"), block, quota},
+		[]fsm.Op{fsm.FinishUpgrade{Format: fsm.Format}, next, owned("vm1", "bob"), block, next, owned("vm1", "eve"), quota})
 	losses := restore(t, now, backup)
 	view := backup.view()
 	vm, _ := view.VM("vm1")

@@ -7,9 +7,8 @@ import (
 )
 
 // exemptions finds those that were granted, changed or ended since the backup. They are carried over before the blocks that they pause.
-// The first of these ops migrates a backup from before exemptions.
 func (c *comparison) exemptions() {
-	if !c.backupIsStale || !c.from.HasExemptions() {
+	if !c.backupIsStale || !hasExemptions(c.from) {
 		return
 	}
 	earlier := len(c.out)
@@ -32,11 +31,8 @@ func (c *comparison) exemptions() {
 		ops := append(c.register(e.Subject.VM), fsm.RestoreExemption{Exemption: *e})
 		c.add(Loss{What: exemptionTitle(e) + what, Agreed: true, ops: ops}, known)
 	}
-	if !c.to.HasExemptions() {
-		return
-	}
-	for ops := range slices.Chunk(Keep(c.out[earlier:]), fsm.MaxBatchOps) { // or a block that returns with them would be added again
-		c.to = c.to.After(fsm.Command{Time: c.to.Time(), Actor: "restore", Op: fsm.Batch{Ops: slices.DeleteFunc(ops, declares)}})
+	if hasExemptions(c.to) {
+		c.assume(slices.DeleteFunc(Keep(c.out[earlier:]), declares)) // or a block that returns with them would be added again
 	}
 }
 
@@ -70,16 +66,4 @@ func (c *comparison) endsWithSale(e *fsm.Exemption) bool {
 func sameTerms(a, b *fsm.Exemption) bool {
 	sameExcluded := slices.Equal(a.Excluded, b.Excluded) || b.From.Block != "" // an upgrade widens an exception from one block
 	return a.Subject == b.Subject && a.EndsAt.Equal(b.EndsAt) && a.From.Rate == b.From.Rate && sameExcluded
-}
-
-// isInOldBlock reports whether a backup from before exemptions has this one, as the grace period or an exception of a block.
-func (c *comparison) isInOldBlock(e *fsm.Exemption) bool {
-	b, known := c.to.Block(e.Block)
-	if !known || c.to.HasExemptions() {
-		return false
-	}
-	if b.Target == e.Subject {
-		return b.GraceUntil().Equal(e.EndsAt)
-	}
-	return slices.ContainsFunc(b.Exceptions(), func(x fsm.BlockException) bool { return x.Target == e.Subject && x.EndsAt.Equal(e.EndsAt) })
 }

@@ -43,7 +43,6 @@ func TestARestoreKeepsExemptions(t *testing.T) {
 		if len(losses) != c.losses || slices.ContainsFunc(losses, func(l Loss) bool { return l.Unkept != "" }) {
 			t.Errorf("%s: the losses are %q, want %d that can be kept", name, losses, c.losses)
 		}
-		backup.do(upgrade)
 		if got, want := summary(backup.view()), summary(now.view()); !slices.Equal(got, want) {
 			t.Errorf("%s: the restored state has %q, want %q", name, got, want)
 		}

@@ -101,7 +101,7 @@ func (c *comparison) declare(vm *fsm.VM) []fsm.Op {
 	}
 	n, listed := c.to.Node(vm.Node)
 	switch {
-	case vm.Archived() && !known && c.to.Format() >= fsm.FormatOf(fsm.ArchiveVM{}):
+	case vm.Archived() && !known:
 		return append([]fsm.Op{d}, archive(vm)...)
 	case vm.Epoch == 0:
 		return []fsm.Op{d}
