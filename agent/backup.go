@@ -61,9 +61,7 @@ func (b *backups) Backup(recipients []string) (func(io.Writer) error, error) {
 	}
 	h := backup.Header{Fleet: f.ID, Epoch: f.Epoch, At: time.Now().UTC(), Node: b.node, Build: b.version}
 	from := backup.Source{Header: h, SealKey: key, View: view}
-	if view.Format() >= filesFormat { // until the upgrade is final, the earlier release must be able to read the backup
-		from.Files = func(w io.Writer) error { return b.files.Export(context.Background(), w) } // it ends with the first write that fails
-	}
+	from.Files = func(w io.Writer) error { return b.files.Export(context.Background(), w) } // it ends with the first write that fails
 	return func(w io.Writer) error {
 		if err := from.Write(w, to); err != nil {
 			return fmt.Errorf("backup at index %d: %w", view.Index(), err)

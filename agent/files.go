@@ -9,18 +9,11 @@ import (
 	"github.com/palisade/palisade/internal/node/filestore"
 )
 
-// filesFormat is the first format whose releases keep copies of other nodes' files, and read backups with files.
-const filesFormat = 8
-
-// checksumsFormat is the first format whose releases keep checksums of durable files.
-const checksumsFormat = 10
-
 // newReplicator creates the part that copies the durable files of features to other nodes.
 func (w *wiring) newReplicator(parts *featureParts) *filestore.Replicator {
 	m := w.member
 	r := filestore.NewReplicator(filestore.Options{
 		Node: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Peers: m.peers, Ask: m.cluster.Ask, Log: w.log.With("room", "files"),
-		MayDowngrade: func() bool { return m.store.View().Format() < checksumsFormat },
 	})
 	w.plan.add(stageFleet, "files", m.afterLoad(r.Run))
 	maps.Copy(parts.answers, r.Answers())
@@ -42,8 +35,7 @@ func (m *member) peers() (peers []filestore.Peer) {
 	for _, known := range m.cluster.Members() {
 		p := filestore.Peer{ID: known.ID, Alive: known.Alive || known.Awaited}
 		if n, found := view.Node(known.ID); found {
-			p.Zone, p.Drained, p.Old = n.Zone, n.State == fsm.NodeDrained, n.Format < filesFormat
-			p.Remote = n.Remote
+			p.Zone, p.Drained, p.Remote = n.Zone, n.State == fsm.NodeDrained, n.Remote
 		}
 		peers = append(peers, p)
 	}

@@ -38,7 +38,7 @@ func (i *InventoryConfig) proxmoxPrefix() string {
 // idScopes returns the scopes that this node reports. One that can't be read at present stays as it was.
 func (r *registrar) idScopes(view *fsm.View) []fsm.IDScope {
 	self, known := view.Node(r.cfg.Node.ID)
-	if !known || view.Writes() < idscope.Format {
+	if !known {
 		return nil
 	}
 	scopes := r.cfg.Inventory.IDScopes()

@@ -10,13 +10,8 @@ import (
 
 func TestWhichScopesANodeReports(t *testing.T) {
 	state := fsmtest.New(t)
-	state.Format = 8 // the last one without scopes
 	r := registrarOf(state)
 	r.cfg.Node.ID, r.cfg.Inventory.Driver, r.cfg.Inventory.Proxmox.Dir = "n1", "proxmox", t.TempDir()
-	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
-	if got := r.idScopes(state.View()); got != nil {
-		t.Errorf("before the upgrade is final: %v", got)
-	}
 	known := []fsm.IDScope{{Driver: "proxmox", Prefix: "pve-", Scope: "cluster-a"}}
 	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, IDScopes: known}})
 	if got := r.idScopes(state.View()); !slices.Equal(got, known) {

@@ -11,9 +11,6 @@ import (
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
-// assignableGatewaysFormat is the format that added fsm.Node.AssignableGateways.
-const assignableGatewaysFormat = 15
-
 // addGateways fills in the gateways of this node's entry, and returns their hops. A next hop is a gateway unless the hoster has given its
 // address to a VM. The next hop of a default route, or of the route to a peer, is always a gateway.
 func (r *registrar) addGateways(n *fsm.Node, view *fsm.View) (hops []routes.Hop, err error) {
@@ -66,7 +63,7 @@ func isGuest(v *fsm.View, node string, a netip.Addr) bool {
 }
 
 // awaitRound waits for the registrar's next round. That comes early if a VM gets one of the node's gateways after the log index since, so
-// that the address can be blocked at once. It also does after the first registration and an upgrade, before which the entry could not say
+// that the address can be blocked at once. It also does after a raise to fsm.Floor, before which the entry may not have been able to say
 // which gateways are assignable.
 func (r *registrar) awaitRound(ctx context.Context, n *fsm.Node, since uint64) {
 	if len(n.AssignableGateways) == 0 {
@@ -80,7 +77,7 @@ func (r *registrar) awaitRound(ctx context.Context, n *fsm.Node, since uint64) {
 		if e.VM != nil {
 			return slices.ContainsFunc(e.VM.HeldAddresses(), hasGateway)
 		}
-		return e.Type == fsm.EventFleetUpgraded || e.Node != nil && e.Node.ID == n.ID && len(e.Node.AssignableGateways) == 0
+		return e.Type == fsm.EventFleetUpgraded
 	}
 	for w := r.store.Watch(since); ctx.Err() == nil; {
 		if _, events, err := w.Next(ctx); err != nil || slices.ContainsFunc(events, matters) {

@@ -90,14 +90,12 @@ func (r *registrar) protect() (n fsm.Node, ok bool) {
 func (r *registrar) register(ctx context.Context, n fsm.Node) error {
 	view := r.store.View()
 	n.IDScopes = r.idScopes(view)
-	known, ok := view.Node(n.ID)
-	if !ok || view.Writes() < assignableGatewaysFormat {
-		n.AssignableGateways = nil
-	}
-	if ok && sameNode(*known, n) {
+	op := fsm.PutNode{Node: n}
+	stored, _ := view.InLogFormat(op).(fsm.PutNode)
+	if known, ok := view.Node(n.ID); ok && sameNode(*known, stored.Node) {
 		return nil
 	}
-	res, err := r.propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: fsm.PutNode{Node: n}})
+	res, err := r.propose(ctx, fsm.Command{Actor: "node:" + n.ID, Op: op})
 	if err != nil {
 		return err
 	}

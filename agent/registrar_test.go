@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -110,18 +111,16 @@ func TestADeclaredGatewayWakesTheRegistrar(t *testing.T) {
 	})
 }
 
-func TestAssignableGatewaysWaitForTheUpgrade(t *testing.T) {
-	state := fsmtest.New(t)
-	state.Format = assignableGatewaysFormat - 1
-	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
-	r, gateways := registrarOf(state), []netip.Addr{netip.MustParseAddr("192.0.2.9")}
-	var needed uint32
-	r.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {
-		needed = fsm.FormatOf(c.Op)
-		return fsm.Result{}, nil
+func TestAnEntryThatAnOldLogCanNotHoldIsNotProposedAgain(t *testing.T) {
+	state, gateways := fsmtest.New(t), []netip.Addr{netip.MustParseAddr("192.0.2.9")}
+	state.Format = 14 // the last one without assignable gateways
+	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Gateways: gateways}})
+	r := registrarOf(state)
+	r.propose = func(context.Context, fsm.Command) (fsm.Result, error) {
+		return fsm.Result{}, errors.New("it was proposed")
 	}
-	if err := r.register(t.Context(), fsm.Node{ID: "n1", Gateways: gateways, AssignableGateways: gateways}); err != nil || needed != 1 {
-		t.Errorf("the entry needs format %d: %v", needed, err)
+	if err := r.register(t.Context(), fsm.Node{ID: "n1", Gateways: gateways, AssignableGateways: gateways}); err != nil {
+		t.Error(err)
 	}
 }
 
