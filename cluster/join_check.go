@@ -23,8 +23,8 @@ import (
 )
 
 // A machine that wants to join can first ask a member to call it back. That is a request for admission without a key, so nothing is
-// admitted and the token is not used up. A member with an older build refuses it as invalid. In place of a name, the
-// request has the hash of the machine's key, in hex. The hash proves nothing; it only lets the member predict the answer to a join.
+// admitted and the token is not used up. In place of a name, the request has the hash of the machine's key, in hex. The hash
+// proves nothing; it only lets the member predict the answer to a join.
 
 const (
 	codeCalledBack = "called_back" // code of the refusal whose detail is the CallBack, as JSON
@@ -41,11 +41,11 @@ type CallBack struct {
 	// Errors of connections to the machine's two TCP ports; empty if they were made. A datagram was sent to its gossip port, too.
 	PeerError   string `json:"peer_error,omitempty"`
 	GossipError string `json:"gossip_error,omitempty"`
-	// IDs has the VM ids that the fleet uses. A member of an earlier release leaves it out.
+	// IDs has the VM ids that the fleet uses.
 	IDs *idscope.Usage `json:"ids,omitempty"`
-	// Config has the config keys that must be equal on all nodes. A member of an earlier release leaves it out.
+	// Config has the config keys that must be equal on all nodes.
 	Config *sharedconfig.Keys `json:"config,omitempty"`
-	// Format is that of the fleet's log, which decides the keys in Config. Members that read only formats up to 16 leave it out.
+	// Format is that of the fleet's log. Release 0.10.0 takes from it which keys of Config to compare.
 	Format uint32 `json:"format,omitempty"`
 }
 
@@ -55,8 +55,8 @@ type callBackAnswer struct {
 	Refusal *peerpb.Refusal `json:"refusal,omitempty"` // with which Join would fail
 }
 
-// AskForCallBack makes the member at o.Remote connect to o.Address and o.Gossip. The result is nil if the member does not do that: its
-// build is older, or the token is not valid or used. If the fleet would refuse Join, the error is that *fsm.Error, also beside a result.
+// AskForCallBack makes the member at o.Remote connect to o.Address and o.Gossip. The result is nil if the member does not do that,
+// because the token is not valid or used. If the fleet would refuse Join, the error is that *fsm.Error, also beside a result.
 func AskForCallBack(ctx context.Context, o JoinOptions) (*CallBack, error) {
 	resp, err := askToJoin(ctx, o.Remote, o.Token.Pin(), "", &peerpb.AdmitRequest{
 		Token: o.Token.ID(), Secret: o.Token.Secret(), Node: o.Node, Address: o.Address, Gossip: o.Gossip, Format: fsm.Format,
@@ -92,7 +92,7 @@ func keyHashIn(dataDir string) []byte {
 // predictRefusal returns the refusal that the asking machine would get for Join, nil if there is none. It changes nothing.
 func (c *Cluster) predictRefusal(ctx context.Context, req *peerpb.AdmitRequest) *peerpb.Refusal {
 	key, err := hex.DecodeString(req.GetName())
-	if err != nil || len(key) != sha256.Size { // an older build asks
+	if err != nil || len(key) != sha256.Size { // a request without the hash can't be predicted
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTime)
@@ -164,7 +164,7 @@ func call(ctx context.Context, network, address string) string {
 }
 
 // placeOf returns the id of the token with which a node is to be admitted. A token for several nodes is stored as one token for each, all
-// with the same hash. So the state needs no count, and older builds can read it. A node that asks again gets the one that it has used.
+// with the same hash. So the state needs no count. A node that asks again gets the one that it has used.
 func placeOf(view *fsm.View, id string, hash [sha256.Size]byte, node string) string {
 	free := ""
 	if n, known := view.Node(node); known && n.State == fsm.NodeRetired { // a reinstalled machine needs an unused token

@@ -34,7 +34,7 @@ func AskForPreview(ctx context.Context, o JoinOptions, vms []joining.VM) (joinin
 			return nil, err
 		}
 		if resp.GetRefusal().GetCode() != codePreviewed {
-			return nil, errors.New("the member has an older version, or the token is used")
+			return nil, errors.New("the token is not valid, or is used")
 		}
 		var part joining.Preview
 		if err := json.Unmarshal([]byte(resp.GetRefusal().GetDetail()), &part); err != nil {
