@@ -138,16 +138,10 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 		return nil, errNeedsImage(in.Name)
 	case !known:
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: maxProcesses, Files: maxOpenFiles}
-		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker && checkFinal(v) == nil}
+		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker, CopyMode: state.CopyAuto}
 		a.OwnHosts = ownHostsByDefault(v, b)
-		if requireFormat(v, state.LiveDataFormat) == nil {
-			a.CopyMode = state.CopyAuto
-		}
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || withImage):
 		return nil, otherAccount(a)
-	}
-	if err := s.checkUpgrade(ctx, f, b); err != nil {
-		return nil, err
 	}
 	listen := a.Listen
 	if err := s.change(ctx, a, b); err != nil {
@@ -176,31 +170,7 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 			return nil, err
 		}
 	}
-	return a, changeImageSource(v, a, b)
-}
-
-// checkUpgrade refuses a request with settings that a node of the fleet may not know yet.
-func (s *service) checkUpgrade(ctx context.Context, f api.Fleet, b *apitypes.AppRequest) error {
-	switch {
-	case len(b.SetFiles) > 0:
-		return requireFormat(f.View(), state.FilesFormat)
-	case b.StopForCopy != nil && !*b.StopForCopy:
-		return requireFormat(f.View(), state.LiveDataFormat)
-	case len(b.Args) > 0, len(b.VolumeFolders) > 0, b.DailyCopy != nil && *b.DailyCopy:
-		return requireFormat(f.View(), state.VolumeCareFormat)
-	case b.StopTimeout != 0, b.Restart, b.OwnHosts != nil && *b.OwnHosts:
-		return checkLifecycleFormat(f.View())
-	case needsFinal(b):
-		return checkFinal(f.View())
-	case len(b.SetVariables)+len(b.UnsetVariables) > 0 || b.Health != "" || b.Timeout != 0 || b.StopFirst:
-		return s.checkLeader(ctx, f)
-	}
-	return nil
-}
-
-// needsFinal reports whether a request has settings that the nodes of the last release would drop, see checkFinal.
-func needsFinal(b *apitypes.AppRequest) bool {
-	return b.Sticky != nil && *b.Sticky || len(b.Link) > 0 || b.Worker || b.Command != nil || len(b.Before) > 0 || b.Volume != nil
+	return a, changeImageSource(a, b)
 }
 
 func errNeedsImage(name string) error {
@@ -220,9 +190,6 @@ func otherAccount(a *state.App) error {
 // readApp returns the present state with an app, which is nil if there is none.
 func readApp(ctx context.Context, f api.Fleet, name string) (*fsm.View, *state.App, error) {
 	v, err := f.ReadStrong(ctx)
-	if err == nil {
-		err = checkBuilds(v)
-	}
 	if err != nil {
 		return nil, nil, err
 	}

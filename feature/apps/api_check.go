@@ -9,7 +9,6 @@ import (
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 )
 
@@ -18,17 +17,13 @@ type checkAppInput struct {
 	Body apitypes.AppRequest
 }
 
-// checkApp refuses what putApp would refuse with any image. It has its own route, because an older node could ignore a parameter such as
-// dry_run, and change the app.
+// checkApp refuses what putApp would refuse with any image, and changes nothing.
 func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) (*feature.Output[apitypes.ImageRequirements], error) {
 	a, err := s.requestedApp(ctx, f, &putAppInput{Name: in.Name, Body: in.Body}, true)
 	if err != nil {
 		return nil, err
 	}
-	needs := apitypes.ImageRequirements{
-		Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker,
-		RecordsSource: requireFormat(f.View(), state.ImageSourceFormat) == nil,
-	}
+	needs := apitypes.ImageRequirements{Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker, RecordsSource: true}
 	present := a.Image.Digest
 	a.Image, a.Port = hostapi.Image{}, cmp.Or(a.Port, 80) // the best case: an image that has a port and takes no room
 	a.Command = *cmp.Or(in.Body.Command, &in.Body.Args)
@@ -49,15 +44,12 @@ func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) 
 }
 
 // changeImageSource records where the image of a request came from. A new image without a source clears the old one.
-func changeImageSource(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
+func changeImageSource(a *state.App, b *apitypes.AppRequest) error {
 	if b.Image != "" {
 		a.ImageSource = b.ImageSource
 	}
-	switch {
-	case b.ImageSource == "":
-		return nil
-	case b.Image == "":
+	if b.ImageSource != "" && b.Image == "" {
 		return api.RefuseField("body.image_source", b.ImageSource, "needs the field image; the fleet itself pulls nothing")
 	}
-	return requireFormat(v, state.ImageSourceFormat)
+	return nil
 }

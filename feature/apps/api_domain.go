@@ -28,9 +28,6 @@ func (s *service) addDomain(ctx context.Context, f api.Fleet, in *domainInput) (
 	if err != nil {
 		return nil, err
 	}
-	if err := checkBuilds(v); err != nil {
-		return nil, err
-	}
 	name, fault := domain.Name(in.Domain)
 	claimed, _ := state.Domains.Get(v, name)
 	c := state.ReadApps(v, in.Name, claimed.App)

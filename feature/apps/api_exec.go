@@ -42,7 +42,7 @@ type startExecOutput struct {
 
 // startExec stores a command for a replica. The audit log has that write, with the caller and the command.
 func (s *service) startExec(ctx context.Context, f api.Fleet, in *startExecInput) (*startExecOutput, error) {
-	_, a, err := s.existingApp(ctx, f, in.Name)
+	_, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -77,13 +77,7 @@ var execUser = regexp.MustCompile(`^([\w.-]+(:[\w.-]+)?)?$`)
 
 // newExec checks a request, and returns its exec without storing it.
 func (s *service) newExec(ctx context.Context, f api.Fleet, o execOrder) (*state.Exec, error) {
-	a, format := o.app, uint32(state.VolumeCareFormat)
-	if o.needsLiveData() {
-		format = state.LiveDataFormat
-	}
-	if err := requireFormat(f.View(), format); err != nil {
-		return nil, err
-	}
+	a := o.app
 	if why := state.CommandFault(o.Command); why != "" {
 		return nil, api.RefuseField("body.command", nil, "%s", why)
 	}

@@ -48,7 +48,7 @@ func (s *service) execFromQuery(ctx context.Context, f api.Fleet, in *execQuery)
 	if err := checkLegalHold(ctx, f); err != nil {
 		return nil, err
 	}
-	_, a, err := s.existingApp(ctx, f, in.Name)
+	_, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -16,8 +16,8 @@ type transferInput struct {
 	Body apitypes.AppTransfer
 }
 
-// existingApp is like readApp, but fails if the caller has no such app, or if the leader's build is too old for the change.
-func (s *service) existingApp(ctx context.Context, f api.Fleet, name string) (*state.Catalog, *state.App, error) {
+// existingApp is like readApp, but fails if the caller has no such app.
+func existingApp(ctx context.Context, f api.Fleet, name string) (*state.Catalog, *state.App, error) {
 	v, a, err := readApp(ctx, f, name)
 	switch {
 	case err != nil:
@@ -25,12 +25,12 @@ func (s *service) existingApp(ctx context.Context, f api.Fleet, name string) (*s
 	case a == nil || !mayUse(ctx, f, a.Account):
 		return nil, nil, apitypes.ErrNoApp(name)
 	}
-	return state.ReadApps(v, name), a, s.checkLeader(ctx, f)
+	return state.ReadApps(v, name), a, nil
 }
 
 // transferApp gives an app to another account. With a new tenure, the app loses its copies, releases and output.
 func (s *service) transferApp(ctx context.Context, f api.Fleet, in *transferInput) (*putAppOutput, error) {
-	_, a, err := s.existingApp(ctx, f, in.Name)
+	_, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ type rollbackInput struct {
 
 // rollBack gives an app the image, variables, files and limits of an earlier version. That is a new version, and is tried like any other.
 func (s *service) rollBack(ctx context.Context, f api.Fleet, in *rollbackInput) (*putAppOutput, error) {
-	c, a, err := s.existingApp(ctx, f, in.Name)
+	c, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -69,9 +69,6 @@ type inviteInput struct{ Body apitypes.Invitation }
 
 func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*feature.Output[apitypes.Invited], error) {
 	v := f.View()
-	if err := checkBuilds(v); err != nil {
-		return nil, err
-	}
 	var c state.Catalog
 	c.ReadNodes(v, s.cfg.endpoints())
 	if len(c.Nodes) == 0 || len(c.Pins) == 0 {
@@ -133,9 +130,6 @@ type setHostInput struct {
 func (s *service) setHost(ctx context.Context, f api.Fleet, in *setHostInput) (*stopOutput, error) {
 	v, err := f.ReadStrong(ctx)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkLifecycleFormat(v); err != nil {
 		return nil, err
 	}
 	stored, _ := state.Hosts.Object(v, in.ID)

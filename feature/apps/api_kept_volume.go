@@ -14,11 +14,11 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func keptStatus(c *state.Catalog, v *state.Volume) apitypes.KeptVolumeStatus {
+func keptStatus(v *state.Volume) apitypes.KeptVolumeStatus {
 	k := v.Kept
 	return apitypes.KeptVolumeStatus{
 		ID: v.Place, App: k.App, Account: k.Account, Path: k.Spec.Path, Size: k.Spec.Size, Since: k.Since, Until: k.Until,
-		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, AtRisk: !c.KeepsVolumes, Folders: k.Folders,
+		Replaced: k.Replaced, Saved: v.Saved.Digest != "", Fault: v.Last.Fault, Folders: k.Folders,
 	}
 }
 
@@ -27,7 +27,7 @@ func (s *service) listKept(ctx context.Context, f api.Fleet, _ *struct{}) (*feat
 	c := callersCatalog(ctx, f)
 	for _, v := range c.Kept {
 		if mayUse(ctx, f, v.Kept.Account) {
-			out.Items = append(out.Items, keptStatus(c, v))
+			out.Items = append(out.Items, keptStatus(v))
 		}
 	}
 	slices.SortFunc(out.Items, func(x, y apitypes.KeptVolumeStatus) int { return y.Since.Compare(x.Since) })
@@ -53,12 +53,12 @@ func (s *service) existingKept(ctx context.Context, f api.Fleet, id string) (*st
 }
 
 func (s *service) saveKept(ctx context.Context, f api.Fleet, in *keptInput) (*feature.Output[apitypes.KeptVolumeStatus], error) {
-	c, v, err := s.existingKept(ctx, f, in.ID)
+	_, v, err := s.existingKept(ctx, f, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if v.Job != nil || v.Saved.Digest != "" {
-		return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(c, v)}, nil
+		return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(v)}, nil
 	}
 	v.Job, v.Last = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now()}, state.VolumeResult{}
 	if customer := f.Customer(ctx); customer != "" {
@@ -72,7 +72,7 @@ func (s *service) saveKept(ctx context.Context, f api.Fleet, in *keptInput) (*fe
 		}
 	}
 	_, err = s.node.Commit(ctx, f.Caller(ctx), v.Put(state.KeptID(v.Place)))
-	return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(c, v)}, problem(err)
+	return &feature.Output[apitypes.KeptVolumeStatus]{Body: keptStatus(v)}, problem(err)
 }
 
 func (s *service) sendKept(ctx context.Context, f api.Fleet, in *keptInput, w http.ResponseWriter, r *http.Request) error {

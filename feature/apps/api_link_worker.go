@@ -37,7 +37,7 @@ func workerLink(v *fsm.View, a *state.App, r apitypes.LinkRequest) (state.VMLink
 	return l, nil
 }
 
-// checkWorkerLinks refuses links to workers that the fleet can't store yet, and a second replica of a linked worker.
+// checkWorkerLinks refuses a second replica of a linked worker.
 func checkWorkerLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	if a.Worker && b.Backs > 1 {
 		for o, client := range state.Apps.Each(state.Apps.OfAccount(v, a.Account)) {
@@ -45,9 +45,6 @@ func checkWorkerLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 				return api.RefuseField("body.backs", b.Backs, "must be 1 while the app %s is connected to this worker", o.ID)
 			}
 		}
-	}
-	if len(a.LinkedWorkers()) > 0 {
-		return requireFormat(v, state.WorkerLinksFormat)
 	}
 	return nil
 }

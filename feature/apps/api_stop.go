@@ -88,12 +88,12 @@ func inherit(v *fsm.View, a *state.App) error {
 	if old := c.Ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
 		a.Listen = old.Listen
 	}
-	return inheritVolume(v, a, slices.DeleteFunc(c.KeptOf(a.ID, a.Account), func(kept *state.Volume) bool { return kept.Kept.Replaced }))
+	return inheritVolume(a, slices.DeleteFunc(c.KeptOf(a.ID, a.Account), func(kept *state.Volume) bool { return kept.Kept.Replaced }))
 }
 
 // inheritVolume prefers a kept volume that matches the request. Otherwise it takes the newest that shares a folder with it, because a
 // volume may have gained size and folders since the command that first ran the app.
-func inheritVolume(v *fsm.View, a *state.App, candidates []*state.Volume) error {
+func inheritVolume(a *state.App, candidates []*state.Volume) error {
 	foldersOf := func(kept *state.Volume) []string { return append([]string{kept.Kept.Spec.Path}, kept.Kept.Folders...) }
 	for _, kept := range candidates {
 		if kept.Kept.Spec.Size == a.Volume.Size && a.SetFolders(a.AllFolders(), foldersOf(kept)) {
@@ -101,11 +101,10 @@ func inheritVolume(v *fsm.View, a *state.App, candidates []*state.Volume) error 
 			return nil
 		}
 	}
-	canGrow := requireFormat(v, state.VolumeCareFormat) == nil
 	for _, kept := range candidates {
 		folders := foldersOf(kept)
 		added := slices.DeleteFunc(a.AllFolders(), func(folder string) bool { return slices.Contains(folders, folder) })
-		if !canGrow || len(added) == len(a.AllFolders()) {
+		if len(added) == len(a.AllFolders()) {
 			continue
 		}
 		a.SetFolders(slices.Concat(folders, added), folders)

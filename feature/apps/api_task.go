@@ -25,15 +25,12 @@ type taskOutput struct {
 }
 
 func (s *service) startTask(ctx context.Context, f api.Fleet, in *taskInput) (*taskOutput, error) {
-	c, a, err := s.existingApp(ctx, f, in.Name)
+	c, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	if t, done := s.startedBefore(f.View(), f.Caller(ctx), in, c.TasksOf(a)); t != nil {
 		return &taskOutput{api.Wrote(done, 0), *t}, nil
-	}
-	if err := checkFinal(f.View()); err != nil {
-		return nil, err
 	}
 	if why := state.CommandFault(in.Body.Command); why != "" {
 		return nil, api.RefuseField("body.command", nil, "%s", why)
@@ -70,7 +67,7 @@ func (s *service) startedBefore(v *fsm.View, caller string, in *taskInput, tasks
 }
 
 func (s *service) cancelTask(ctx context.Context, f api.Fleet, in *stopInput) (*stopOutput, error) {
-	c, a, err := s.existingApp(ctx, f, in.Name)
+	c, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}

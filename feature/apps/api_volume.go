@@ -92,9 +92,6 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 
 // checkGrowth refuses a new size or new folders that the volume's host can't provide, because no rollback takes them back.
 func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App) error {
-	if err := requireFormat(view, state.VolumeCareFormat); err != nil {
-		return err
-	}
 	c := state.ReadApps(view, a.ID)
 	v := c.VolumeOf(a)
 	place := c.Places[v.Place]
@@ -124,7 +121,7 @@ func errOldHost(a *state.App) error {
 
 // idleVolume returns an app and its volume. It fails if the app has no volume, or if the volume has a job.
 func (s *service) idleVolume(ctx context.Context, f api.Fleet, name string) (*state.App, state.Volume, error) {
-	c, a, err := s.existingApp(ctx, f, name)
+	c, a, err := existingApp(ctx, f, name)
 	if err != nil {
 		return nil, state.Volume{}, err
 	}

@@ -14,7 +14,7 @@ type cancelRestoreInput struct {
 
 // cancelRestore ends a restore or a load. It also succeeds if that job has failed already.
 func (s *service) cancelRestore(ctx context.Context, f api.Fleet, in *cancelRestoreInput) (*noOutput, error) {
-	c, a, err := s.existingApp(ctx, f, in.Name)
+	c, a, err := existingApp(ctx, f, in.Name)
 	if err != nil {
 		return nil, err
 	}

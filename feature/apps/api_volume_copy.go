@@ -36,9 +36,6 @@ func (s *service) copyVolume(ctx context.Context, f api.Fleet, in *appInput) (*v
 	if err != nil {
 		return nil, err
 	}
-	if err := requireFormat(f.View(), state.VolumeCareFormat); err != nil {
-		return nil, err
-	}
 	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
 	if place := p.Places[v.Place]; place != nil && p.Contacts[place.Host].LacksVolumeCare() {
 		return nil, errOldHost(a)

@@ -19,7 +19,6 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/imagetest"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -230,8 +229,4 @@ func TestWrongFilesAreRefused(t *testing.T) {
 	}
 	call[any](b, "PUT", "/v1/apps/db", at("/var/data/conf"), 200)
 	call[any](b, "PUT", "/v1/apps/db", at("/www/index.html"), 200)
-	err := new(service).checkUpgrade(t.Context(), upgradingFleet(t, state.FilesFormat-1), new(at("/conf")))
-	if code(err) != wire.CodeUpgrade {
-		t.Errorf("before the upgrade is final, the error is %v", err)
-	}
 }

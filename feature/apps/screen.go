@@ -2,27 +2,13 @@ package apps
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
-	"github.com/palisade/palisade/httpapi/wire"
 )
-
-// checkBuilds refuses apps while a node has a build that does not know them. If that node became the leader, it would write the environment
-// of an app into the log without encrypting it.
-func checkBuilds(v *fsm.View) error {
-	for n := range v.Members() {
-		if n.Format < state.AppsFormat {
-			return api.Refuse(wire.CodeUpgrade, "the build of %s does not know apps; upgrade it first, nothing was written", n.ID)
-		}
-	}
-	return nil
-}
 
 // screen encrypts the environment of an app before the leader writes it into the log, and decides whether the app needs new containers.
 func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error) {
@@ -52,7 +38,7 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	if !known && a.Reuses == "" {
 		a.Tenure = state.NewTenure()
 	}
-	transferred := a.Tenure != previous.Tenure && a.Tenure != "" // a node of an earlier version leaves it out
+	transferred := a.Tenure != previous.Tenure && a.Tenure != "" // a request that creates an app has none
 	if !known || transferred {
 		a.Version = max(previous.Version, previous.Newest, r.Version, highestPlace(view, p.ID)) + 1
 		a.First, a.Failed = a.Version, nil
@@ -105,40 +91,8 @@ func sameContainer(a, b *state.App) bool {
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 
-// askSettings asks whether a node's version knows health checks, transfers and changes of single variables. Any answer means yes.
+// askSettings is never asked by this build. A node of 0.10.0 refuses most changes of an app unless the leader answers it.
 const askSettings fsm.Question[struct{}, bool] = "app_settings"
-
-// checkLeader refuses a change that a leader with an earlier version would store only in part.
-func (s *service) checkLeader(ctx context.Context, f api.Fleet) error {
-	leader := f.Leader()
-	if leader == "" || leader == s.node.ID {
-		return nil
-	}
-	if known, err := api.AskOne(ctx, f, askSettings, struct{}{}, leader); err == nil && known == nil {
-		return api.Refuse(wire.CodeUpgrade, "the build of %s, which leads, does not know this change of an app; upgrade it first", leader)
-	}
-	return nil
-}
-
-// checkFinal refuses settings that came with format 7 until the upgrade to it is final. A node of an earlier release would drop them
-// when it changes the app, and would not tell them to its hosts.
-func checkFinal(v *fsm.View) error {
-	if refused := v.Readable(fsm.AddBlock{PublicNote: "any"}); refused != nil { // an op of that format
-		return api.Refusal(refused, nil)
-	}
-	return nil
-}
-
-// checkLifecycleFormat is checkFinal for what came with state.LifecycleFormat.
-func checkLifecycleFormat(v *fsm.View) error { return requireFormat(v, state.LifecycleFormat) }
-
-// requireFormat refuses a request until the upgrade to a command format is final.
-func requireFormat(v *fsm.View, format uint32) error {
-	if refused := v.ReadableFormat(fsm.PutObject{}, format); refused != nil {
-		return api.Refusal(refused, nil)
-	}
-	return nil
-}
 
 // versionOf returns the version number of a changed app. Only promoteOrRollBack returns an app to an earlier version; every other change
 // that needs new containers gets a new number.

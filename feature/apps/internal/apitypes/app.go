@@ -26,7 +26,7 @@ type ImageRequirements struct {
 	Arch          string `json:"arch" doc:"Processor type of the hosts, such as amd64"`
 	MaxImageBytes int64  `json:"max_image_bytes"`
 	Port          bool   `json:"port" doc:"The image must say at which port the app listens, because the settings do not"`
-	RecordsSource bool   `json:"records_source" doc:"PUT /v1/apps/{name} takes image_source; false until the upgrade is final"`
+	RecordsSource bool   `json:"records_source" doc:"PUT /v1/apps/{name} takes image_source; always true"`
 
 	Base       string   `json:"base,omitempty" doc:"The app's present image, for POST /v1/app-images"`
 	BaseLayers []string `json:"base_layers,omitempty" doc:"Digests of its uncompressed layers, which need not be sent again"`

@@ -56,5 +56,5 @@ type KeptVolumeStatus struct {
 	Replaced bool      `json:"replaced,omitempty" doc:"The app has gone on with an archive or a copy. Otherwise the app was stopped"`
 	Saved    bool      `json:"saved,omitempty" doc:"A node has a copy"`
 	Fault    string    `json:"fault,omitempty" doc:"Why the last save has failed"`
-	AtRisk   bool      `json:"at_risk,omitempty" doc:"The upgrade is not final, and a node with the earlier version would delete it"`
+	AtRisk   bool      `json:"at_risk,omitempty" doc:"Always false"`
 }

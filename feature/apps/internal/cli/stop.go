@@ -28,9 +28,6 @@ func (c *stopCmd) Run(ctx context.Context, t console.Terminal) error {
 			"deletes it.\n", keptUntil(v), v.ID)
 		t.Note("An app of the same name and account uses it again if its volume is %s with %s.\n",
 			keptFolders(v), text.Size(v.Size, text.Exact))
-		if v.AtRisk {
-			t.Note("warning: the upgrade is not final, and a node with the earlier version would delete the volume. Save it now.\n")
-		}
 	}
 	return nil
 }

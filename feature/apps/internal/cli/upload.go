@@ -41,12 +41,7 @@ func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, 
 	if err != nil {
 		return stored, err
 	}
-	body.Image = stored.Digest
-	if needs.RecordsSource {
-		body.ImageSource = source
-	} else if source != "" {
-		t.Note("The fleet records where an image came from only once its upgrade is final.\n")
-	}
+	body.Image, body.ImageSource = stored.Digest, source
 	return stored, nil
 }
 

@@ -57,7 +57,7 @@ func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
 // keepReplaced keeps a volume after another place has loaded an archive in its stead. It may have newer data.
 func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 	old := p.Places[before.Old]
-	if old == nil || !p.KeepsVolumes {
+	if old == nil {
 		return
 	}
 	if loaded := now.Job == nil && now.Place != old.ID; !loaded || before.Job.Move {

@@ -41,9 +41,6 @@ func (p *Placer) OverdueCopyProblem() string {
 // can fill neither the log nor a mailbox.
 func (p *plan) warnOwners(view *fsm.View) {
 	const hysteresis = 5 // percent
-	if view.Writes() < state.VolumeCareFormat {
-		return
-	}
 	kind := customers.KindFullVolume
 	for o, warning := range kind.All(view) {
 		a := p.Apps[o.ID]

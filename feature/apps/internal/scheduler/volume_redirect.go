@@ -49,10 +49,8 @@ func (p *plan) willNotCreate(place *state.Place) bool {
 	switch {
 	case report.Volume.Exists, p.Hosts[place.Host] == nil:
 		return false
-	case p.neverArrived(place):
+	case p.neverArrived(place), p.Lost(place.Host):
 		return true
-	case p.Lost(place.Host):
-		return p.KeepsVolumes
 	case !p.Heard(place.Host):
 		return false
 	case report.State == hostapi.Failed:

@@ -42,7 +42,7 @@ type App struct {
 	Set   map[string]string `json:"set,omitempty"`
 	Unset []string          `json:"unset,omitempty"`
 
-	Files []File `json:"files,omitempty"` // sorted by path; only with FilesFormat
+	Files []File `json:"files,omitempty"` // sorted by path
 	// FileKeys has the keys of new files. Like Set, the leader moves them into Sealed.
 	FileKeys map[string]string `json:"file_keys,omitempty"`
 	NewParts []fsm.Op          `json:"-"` // store the contents of new files
@@ -71,14 +71,14 @@ type App struct {
 	// Folders are the paths that the volume has besides Volume.Path, sorted. None is ever removed, not even by a rollback.
 	Folders   []string `json:"folders,omitempty"`
 	DailyCopy bool     `json:"daily_copy,omitempty"` // see VolumeCopies
-	CopyMode  CopyMode `json:"copy_mode,omitempty"`  // only with LiveDataFormat
+	CopyMode  CopyMode `json:"copy_mode,omitempty"`
 	// StopFirst is true if all copies of other versions must have ended before this version starts.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure is a random id that changes when the app is created or transferred. It distinguishes the app from earlier ones with the same
 	// name, and from its time with another account. The ids of its places begin with it, see PlacePrefix.
 	Tenure string `json:"tenure,omitempty"`
 
-	ImageSource string `json:"image_source,omitempty"` // REFERENCE@DIGEST in a registry, for people. Only with ImageSourceFormat
+	ImageSource string `json:"image_source,omitempty"` // REFERENCE@DIGEST in a registry, for people
 
 	Restarts int       `json:"restarts,omitempty"` // how often people have asked for new containers
 	Reuses   string    `json:"reuses,omitempty"`   // the place of the KeptVolume with which the app begins
@@ -100,9 +100,6 @@ func (a *App) Level(front bool) int {
 	}
 	return 0
 }
-
-// ImageSourceFormat is the command format of the first release that knows App.ImageSource.
-const ImageSourceFormat = 15
 
 // TunnelPort returns the UDP port of the app's tunnels on its fronts.
 func (a *App) TunnelPort() uint16 { return uint16(firstTunnelPort + a.Number) }

@@ -35,10 +35,9 @@ type Catalog struct {
 	TaskPlaces map[string][]*Place   // by app
 	FileParts  map[string][]byte     // by id; only from ReadAll
 
-	Ended        map[string]*App    // stopped apps, by name
-	Kept         map[string]*Volume // by place
-	LegalHold    map[string]bool    // by the account of a kept volume
-	KeepsVolumes bool               // no node can have a build that would delete kept volumes
+	Ended     map[string]*App    // stopped apps, by name
+	Kept      map[string]*Volume // by place
+	LegalHold map[string]bool    // by the account of a kept volume
 
 	LinkKeys   map[string]hostapi.Key // by LinkID
 	LinkedVMs  map[string]bool        // by id

@@ -13,9 +13,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// FilesFormat is the data format that introduced App.Files. Requests with files are refused until the fleet's upgrade to it is final.
-const FilesFormat = 17
-
 const (
 	// MaxFileBytes limits the size of all files of an app together.
 	MaxFileBytes = 64 << 10

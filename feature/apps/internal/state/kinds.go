@@ -72,15 +72,3 @@ const (
 	WebID     = "fleet"
 	CreatedID = "by_customers"
 )
-
-// AppsFormat is the command format of the first release that knows apps.
-const AppsFormat = 5
-
-// LifecycleFormat is the command format of the first release that knows stop timeouts, restarts, ended apps, kept volumes and own hosts.
-const LifecycleFormat = 8
-
-// VolumeCareFormat is the command format of the first release that knows App.Args, App.Folders, growing volumes, their copies, and execs.
-const VolumeCareFormat = 15
-
-// LiveDataFormat is the command format of the first release that knows App.CopyMode, and the input and user of an Exec.
-const LiveDataFormat = 16

@@ -14,9 +14,6 @@ const (
 	FirstLinkAt  = 240 // in the app's network
 )
 
-// WorkerLinksFormat is the command format of the first release that knows links to workers.
-const WorkerLinksFormat = 15
-
 // VMLink lets an app reach TCP ports of a VM or a worker of its account.
 type VMLink struct {
 	Name    string     `json:"name"` // the host name in the app's containers
@@ -24,7 +21,7 @@ type VMLink struct {
 	Address netip.Addr `json:"address"` // of the VM
 	Ports   []uint16   `json:"ports"`
 	Slot    int        `json:"slot"` // unique in the app; see App.Alias
-	// Worker is the name of an app, in place of VM and Address. Only with WorkerLinksFormat.
+	// Worker is the name of an app, in place of VM and Address.
 	Worker string `json:"worker,omitempty"`
 }
 

@@ -86,7 +86,7 @@ func newCatalog(v *fsm.View) *Catalog {
 		Releases: map[string]*Release{}, Versions: map[string][]*Release{},
 		Domains: map[string]*Domain{}, DomainsOf: map[string][]*Domain{}, Certificates: map[string]*Certificate{},
 		Tasks: map[string][]*AppTask{}, TaskPlaces: map[string][]*Place{},
-		Volumes: map[string]*Volume{}, Kept: map[string]*Volume{}, LegalHold: map[string]bool{}, KeepsVolumes: v.Writes() >= LifecycleFormat,
+		Volumes: map[string]*Volume{}, Kept: map[string]*Volume{}, LegalHold: map[string]bool{},
 		Pages: map[string]hostapi.Suspension{}, Next: make(chan struct{}),
 	}
 	c.Web, _ = WebSettings.Get(v, WebID)

@@ -24,7 +24,7 @@ type CopyMode string
 
 // The modes.
 const (
-	CopyStopped CopyMode = ""       // as for all apps from before LiveDataFormat
+	CopyStopped CopyMode = ""       // also in apps that were stored before they had a CopyMode
 	CopyFrozen  CopyMode = "freeze" // its writes wait
 	CopyAuto    CopyMode = "auto"   // frozen while the daily copy is on; the default of a new app
 )

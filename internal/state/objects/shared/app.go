@@ -18,10 +18,9 @@ type App struct {
 // Apps have their names as ids. feature/apps writes all kinds of this file. A restore carries none of them over, because they depend on
 // hosts, images and sealed secrets, which the backup may lack.
 var Apps = objects.Declare(objects.Spec[App]{
-	Name:    "app",
-	Limit:   MaxApps,
-	Formats: []objects.Format[App]{{Since: 6, Lost: "apps"}},
-	Owner:   func(_ string, a *App) objects.Owner { return objects.Owner{Account: a.Account} },
+	Name:  "app",
+	Limit: MaxApps,
+	Owner: func(_ string, a *App) objects.Owner { return objects.Owner{Account: a.Account} },
 	Restore: &objects.Restore[App]{
 		Title: func(id string, _ *App, o objects.Owner) string { return "app " + id + " of " + o.String() },
 		Rules: objects.RestoreRules{
