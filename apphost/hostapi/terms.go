@@ -37,7 +37,7 @@ type Departure struct {
 	WaitsFor []string `json:"waits_for,omitempty"` // a sentence for each app
 }
 
-// Departure asks what this host waits for before it can leave. Nodes of earlier releases refuse the request.
+// Departure asks what this host waits for before it can leave.
 func (c *Client) Departure(ctx context.Context) (d Departure, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

@@ -59,7 +59,7 @@ func Evaluate(t hostapi.Terms, a hostapi.Assignments) map[string]Verdict {
 		default:
 			staying = append(staying, b)
 		}
-		v.Urgent = v.Reason != "" || blocked(b) || a.Leaving && handsOver(b)
+		v.Urgent = v.Reason != "" || b.Blocked || a.Leaving && handsOver(b)
 		verdicts[b.ID] = v
 	}
 	return verdicts
@@ -75,9 +75,6 @@ func rank(b hostapi.Back) int {
 	}
 	return 0
 }
-
-// blocked reports whether the app's account is blocked. Nodes of earlier releases don't set Back.Blocked.
-func blocked(b hostapi.Back) bool { return b.Blocked || b.Suspended && !b.Ending }
 
 // handsOver reports whether the fleet has told the app to stop, so that another host can run it.
 func handsOver(b hostapi.Back) bool {

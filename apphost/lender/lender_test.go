@@ -43,7 +43,7 @@ func TestOnlyTheCustomersOwnReasonsGetTheWholeStopTimeout(t *testing.T) {
 	}{
 		"removed":                      {back: hostapi.Back{Ending: true, Suspended: true}},
 		"restored":                     {back: hostapi.Back{Volume: &held}},
-		"blocked by an earlier node":   {back: hostapi.Back{Suspended: true}, urgent: true},
+		"blocked":                      {back: hostapi.Back{Suspended: true, Blocked: true}, urgent: true},
 		"removed and blocked":          {back: hostapi.Back{Ending: true, Suspended: true, Blocked: true}, urgent: true},
 		"leaving, not replaced yet":    {back: hostapi.Back{Volume: &hostapi.Volume{}}, leaving: true},
 		"leaving, replaced":            {back: hostapi.Back{Ending: true, Suspended: true}, leaving: true, urgent: true},

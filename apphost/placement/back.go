@@ -400,7 +400,7 @@ func sameApp(a, b *Back) bool {
 	for _, o := range []*Back{&x, &y} {
 		o.Fronts, o.Names, o.Upload, o.Health, o.Timeout = nil, nil, 0, "", 0
 		o.StopTimeout, o.HealthOrigins, o.SickAlone = 0, nil, false
-		o.Image.Unpacked = 0 // a node of an earlier version leaves it out
+		o.Image.Unpacked = 0 // an estimate; the digest identifies the image
 		o.Environment = nil  // each encryption of the same content gives other bytes
 	}
 	return reflect.DeepEqual(x, y)

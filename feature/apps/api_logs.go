@@ -2,7 +2,6 @@ package apps
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
@@ -47,8 +46,7 @@ func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*fe
 	}
 	answers, silent := fanout.Ask(ctx, live.OtherNodes(&s.node), logstore.AskLines, q)
 	for _, answer := range answers {
-		// Earlier versions ignore q.Before.
-		all = append(all, slices.DeleteFunc(*answer.Answer, func(l logstore.Line) bool { return !q.Matches(l) })...)
+		all = append(all, *answer.Answer...)
 	}
 	if !known && len(all) == 0 {
 		return nil, apitypes.ErrNoApp(in.Name)

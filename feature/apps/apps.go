@@ -120,5 +120,4 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(vmlink.AskLinks.By(s.linker.Answer))
 	add(metering.AskPending.By(s.counter.Answer))
-	add(metering.AskMonth().By(s.counter.AnswerMonth))
 }

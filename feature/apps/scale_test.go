@@ -11,7 +11,6 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
-	"github.com/palisade/palisade/feature/apps/internal/metering"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/cputime"
@@ -128,18 +127,6 @@ func TestOneAppIsShownAsInTheListOfAll(t *testing.T) {
 		shown.Usage = nil // lists leave it out
 		if !reflect.DeepEqual(shown, listed) || shown.State != "running" || (shown.Reason != "") != (shown.Name == "shop") {
 			t.Errorf("the app is %+v, but is listed as %+v", shown, listed)
-		}
-	}
-}
-
-func TestALeaderOfAnEarlierReleaseTellsItsPendingUsage(t *testing.T) {
-	b := withApps(t, 2)
-	want := b.as("ann", "GET", "/v1/app-usage", nil, 200)
-	for _, topic := range []string{string(metering.AskPending), string(metering.AskMonth())} {
-		b.Set(func() { delete(b.Peers["n1"].Answers, topic) })
-		answersMonth := topic == string(metering.AskPending)
-		if got := b.as("ann", "GET", "/v1/app-usage", nil, 200); (got == want) != answersMonth {
-			t.Errorf("without %s, the usage is %s; with all questions it is %s", topic, got, want)
 		}
 	}
 }

@@ -44,7 +44,7 @@ const (
 // forDNS or forCertificate, followed by the host name.
 const AskWaits fsm.Question[Query, map[string]string] = "app_domains"
 
-// Query narrows AskWaits. A leader of an earlier release ignores it.
+// Query narrows AskWaits.
 type Query struct {
 	Names []string `json:"names,omitempty"` // host names; empty for all
 }

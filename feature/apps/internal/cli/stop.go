@@ -48,7 +48,7 @@ type endRequest struct {
 	FreeName, DeleteVolumes bool
 }
 
-// endPath returns the path and query of a request. It leaves out unused parameters, because a node of an earlier release refuses them.
+// endPath returns the path and query of a request.
 func endPath(in endRequest) string {
 	query := url.Values{}
 	if in.Account != "" {

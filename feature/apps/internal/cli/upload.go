@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"net/url"
 	"os"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -28,8 +26,8 @@ const progressEvery = 3 * time.Second
 
 // upload has the fleet check the request for an app, then sends the image, and adds it to the request.
 func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
-	needs, err := checkRequest(ctx, t, app.name, body)
-	if err != nil {
+	var needs apitypes.ImageRequirements
+	if err := t.Send(ctx, http.MethodPost, appPath(app.name)+"/check", body, &needs); err != nil {
 		return apitypes.StoredImage{}, err
 	}
 	stored, source, err := c.sendImage(ctx, t, app.image, needs)
@@ -71,16 +69,6 @@ func (c *runCmd) sendImage(
 	}
 	stored, err = archive.send(ctx, t, query)
 	return stored, archive.source, err
-}
-
-func checkRequest(ctx context.Context, t console.Terminal, app string, body *apitypes.AppRequest) (apitypes.ImageRequirements, error) {
-	var needs apitypes.ImageRequirements
-	err := t.Send(ctx, http.MethodPost, appPath(app)+"/check", body, &needs)
-	if problem, refused := errors.AsType[*wire.Problem](err); refused && problem.Code == wire.CodeNotFound {
-		// An older node lacks this route. It checks everything after the upload, the processor type too.
-		return apitypes.ImageRequirements{Arch: runtime.GOARCH, MaxImageBytes: math.MaxInt64}, nil
-	}
-	return needs, err
 }
 
 // archiveStream is the archive of an image on its way to the fleet. It needs no temporary file.

@@ -49,7 +49,7 @@ func TestWhatMayBeAFileIsNeverPulled(t *testing.T) {
 	}
 }
 
-// slowLine imitates an API that waits before it reads an upload. Its check of an app's options returns the field refusal.
+// slowLine imitates an API that waits before it reads an upload. Its check of an app's options fails if refusal is set.
 type slowLine struct {
 	console.Terminal
 
@@ -57,8 +57,14 @@ type slowLine struct {
 	uploaded, notes bytes.Buffer
 }
 
-func (l *slowLine) Send(context.Context, string, string, any, any) error {
-	return &wire.Problem{Code: l.refusal}
+func (l *slowLine) Send(_ context.Context, _, _ string, _, out any) error {
+	if l.refusal != "" {
+		return &wire.Problem{Code: l.refusal}
+	}
+	if needs, ok := out.(*apitypes.ImageRequirements); ok {
+		needs.MaxImageBytes = 1 << 30
+	}
+	return nil
 }
 
 func (l *slowLine) Note(format string, args ...any) { fmt.Fprintf(&l.notes, format, args...) }
@@ -84,7 +90,7 @@ func TestAnArchiveIsCompressedOnceAndOnlyAfterTheCheck(t *testing.T) {
 		if line, err := upload(plain, wire.CodeInvalid); err == nil || line.uploaded.Len() > 0 {
 			t.Errorf("with a bad option, %d bytes were uploaded: %v", line.uploaded.Len(), err)
 		}
-		line, err := upload(plain, wire.CodeNotFound) // as from an older node
+		line, err := upload(plain, "")
 		sent := line.uploaded.Bytes()
 		if err != nil || len(sent) > len(plain)/10 || !strings.Contains(line.notes.String(), " of 5") {
 			t.Fatalf("%d of %d bytes were uploaded, with the notes %q: %v", len(sent), len(plain), &line.notes, err)
@@ -94,7 +100,7 @@ func TestAnArchiveIsCompressedOnceAndOnlyAfterTheCheck(t *testing.T) {
 		if got, err := z.DecodeAll(sent, nil); !bytes.Equal(got, plain) {
 			t.Error("the archive has changed:", err)
 		}
-		if line, err := upload(sent, wire.CodeNotFound); !bytes.Equal(line.uploaded.Bytes(), sent) {
+		if line, err := upload(sent, ""); !bytes.Equal(line.uploaded.Bytes(), sent) {
 			t.Error("a compressed archive has changed:", err)
 		}
 	})

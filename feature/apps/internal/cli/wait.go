@@ -39,7 +39,7 @@ func await(ctx context.Context, t console.Terminal, asked *apitypes.AppStatus, l
 			return err
 		}
 		since(&failing, status.State == "failed")
-		since(&running, status.State == "running" && servesOnly(&status, asked.Version))
+		since(&running, status.State == "running" && slices.Equal(status.Serving, []int{asked.Version}))
 		switch {
 		case status.Failed != nil && status.Failed.Version == asked.Version:
 			return errors.New(failure(ctx, t, &status))
@@ -74,16 +74,6 @@ func since(begin *time.Time, condition bool) {
 	} else if begin.IsZero() {
 		*begin = time.Now()
 	}
-}
-
-// servesOnly reports whether this version of a running app gets all visitors.
-func servesOnly(a *apitypes.AppStatus, version int) bool {
-	if a.Serving != nil {
-		return slices.Equal(a.Serving, []int{version})
-	}
-	return !slices.ContainsFunc(a.Places, func(p apitypes.AppPlace) bool { // fallback: older nodes do not send Serving
-		return p.Role == state.Back && p.Version != version && p.State == string(hostapi.Running)
-	})
 }
 
 // reasons returns what an app and the copies of its present version wait for.

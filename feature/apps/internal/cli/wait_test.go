@@ -37,7 +37,7 @@ func (*terminal) PrintText(_ string) error { return nil }
 // TestOnlyTheFailureOfThisChangeIsAnError: an app that has returned to an older version can be scaled without an error.
 func TestOnlyTheFailureOfThisChangeIsAnError(t *testing.T) {
 	failed := &state.FailedVersion{Version: 2, Reason: "no database"}
-	now := apitypes.AppStatus{Name: "shop", Version: 1, State: "running", Failed: failed}
+	now := apitypes.AppStatus{Name: "shop", Version: 1, State: "running", Serving: []int{1}, Failed: failed}
 	if err := await(t.Context(), &terminal{status: now}, &now, time.Minute); err != nil {
 		t.Error("the failure of an earlier version is reported:", err)
 	}

@@ -180,9 +180,6 @@ func (c *Tracker) Reported(ctx context.Context) map[string]Contact {
 // newer merges more into all. For each host, it keeps the last call and the last report, which may have gone to different nodes.
 func newer(all, more map[string]Contact) {
 	for host, c := range more {
-		if c.Reported.IsZero() && c.Places != nil { // from a node with an earlier build
-			c.Reported = c.Heard
-		}
 		last := all[host]
 		if c.Heard.After(last.Heard) {
 			last.Heard, last.From = c.Heard, c.From

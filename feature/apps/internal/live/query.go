@@ -8,7 +8,7 @@ import (
 // AskContacts asks a node for the hosts that have called it.
 const AskContacts fsm.Question[Query, map[string]Contact] = "app_hosts"
 
-// Query narrows AskContacts. Nodes of earlier releases ignore it, and send all that they have.
+// Query narrows AskContacts.
 type Query struct {
 	// Places has the hosts to send, each with the places whose reports are needed. nil asks for everything.
 	Places map[string][]string `json:"places,omitzero"`

@@ -2,7 +2,6 @@ package metering
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
@@ -40,11 +39,6 @@ func (q *Query) appendEntries(all []apitypes.UsedThere, host string, l state.Led
 // AskPending asks the leader for the usage that it has not committed yet.
 const AskPending fsm.Question[Query, []apitypes.UsedThere] = "app_pending_usage"
 
-// AskMonth returns the question that earlier releases use instead of AskPending. It always covers a whole month.
-func AskMonth() fsm.Question[string, []apitypes.UsedThere] {
-	return fsm.Question[string, []apitypes.UsedThere](state.Ledgers.Name())
-}
-
 // Answer answers AskPending.
 func (c *Counter) Answer(_ context.Context, q Query) *[]apitypes.UsedThere {
 	c.lock.Lock()
@@ -57,11 +51,6 @@ func (c *Counter) Answer(_ context.Context, q Query) *[]apitypes.UsedThere {
 		}
 	}
 	return &all
-}
-
-// AnswerMonth answers AskMonth.
-func (c *Counter) AnswerMonth(ctx context.Context, month string) *[]apitypes.UsedThere {
-	return c.Answer(ctx, Query{Month: month})
 }
 
 // Read returns the selected usage, including what the leader has not committed yet.
@@ -104,13 +93,8 @@ func uncommitted(ctx context.Context, f api.Fleet, q Query) []apitypes.UsedThere
 		return nil
 	}
 	pending, err := api.AskOne(ctx, f, AskPending, q, leader)
-	if err == nil && pending == nil {
-		pending, err = api.AskOne(ctx, f, AskMonth(), q.Month, leader)
-	}
 	if err != nil || pending == nil {
 		return nil
 	}
-	return slices.DeleteFunc(*pending, func(u apitypes.UsedThere) bool {
-		return !q.hasLedger(ledgerOf{q.Month, u.Host}) || !q.hasEntry(u.App, u.Account)
-	})
+	return *pending
 }

@@ -30,7 +30,7 @@ const (
 // AskReasons asks the leader why apps have fewer places than they should, by app.
 const AskReasons fsm.Question[Query, map[string]string] = "app_reasons"
 
-// Query narrows AskReasons. A leader of an earlier release ignores it.
+// Query narrows AskReasons.
 type Query struct {
 	Apps []string `json:"apps,omitempty"` // empty for all
 }
