@@ -129,16 +129,15 @@ final class Palisade
 
     /**
      * Reports the states of services. The fleet blocks the VMs of suspended ones and unblocks those of active ones, as
-     * docs/reference/billing-api.md describes. It needs Palisade 0.7.
+     * docs/reference/billing-api.md describes.
      *
      * @param iterable<array{id: int|string, client?: int|string, vm?: string, state: string, note?: string, error?: string, addresses?: string[]}> $services
      *     state: "active", "suspended", "ended" or "unmanaged".
-     *     addresses: send them only after an answer with "accepts_addresses", and send the states without them first. Palisade 0.9
-     *         refuses such a line, so its payment would lift nothing. Without the key they stay, and [] removes them.
+     *     addresses: without the key they stay, and [] removes them.
      * @param array{queried_at: float, by: string, complete?: bool, set_owners?: bool, kind?: string, keep_debtors_blocked?: bool, allow_lifting?: int, dry_run?: bool} $options
      *     queried_at: microtime(true) from just before you read the services.
      *     complete: these are all active and suspended services.
-     *     set_owners: true makes the client of each service the owner of its VM. It needs Palisade 0.8. With "by" => "name", an admin
+     *     set_owners: true makes the client of each service the owner of its VM. With "by" => "name", an admin
      *         must trust the token's names; answers then have "trusts_names".
      *
      * @return array as for sync(), and "services" with each "problem", "missing" with the ids that you have left out, and "warnings"

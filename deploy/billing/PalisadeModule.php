@@ -153,11 +153,7 @@ final class PalisadeModule
                 $contacts[] = ['account' => $this->config['account_prefix'] . $client['id'], 'name' => $name] + $client;
             }
         }
-        try {
-            $problems = (new Palisade($this->config))->setContacts($contacts)['problems'];
-        } catch (PalisadeError $e) {
-            throw $e->status === 404 ? new PalisadeSetupError('no contact data is stored until the nodes are upgraded') : $e;
-        }
+        $problems = (new Palisade($this->config))->setContacts($contacts)['problems'];
         foreach (array_slice($problems, 0, self::MAX_LOGGED) as $problem) {
             $this->say("contact data of account {$problem['account']}: {$problem['problem']}");
         }
@@ -372,7 +368,7 @@ final class PalisadeModule
         $print = static fn (...$cells) => vprintf("%-8s %-7s %-10s %-18s %s\n", array_map([self::class, 'printable'], $cells));
         $print('SERVICE', 'CLIENT', 'STATUS', 'NAMES', 'VM');
         foreach ($services as $service) {
-            $result = $results[$service['id']] ?? ['problem' => 'the nodes need Palisade 0.7 to check this'];
+            $result = $results[$service['id']];
             if (isset($result['problem'])) {
                 [$wrong, $found] = [true, "WRONG: {$result['problem']}"];
             } elseif ($result['match'] === 'bound' && isset($result['vm'])) {

@@ -29,14 +29,7 @@ final class PalisadeQuotas
      */
     public function sync(array $services, bool $complete): void
     {
-        try {
-            $quotas = $this->palisade->quotas();
-        } catch (PalisadeError $e) {
-            if ($e->status === 404 && $this->config['quotas'] === []) { // a release without quotas
-                return;
-            }
-            throw $e;
-        }
+        $quotas = $this->palisade->quotas();
         $tagged = array_filter($quotas, static fn (array $quota): bool => strpos($quota['tag'] ?? '', self::TAG) === 0);
         $unused = $tagged;
         $byTag = $wantedOn = [];
@@ -91,9 +84,8 @@ final class PalisadeQuotas
         try {
             $vm = $options['by'] === 'id' ? $service['vm'] : $this->palisade->vm($service['vm'], $options)['id'];
             $quota = $quotas["vm:$vm"] ?? [];
-            // A release without tags leaves the field out, and must not get the same request in each run.
-            if ($service['terms'] + self::DEFAULTS != ($quota['terms'] ?? []) || ($quota['tag'] ?? $tag) !== $tag) {
-                $this->put($vm, $service['terms'], $tag, ['by' => 'id'] + $options);
+            if ($service['terms'] + self::DEFAULTS != ($quota['terms'] ?? []) || ($quota['tag'] ?? '') !== $tag) {
+                $this->palisade->setQuota($vm, $service['terms'], ['by' => 'id', 'tag' => $tag] + $options);
             }
 
             return $vm;
@@ -101,18 +93,6 @@ final class PalisadeQuotas
             $this->report($e, "service {$service['id']} does not have the quota of its product");
 
             return null;
-        }
-    }
-
-    private function put(string $vm, array $terms, string $tag, array $options): void
-    {
-        try {
-            $this->palisade->setQuota($vm, $terms, ['tag' => $tag] + $options);
-        } catch (PalisadeError $e) {
-            if ($e->status !== 422 || strpos($e->getMessage(), 'query.tag') === false) {
-                throw $e;
-            }
-            $this->palisade->setQuota($vm, $terms, $options); // the first run after the node's upgrade adds the tag
         }
     }
 

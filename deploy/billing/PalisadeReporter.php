@@ -110,7 +110,7 @@ final class PalisadeReporter
                 throw $e;
             }
 
-            return false; // the node is older, or the report itself will say what is wrong
+            return false; // the report itself will say what is wrong
         }
     }
 
@@ -119,9 +119,6 @@ final class PalisadeReporter
     {
         if ($this->config['address_fields'] === []) {
             return '"address_fields" is empty';
-        }
-        if (empty($result['accepts_addresses'])) {
-            return 'no address is reported until all nodes are upgraded, and the upgrade is final';
         }
 
         return $this->config['by'] === 'name' && empty($result['trusts_names']) ? self::UNTRUSTED_NAMES : '';
@@ -137,11 +134,7 @@ final class PalisadeReporter
         try {
             $live = array_filter($services, static fn (array $s): bool => in_array($s['state'], ['active', 'suspended'], true));
             [$addresses, $warnings] = $this->fields->read(array_column($live, 'id'));
-            $second = $this->send($services, $options, $addresses);
-            if (empty($second['accepts_addresses'])) { // an older node has answered, and shows the refused lines in its status
-                return self::merge($result, $this->send($services, $options));
-            }
-            $result = ['addresses' => $addresses] + self::merge($result, $second);
+            $result = ['addresses' => $addresses] + self::merge($result, $this->send($services, $options, $addresses));
         } catch (PalisadeSetupError $e) {
             $warnings = [$e->getMessage()];
         } catch (Throwable $e) {
@@ -161,19 +154,12 @@ final class PalisadeReporter
         try {
             return $palisade->reconcile(self::lines($services, $addresses), $options);
         } catch (PalisadeError $e) {
-            if ($e->status === 422 && $options['set_owners'] && strpos($e->getMessage(), 'set_owners') !== false) {
-                $result = $this->send($services, ['set_owners' => null] + $options, $addresses);
-                if ($options['by'] !== 'name') { // untrusted names are normal, and check.php explains them
-                    $result['warnings'][] = 'no owner is set until the nodes are upgraded';
-                }
-
-                return $result;
-            }
-            if ($e->status !== 404) {
+            if ($e->status !== 422 || !$options['set_owners'] || strpos($e->getMessage(), 'set_owners') === false) {
                 throw $e;
             }
 
-            return $this->sendToOlderNode($palisade, $services, $options) + ['services' => []];
+            // The fleet does not trust this token's names. That is normal, and check.php explains it.
+            return $this->send($services, ['set_owners' => null] + $options, $addresses);
         }
     }
 
@@ -182,28 +168,5 @@ final class PalisadeReporter
         foreach ($services as $service) {
             yield ['client' => $service['owner'], 'addresses' => $addresses[$service['id']] ?? null] + $service;
         }
-    }
-
-    /** Nodes before 0.7 take only single blocks and lists of debtors. */
-    private function sendToOlderNode(Palisade $palisade, array $services, array $options): array
-    {
-        foreach (array_filter(array_column($services, 'error', 'id')) as $id => $error) { // leaving the service out would unblock it
-            throw new PalisadeSetupError("nothing is blocked or unblocked because of service $id: $error");
-        }
-        $services = array_filter($services, static fn (array $s): bool => $s['vm'] !== '');
-        if (!empty($options['complete'])) {
-            $debtors = array_filter($services, static fn (array $s): bool => $s['state'] === 'suspended');
-            $pairs = array_map(static fn (array $s): array => [$s['vm'], $s['owner']], $debtors);
-            $result = $palisade->sync($pairs, array_intersect_key($options, array_flip(['by', 'kind', 'allow_lifting', 'dry_run'])));
-            $problems = array_merge(array_column($result['results'], 'problem'), [$result['problem'] ?? []]);
-
-            return $result + ['warnings' => array_column($problems, 'detail')];
-        }
-        foreach ($services as $service) {
-            $method = $service['state'] === 'suspended' ? 'suspend' : 'unsuspend';
-            $palisade->$method($service['vm'], ['owner' => $service['owner'], 'note' => $service['note']] + $options);
-        }
-
-        return ['results' => []];
     }
 }

@@ -5,13 +5,9 @@ import (
 	"crypto/sha256"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/palisade/palisade/deploy/billing"
@@ -142,66 +138,29 @@ func TestFOSSBillingReportsAddresses(t *testing.T) {
 	}
 }
 
-// answerAsRelease09 forwards a request so that lines with addresses are refused, and removes what that release does not say.
-func answerAsRelease09(server string, w http.ResponseWriter, r *http.Request, body []byte) {
-	body = bytes.ReplaceAll(body, []byte(`"addresses"`), []byte(`"new_field"`))
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	target, _ := url.Parse(server)
-	answer := httptest.NewRecorder()
-	httputil.NewSingleHostReverseProxy(target).ServeHTTP(answer, r)
-	w.WriteHeader(answer.Code)
-	_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte("accepts_addresses"), []byte("other")))
-}
-
-// TestSlowNoPaymentIsLostInAnUpgrade in package test has the real release.
 func TestNoPaymentDependsOnAddresses(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		older, losesAnswer bool // the node; its answer to lines with addresses
-		log                string
-	}{
-		"the fleet is older":                       {older: true, log: "no address is reported until all nodes are upgraded"},
-		"an older node gets the addresses":         {},
-		"the answer of that node is lost, as well": {losesAnswer: true, log: "reporting the addresses failed"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f, server := newSeller(t)
-			var sent atomic.Bool
-			s := newAddressShop(t, f, intercept(t, server, func(w http.ResponseWriter, r *http.Request) bool {
-				body, _ := io.ReadAll(r.Body)
-				hasAddresses := bytes.Contains(body, []byte(`"addresses"`))
-				if !hasAddresses && !c.older {
-					r.Body = io.NopCloser(bytes.NewReader(body))
-					return false
-				}
-				sent.CompareAndSwap(false, hasAddresses)
-				if c.losesAnswer {
-					w.WriteHeader(http.StatusRequestTimeout)
-					w = httptest.NewRecorder()
-				}
-				answerAsRelease09(server, w, r, body)
-				return true
-			}))
-			if _, err := s.whmcs.Run(t.Context(), "create", "vm-1", "ip=203.0.113.1"); err != nil {
-				t.Fatal(err)
-			}
-			s.run("suspend vm-1", "")
-			s.run("unsuspend vm-1", "")
-			wantBlocked(t, f, "")
-			s.run("suspend vm-1", "")
-			wantBlocked(t, f, "vm-1")
-			s.run("edit vm-1 status=Active", "")
-			s.run("cron", c.log)
-			wantBlocked(t, f, "")
-			if sent.Load() == c.older {
-				t.Errorf("addresses were sent: %t", sent.Load())
-			}
-			if refusal := syncstate.Read(f.View(), "token:billing", fsm.ReasonUnpaid).Refusal; refusal != "" && !c.losesAnswer {
-				t.Errorf("status still shows %q", refusal)
-			}
-		})
+	f, server := newSeller(t)
+	s := newAddressShop(t, f, intercept(t, server, func(w http.ResponseWriter, r *http.Request) bool {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		hasAddresses := bytes.Contains(body, []byte(`"addresses"`))
+		if hasAddresses {
+			w.WriteHeader(http.StatusRequestTimeout)
+		}
+		return hasAddresses
+	}))
+	if _, err := s.whmcs.Run(t.Context(), "create", "vm-1", "ip=203.0.113.1"); err != nil {
+		t.Fatal(err)
 	}
+	s.run("suspend vm-1", "")
+	s.run("unsuspend vm-1", "")
+	wantBlocked(t, f, "")
+	s.run("suspend vm-1", "")
+	wantBlocked(t, f, "vm-1")
+	s.run("edit vm-1 status=Active", "")
+	s.run("cron", "reporting the addresses failed")
+	wantBlocked(t, f, "")
 }
 
 func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
@@ -233,22 +192,4 @@ func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
 	wantDeclared(t, f, "vm-1", "42[203.0.113.1/32]")
 	wantDeclared(t, f, "vm-2", "7[]") // its name is ambiguous now
 	wantDeclared(t, f, "vm-3", "[]")
-}
-
-// The cron job asks whether names are trusted. A node without that route must still get the list of debtors.
-func TestNamesWorkWithNodesBeforeServices(t *testing.T) {
-	t.Parallel()
-	f, server := newSeller(t)
-	s := newAddressShop(t, f, intercept(t, server, func(w http.ResponseWriter, r *http.Request) bool {
-		unknown := strings.HasPrefix(r.URL.Path, "/v1/billing/")
-		if unknown {
-			http.NotFound(w, r)
-		}
-		return unknown
-	}))
-	s.configure(`'by' => 'name'`)
-	s.run("create web", "")
-	s.run("edit web status=Suspended", "")
-	s.run("cron", "no address is reported")
-	wantBlocked(t, f, "vm-1")
 }

@@ -3,13 +3,11 @@ package billing_test
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -146,21 +144,9 @@ func TestCronDoesNotGuessOrOverwriteOwners(t *testing.T) {
 
 func TestAnOrderSetsTheOwner(t *testing.T) {
 	testenv.NeedPrograms(t, "php")
-	f, _ := newFleet(t)
-	api, err := httpapi.New(api.Options{Backend: f})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var older atomic.Bool
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if older.Load() { // such a node does not know the parameter
-			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "set_owners", "set_owners_", 1)
-		}
-		api.Handler().ServeHTTP(w, r)
-	}))
-	defer server.Close()
+	f, url := newFleet(t)
 	dir := t.TempDir()
-	w, err := whmcstest.New(dir, []string{server.URL}, token, "")
+	w, err := whmcstest.New(dir, []string{url}, token, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,11 +155,4 @@ func TestAnOrderSetsTheOwner(t *testing.T) {
 		t.Fatal(log, err)
 	}
 	wantDeclared(t, f, "vm-1", "42[]")
-
-	older.Store(true)
-	log, err := w.Run(t.Context(), "suspend", "vm-1")
-	wantText(t, log, "until the nodes are upgraded")
-	if err != nil || f.View().CountActive() != 1 {
-		t.Errorf("an older node has not blocked the VM: %v", err)
-	}
 }

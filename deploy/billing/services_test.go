@@ -187,32 +187,6 @@ func TestTheEventsOfOneRequestShareATimeout(t *testing.T) {
 	}
 }
 
-func TestTheModuleWorksAcrossAnUpgradeOfTheFleet(t *testing.T) {
-	t.Parallel()
-	f, server := newSeller(t)
-	var upgraded atomic.Bool
-	_, run := installWHMCS(t, intercept(t, server, func(w http.ResponseWriter, r *http.Request) bool {
-		unknown := !upgraded.Load() && strings.HasPrefix(r.URL.Path, "/v1/billing/")
-		if unknown {
-			http.NotFound(w, r)
-		}
-		return unknown
-	}))
-	for _, action := range []string{"create web ip=vm-1", "create mail ip=vm-2", "suspend web", "suspend mail", "cron", "unsuspend mail"} {
-		if log := run(action); log != "" {
-			t.Errorf("%s: %s", action, log)
-		}
-	}
-	wantBlocked(t, f, "vm-1")
-	upgraded.Store(true)
-	run("cron")
-	if b, _ := f.View().Block("b1"); b.State != fsm.BlockActive {
-		t.Errorf("the block from before the upgrade is %s", b.State)
-	}
-	run("unsuspend web")
-	wantBlocked(t, f, "")
-}
-
 func TestNoArchiveOverwritesTheConfig(t *testing.T) {
 	for name, bundle := range billing.Bundles() {
 		for path := range bundle {
