@@ -110,7 +110,7 @@ type Back struct {
 	Suspended bool `json:"suspended,omitempty"`
 	// Blocked is true while the app's account is blocked. Unlike Suspended, it is not set just because the replica is Ending.
 	Blocked bool `json:"blocked,omitempty"`
-	// Ending is true if the app is to end for good. Suspended is set with it, so that a host of an earlier build also stops the app.
+	// Ending is true if the app is to end for good. Suspended is set with it, and is what stops the app.
 	Ending bool `json:"ending,omitempty"`
 	// StopTimeout is how many seconds the app has between its stop signal and being killed. 0: 30 seconds.
 	StopTimeout int `json:"stop_timeout,omitempty"`
@@ -122,8 +122,7 @@ const (
 	HealthPort = "port" // the port is open
 )
 
-// NotReadyPort is a TCP port at the address of a back. The host accepts connections there only while the app should get no requests. An
-// older host without health checks never listens there, so fronts treat its backs as ready.
+// NotReadyPort is a TCP port at the address of a back. The host accepts connections there only while the app should get no requests.
 const NotReadyPort = 65079
 
 // DefaultTimeout is how long an app may take to begin an answer, unless it has a setting.

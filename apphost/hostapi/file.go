@@ -56,7 +56,7 @@ func DecryptFiles(files []ConfigFile, environment map[string]string) (map[string
 }
 
 // EnvironmentID returns the id for which the environment of a place is sealed. With files, it differs from the id of the place. So a host
-// below FilesLevel can't decrypt the environment, and does not start the app without its files.
+// below MinLevel can't decrypt the environment, and does not start the app without its files.
 func EnvironmentID(place string, hasFiles bool) string {
 	if hasFiles {
 		return place + " with files"

@@ -19,14 +19,15 @@ const (
 	maxLines       = 500 // log lines of a place in one report
 )
 
-// Level is the capability level of this build. It grows with each kind of assignment that earlier builds would ignore or get wrong. Builds
-// older than level 1 report no level.
-//
-//	1: Cookie, Links and Worker of Front; Names, Command, Worker, Once and Volume of Back
-//	2: Folders of Back; Copy and a growing Size of Volume; Execs; Workers of Front
-//	3: Freeze of Volume; Input and User of Exec; every app gets its StopTimeout
-//	4: ConfigFiles of Back
+// Level is the capability level of this build. It grows with each kind of assignment that a host of the level below would ignore or get
+// wrong. Hosts report it for their service, and for the process of each placement.
 const Level = 4
+
+// MinLevel is the lowest Level of a host's service that the fleet works with, and MinRelease is the first release that has it.
+const (
+	MinLevel   = 4
+	MinRelease = "0.10.0"
+)
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not
 // trust what the report says.

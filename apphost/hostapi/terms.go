@@ -9,7 +9,7 @@ import (
 // maxRefused is how many refused apps the fleet remembers of one host.
 const maxRefused = 200
 
-// Terms say what the owner of an app host accepts now. They are zero for an entry host, and for an earlier build.
+// Terms say what the owner of an app host accepts now. They are zero for an entry host.
 type Terms struct {
 	Offer   Offer    `json:"offer"`             // replaces the offer in the JoinRequest
 	Paused  string   `json:"paused,omitempty"`  // why the host runs and takes no apps now

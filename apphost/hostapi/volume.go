@@ -26,8 +26,8 @@ type Volume struct {
 	Hold bool `json:"hold,omitempty"`
 }
 
-// VolumeFolders describes a volume with several folders. A host below level 2 would run the app and save the volume with only the first
-// one. So Back.Volume tells such a host to hold the volume, and the real assignment is here.
+// VolumeFolders describes a volume with several folders. It has the real assignment, and Back.Volume only says to hold the volume. So a
+// host that was downgraded below MinLevel can't run the app or save the volume with only the first folder.
 type VolumeFolders struct {
 	Paths  []string `json:"paths"` // in the container, besides Volume.Path
 	Volume Volume   `json:"volume"`

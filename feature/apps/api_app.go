@@ -156,9 +156,6 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 	if err := changeFiles(a, b); err != nil {
 		return nil, err
 	}
-	if err := s.checkHostOfVolume(ctx, v, a, b); err != nil {
-		return nil, err
-	}
 	if web, _ := state.WebSettings.Get(v, state.WebID); b.Listen == securePort && web.Domain != "" {
 		return nil, api.RefuseField("body.listen", b.Listen, "is the port of all host names; choose another one")
 	}

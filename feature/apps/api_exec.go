@@ -66,12 +66,8 @@ func (s *service) startExec(ctx context.Context, f api.Fleet, in *startExecInput
 // execOrder is a request for a command in an app that the caller may use.
 type execOrder struct {
 	apitypes.ExecRequest
-	app      *state.App
-	hasInput bool
+	app *state.App
 }
-
-// needsLiveData reports whether a node or host from before state.LiveDataFormat would run the command wrongly.
-func (o execOrder) needsLiveData() bool { return o.hasInput || o.User != "" }
 
 var execUser = regexp.MustCompile(`^([\w.-]+(:[\w.-]+)?)?$`)
 
@@ -106,7 +102,7 @@ func replicaForExec(p *live.Snapshot, o execOrder) (*state.Place, error) {
 		serves := !place.Trial && place.Drain.IsZero() && (place.Volume == 0 || place.ID == p.VolumeOf(a).Place)
 		switch wanted := place.ID == id || id == "" && serves; {
 		case !wanted || place.Front || a.Disowns(place) || !p.Runs(place):
-		case p.Contacts[place.Host].LacksVolumeCare(), o.needsLiveData() && p.Contacts[place.Host].LacksLiveData():
+		case p.Contacts[place.Host].TooOld():
 			err = errOldHost(a)
 		default:
 			return place, nil

@@ -56,7 +56,7 @@ func (s *service) execFromQuery(ctx context.Context, f api.Fleet, in *execQuery)
 	if json.Unmarshal([]byte(in.Command), &request.Command) != nil || len(request.Command) == 0 {
 		return nil, api.RefuseField("query.command", nil, `is not a JSON array such as ["psql","shop"]`)
 	}
-	return s.newExec(ctx, f, execOrder{ExecRequest: request, app: a, hasInput: true})
+	return s.newExec(ctx, f, execOrder{ExecRequest: request, app: a})
 }
 
 // storeInput counts a customer's input as an upload. It is noted under id: under its digest, it could be run as an unchecked image.

@@ -2,13 +2,11 @@ package apps
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 )
 
@@ -49,18 +47,6 @@ func changeFiles(a *state.App, b *apitypes.AppRequest) error {
 		if err := a.SetFile(path, content); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// checkHostOfVolume refuses files for an app that is bound by its volume to a host that is too old for them.
-func (s *service) checkHostOfVolume(ctx context.Context, view *fsm.View, a *state.App, b *apitypes.AppRequest) error {
-	if len(b.SetFiles) == 0 {
-		return nil
-	}
-	c := state.ReadApps(view, a.ID)
-	if place := c.Places[c.VolumeOf(a).Place]; place != nil && s.contacts.Snapshot(ctx, c).Contacts[place.Host].LacksFiles() {
-		return errOldHost(a)
 	}
 	return nil
 }

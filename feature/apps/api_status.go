@@ -94,8 +94,8 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 			continue
 		}
 		shown := show(p, place)
-		if len(place.Files) > 0 && p.Contacts[place.Host].LacksFiles() { // such a host only says that it can't decrypt the environment
-			shown.Reason = "the app host must be upgraded to start an app with files"
+		if p.Contacts[place.Host].TooOld() {
+			shown.Reason = strings.TrimSuffix("its host must be upgraded; "+shown.Reason, "; ")
 		}
 		out.Places = append(out.Places, shown)
 		if shown.State == string(hostapi.Failed) && failed == "" {

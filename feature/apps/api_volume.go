@@ -43,7 +43,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 	out.LiveCopy = a.FreezesForCopy()
 	if place := p.Places[v.Place]; place != nil {
 		host := p.Contacts[place.Host]
-		out.LiveCopy = out.LiveCopy && !host.LacksLiveData() && !host.Places[place.ID].Volume.NoFreeze
+		out.LiveCopy = out.LiveCopy && !host.TooOld() && !host.Places[place.ID].Volume.NoFreeze
 	}
 	out.Copied, out.PreviousCopy = v.Copies.Newest.At, v.Copies.Previous.At
 	if v.Copies.Job != nil {
@@ -102,7 +102,7 @@ func (s *service) checkGrowth(ctx context.Context, view *fsm.View, a *state.App)
 	switch free := p.OfferLeft(c.Hosts[place.Host], state.ReadHost(view, place.Host).OnHost[place.Host]).Disk; {
 	case v.Job != nil:
 		return errVolumeBusy(a)
-	case p.Contacts[place.Host].LacksVolumeCare():
+	case p.Contacts[place.Host].TooOld():
 		return errOldHost(a)
 	case a.Volume.Size-place.Volume > max(free, 0):
 		return api.Refuse(wire.CodeConflict,

@@ -37,7 +37,7 @@ func (s *service) copyVolume(ctx context.Context, f api.Fleet, in *appInput) (*v
 		return nil, err
 	}
 	p := s.contacts.Snapshot(ctx, state.ReadApps(f.View(), a.ID))
-	if place := p.Places[v.Place]; place != nil && p.Contacts[place.Host].LacksVolumeCare() {
+	if place := p.Places[v.Place]; place != nil && p.Contacts[place.Host].TooOld() {
 		return nil, errOldHost(a)
 	}
 	v.Copies.Job = &state.VolumeJob{ID: state.NewID("j"), Asked: s.node.Now()}

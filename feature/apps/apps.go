@@ -71,6 +71,9 @@ func New() feature.Feature {
 				Code: "app_host_leaving", Severity: fsm.Warning, After: time.Minute, Advice: "Its owner is waiting to get the machine back. Add an app host with room for the volume, or make room on one; palisade host ls shows what is free.",
 				Look: func(time.Time) string { return s.placer.DepartureProblem() },
 			}, {
+				Code: "app_host_outdated", Severity: fsm.Warning, Advice: "Ask the machine's owner to upgrade Palisade and to restart palisade-host, or remove the host with palisade host rm.",
+				Look: func(time.Time) string { return s.placer.OldHostProblem() },
+			}, {
 				Code: "app_crashing", Severity: fsm.Warning, Advice: "Find the cause with palisade app logs. Fix the app, or return to an earlier version with palisade app rollback.",
 				Look: func(time.Time) string { return s.placer.CrashProblem() },
 			}, {

@@ -185,7 +185,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	forged := two.place(own.ID)
 	forged.Key, forged.State, forged.Reason, forged.Log = hostapi.Key{7}, hostapi.Failed, "forged", []hostapi.Line{{Number: 9,
 		Time: time.Now(), Text: "forged"}}
-	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{forged}}); err != nil {
+	if err := two.Report(t.Context(), hostapi.Report{Level: hostapi.Level, Places: []hostapi.Place{forged}}); err != nil {
 		t.Fatal(err) // no error is expected, because a host may still report a place that was removed a moment ago
 	}
 	if p := state.ReadAll(b.View()).Places[own.ID]; p.Key != one.keys[own.ID] {
@@ -207,7 +207,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 	stolen := two.place(two.want.Backs[i].ID)
 	stolen.Key = one.keys[own.ID]
 	b.later(keyPause)
-	if err := two.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{stolen}}); err != nil {
+	if err := two.Report(t.Context(), hostapi.Report{Level: hostapi.Level, Places: []hostapi.Place{stolen}}); err != nil {
 		t.Fatal(err)
 	}
 	if p := state.ReadAll(b.View()).Places[stolen.ID]; p.Key == stolen.Key {

@@ -60,7 +60,7 @@ func TestATransferKeepsNeitherVariablesNorOutput(t *testing.T) {
 	b.plan1(front, back)
 	old := back.place(back.want.Backs[0].ID)
 	old.Log = []hostapi.Line{{Number: 1, Time: time.Now(), Text: "an order of ann's customer"}}
-	if err := back.Report(t.Context(), hostapi.Report{Places: []hostapi.Place{old}}); err != nil {
+	if err := back.Report(t.Context(), hostapi.Report{Level: hostapi.Level, Places: []hostapi.Place{old}}); err != nil {
 		t.Fatal(err)
 	}
 	wait.Until(t, "the line is there", func() bool { return len(call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs", nil, 200).Items) == 1 })

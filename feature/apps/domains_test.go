@@ -53,7 +53,7 @@ func (w *webFront) serve(t *testing.T) {
 		t.Fatal(err)
 	}
 	var sites []entryhost.Site
-	r := hostapi.Report{Revision: a.Revision}
+	r := hostapi.Report{Revision: a.Revision, Level: hostapi.Level}
 	for _, f := range a.Fronts {
 		app := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, f.App+" "+r.Proto) })
 		sites = append(sites, entryhost.Site{Listen: w.web, Names: f.Domains, Handler: w.sites.Redirect()},

@@ -73,6 +73,6 @@ func TestTheInputOfAnExecReachesOnlyItsHost(t *testing.T) {
 		t.Errorf("another host asks for the input: %v", err)
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: e.Input.Digest}, 422)
-	b.contacts.NoteHost(m.id, 2, hostapi.Terms{})
+	b.contacts.NoteHost(m.id, hostapi.MinLevel-1, hostapi.Terms{})
 	b.as("ann", "POST", path, strings.NewReader("dump"), 409)
 }

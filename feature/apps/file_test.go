@@ -154,30 +154,20 @@ func TestACustomerGivesANewAppAFile(t *testing.T) {
 	b.wantFiles("a new app", want)
 }
 
-func TestAHostThatIsTooOldForFilesIsNamedAsTheCause(t *testing.T) {
+func TestAHostThatIsTooOldIsNamedAsTheCause(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	request := apitypes.AppRequest{SetFiles: files{"/conf": {}}}
-	tellLevel := func(level int) string {
+	const hint = "must be upgraded"
+	for _, level := range []int{hostapi.MinLevel, hostapi.MinLevel - 1} {
 		if err := m.Report(t.Context(), hostapi.Report{Level: level, Places: []hostapi.Place{m.place(m.want.Backs[0].ID)}}); err != nil {
 			t.Fatal(err)
 		}
-		return b.as("ann", "GET", "/v1/apps/shop", nil, 200)
-	}
-	const hint = "must be upgraded"
-	if status := tellLevel(hostapi.FilesLevel - 1); strings.Contains(status, hint) {
-		t.Errorf("without files, the app is %s", status)
-	}
-	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Memory: 64 << 20}, 200)
-	if answer := b.as("ann", "PUT", "/v1/apps/shop", request, 409); !strings.Contains(answer, hint) {
-		t.Errorf("the answer is %s", answer)
-	}
-	tellLevel(hostapi.FilesLevel)
-	b.as("ann", "PUT", "/v1/apps/shop", request, 200)
-	b.plan1(m)
-	for _, level := range []int{hostapi.FilesLevel, hostapi.FilesLevel - 1} {
-		if status := tellLevel(level); strings.Contains(status, hint) != (level < hostapi.FilesLevel) {
+		if status := b.as("ann", "GET", "/v1/apps/shop", nil, 200); strings.Contains(status, hint) != (level < hostapi.MinLevel) {
 			t.Errorf("on a host of level %d, the app is %s", level, status)
 		}
+	}
+	grown := apitypes.AppRequest{Volume: &state.VolumeSpec{Path: "/data", Size: 3 << 29}}
+	if answer := b.as("ann", "PUT", "/v1/apps/shop", grown, 409); !strings.Contains(answer, hint) {
+		t.Errorf("the answer is %s", answer)
 	}
 }
 

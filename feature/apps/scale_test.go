@@ -59,6 +59,7 @@ func withApps(t testing.TB, n int) *bed {
 	}
 	for host, places := range reports {
 		put(state.Ledgers.Put(b.month()+"."+host+".0", state.Ledger{Entries: ledgers[host]}, nil))
+		b.contacts.NoteHost(host, hostapi.Level, hostapi.Terms{})
 		b.contacts.NoteCall(host, netip.Addr{}, places)
 	}
 	b.counter.Count(b.snapshot()) // usage that the leader has not written yet

@@ -49,7 +49,7 @@ func ForHost(c *state.Catalog, host string) hostapi.Assignments {
 		a.Leaving = h.State == state.Leaving
 	}
 	for i := range a.Backs {
-		if b := &a.Backs[i]; b.Blocked || a.Leaving { // hosts of earlier builds know neither field
+		if b := &a.Backs[i]; b.Blocked || a.Leaving { // neither a block nor a lender waits for a long stop timeout
 			b.StopTimeout = min(b.StopTimeout, state.DefaultStopTimeout)
 		}
 	}
@@ -71,7 +71,7 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 	b.StopTimeout, b.HealthOrigins, b.SickAlone = a.StopTimeout, healthOrigins(c, a, p), p.SickAlone
 	b.Blocked = b.Suspended
 	if b.Blocked {
-		return b // a host of an earlier version lets the container run, but without a tunnel
+		return b // without peers, the app has no network while it stops
 	}
 	b.Fronts = append(b.Fronts, FrontPeers(c, a)...)
 	if !p.Stop.IsZero() || !a.Ended.IsZero() {

@@ -36,20 +36,8 @@ type Contact struct {
 	Started map[string]time.Time `json:"started,omitempty"`
 }
 
-// SupportsTasks reports whether the host's build can run tasks.
-func (c Contact) SupportsTasks() bool { return c.Level >= 1 }
-
-// LacksVolumeCare reports whether the host is known to have a build without several folders, growing volumes, their copies, and execs.
-func (c Contact) LacksVolumeCare() bool { return !c.Reported.IsZero() && c.Level < 2 }
-
-// LacksLiveData reports whether the host is known to have a build that can't freeze a volume, or give an exec its input and user.
-func (c Contact) LacksLiveData() bool { return !c.Reported.IsZero() && c.Level < 3 }
-
-// LacksFiles reports whether the host is known to be too old to give an app its files.
-func (c Contact) LacksFiles() bool { return !c.Reported.IsZero() && c.Level < hostapi.FilesLevel }
-
-// LacksTerms reports whether the host does not say what its owner accepts. Then only the states of its places show a pause.
-func (c Contact) LacksTerms() bool { return c.Terms.Offer == hostapi.Offer{} }
+// TooOld reports whether the host is known to need an upgrade. Such a host gets nothing new, but can hand over what it has.
+func (c Contact) TooOld() bool { return !c.Reported.IsZero() && c.Level < hostapi.MinLevel }
 
 // Next returns the contact after another call of the host. places is nil if the host did not report in this call.
 func (c Contact) Next(from netip.Addr, now time.Time, places map[string]hostapi.Place) Contact {

@@ -11,17 +11,7 @@ import (
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
 
-// pausedByOwner reports whether the owner of a host does not let a place run.
-func (p *plan) pausedByOwner(place *state.Place) bool {
-	if !p.Contacts[place.Host].LacksTerms() {
-		return p.withdrawn(place)
-	}
-	report := p.LastReport(place)
-	return report.State == hostapi.Paused && !report.Suspended
-}
-
-// withdrawn reports whether the app host has said that it is paused, or has evicted this replica. Unlike pausedByOwner, it does not infer
-// a pause from the replica's state: on app hosts of earlier releases, a replica also looks paused while its volume is copied.
+// withdrawn reports whether the app host has said that it is paused, or has evicted this replica.
 func (p *plan) withdrawn(place *state.Place) bool {
 	return p.Contacts[place.Host].Terms.Paused != "" || p.evicted(place)
 }
@@ -86,7 +76,7 @@ func (p *plan) chooseAmong(
 	return nil, "no other " + state.RoleName(isFront) + " can take it: " + strings.Join(parts, ", ")
 }
 
-const tooOld = "with an earlier version of Palisade"
+const tooOld = "whose version of Palisade must be upgraded"
 
 // unfit says why a host can't run another place of an app whose places in good stay. The text is printed after a number of hosts, as in "2
 // silent".
@@ -104,20 +94,18 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		return "whose owner refuses it"
 	case h.Role == state.Back && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
-	case p.Contacts[h.ID].Level < a.Level(h.Role == state.Front),
-		// One process runs all.
-		h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
+	case p.Contacts[h.ID].Reported.IsZero() && a.Level(h.Role == state.Front) > 0: // this leader does not know its level yet
+		return "silent"
+	case p.Contacts[h.ID].TooOld(), p.Contacts[h.ID].Level < a.Level(h.Role == state.Front):
 		return tooOld
-	case h.Role == state.Back && !p.knowsFolders(a, h.ID), h.Role == state.Back && p.cannotMount(a.Files, h.ID):
-		return tooOld
+	case h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
+		return tooOld // one process runs all proxies of an entry host
 	}
 	for _, place := range p.OnHost[h.ID] {
 		switch {
 		case place.App != a.ID || place.Kept:
 		case p.evicted(place): // a refusal was checked above
 			return "whose owner now lends too little for it"
-		case p.pausedByOwner(place):
-			return "paused by its owner"
 		case p.failsAlone(place):
 			return "on which it fails"
 		}

@@ -7,25 +7,7 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/assign"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
-
-func TestAHostOfAnEarlierBuildGetsNoAppThatItCannotRun(t *testing.T) {
-	w := newWorld(t)
-	w.Apply(fsm.DeclareVM{ID: "v1", Owner: "ann"})
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
-	w.earlier["a"] = true
-	w.app(func(a *state.App) { a.Account = "ann" })
-	w.pass(5 * time.Second)
-	w.want("without a link", "a:1", "")
-	w.app(func(a *state.App) { a.Links = []state.VMLink{{Name: "db1", VM: "v1"}} })
-	w.pass(time.Minute)
-	w.want("with a link", "a:1", "1 with an earlier version")
-	w.host("b", state.Back, nil)
-	w.pass(time.Minute)
-	w.want("a newer host has joined", "b:1", "")
-}
 
 func TestAnAppIsKeptToTheHostersOwnHosts(t *testing.T) {
 	own := func(h *state.Host) { h.Own, h.Owner = true, "hoster" }

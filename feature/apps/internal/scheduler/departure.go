@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/text"
@@ -25,6 +26,14 @@ func (p *Placer) AnswerDepartures(context.Context, struct{}) *map[string][]strin
 func (p *Placer) DepartureProblem() string {
 	if s := p.last.Load(); s != nil {
 		return text.FirstFew(s.stuckHosts, 3, "; ")
+	}
+	return ""
+}
+
+// OldHostProblem names the hosts that must be upgraded.
+func (p *Placer) OldHostProblem() string {
+	if s := p.last.Load(); s != nil && len(s.oldHosts) > 0 {
+		return "these hosts run a version before " + hostapi.MinRelease + ", and get no new apps: " + text.FirstFew(s.oldHosts, 3, ", ")
 	}
 	return ""
 }

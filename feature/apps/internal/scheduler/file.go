@@ -43,8 +43,3 @@ func (p *plan) forgetFiles() {
 		}
 	}
 }
-
-// cannotMount reports whether there are files, and a host is known to be too old for them.
-func (p *plan) cannotMount(files []state.File, host string) bool {
-	return len(files) > 0 && p.Contacts[host].LacksFiles()
-}

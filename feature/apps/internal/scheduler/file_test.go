@@ -3,9 +3,7 @@ package scheduler
 import (
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -19,38 +17,6 @@ func (w *world) setFile() {
 		}
 		w.Apply(a.NewParts[0])
 	})
-}
-
-func TestAnAppWithFilesLeavesAHostThatIsTooOld(t *testing.T) {
-	w := newWorld(t)
-	w.earlierLevel, w.earlier["f"], w.earlier["a"] = hostapi.FilesLevel-1, true, true
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
-	w.setFile()
-	w.pass(5 * time.Second)
-	w.want("with only an old host", "", tooOld)
-	w.earlier["a"] = false
-	w.pass(5 * time.Second)
-	w.want("after its upgrade", "a:2", "")
-	w.host("b", state.Back, nil)
-	w.earlier["a"] = true
-	w.pass(time.Minute)
-	w.want("after its downgrade", "b:2", "")
-}
-
-func TestAVolumeOnAnOldHostGetsNoFiles(t *testing.T) {
-	w := withVolume(t)
-	w.earlierLevel, w.earlier["a"] = hostapi.FilesLevel-1, true
-	w.setFile()
-	w.pass(2 * time.Second)
-	w.want("on an old host", "a:1", tooOld)
-	w.earlier["a"] = false
-	w.setFile()
-	w.pass(time.Minute)
-	w.want("after its upgrade", "a:3", "")
-	w.earlier["a"] = true
-	w.pass(2 * time.Second)
-	w.want("after its downgrade", "a:3", "upgrade that host")
 }
 
 func TestAFileIsStoredWhileAnythingRefersToIt(t *testing.T) {

@@ -22,7 +22,8 @@ func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
 func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
-	return sameArch && a.Trusts(h) && p.knowsFolders(a, h.ID) && p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
+	suits := sameArch && a.Trusts(h) && !p.Contacts[h.ID].TooOld()
+	return suits && p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
 // reuseKept makes a kept volume that of a new app.

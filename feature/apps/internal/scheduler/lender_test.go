@@ -202,7 +202,7 @@ func TestABlockCutsAStopTimeoutShort(t *testing.T) {
 		w.pass(30 * time.Second)
 		for _, b := range w.assigned("a").Backs {
 			if w.lent["a"].replicas[b.ID].running || b.StopTimeout > 30 {
-				t.Errorf("%s: the app still runs, or a host of an earlier build would wait for %d s", event.name, b.StopTimeout)
+				t.Errorf("%s: the app still runs, or has a stop timeout of %d s", event.name, b.StopTimeout)
 			}
 		}
 	}
@@ -236,29 +236,20 @@ func TestAnUpdateDuringAPauseIsNotRolledBack(t *testing.T) {
 }
 
 func TestANewVolumeLeavesAHostThatDoesNotCreateIt(t *testing.T) {
-	for _, reported := range []hostapi.State{hostapi.Failed, hostapi.Paused} { // by a host of an earlier build
+	for _, reported := range []hostapi.State{hostapi.Failed, hostapi.Paused} {
 		w := newWorld(t)
 		w.host("f", state.Front, nil)
 		w.host("a", state.Back, nil)
-		w.states["a"] = reported
+		w.states["a"] = hostapi.Starting
 		w.runShop(true)
 		w.pass(5 * time.Second)
 		w.host("b", state.Back, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
 		w.pass(2 * time.Second)
 		w.want("at first", "a:1", w.last.reasons["shop"])
+		w.states["a"] = reported
 		w.stride(failsFor + time.Minute)
 		w.want(string(reported), "b:1", "")
 	}
-}
-
-func TestAVolumePrefersAHostThatReportsItsPauses(t *testing.T) {
-	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
-	w.lend("b", 600<<20)
-	w.runShop(true)
-	w.pass(5 * time.Second)
-	w.want("beside a larger host of an earlier build", "b:1", "")
 }
 
 func TestASmallerVersionFitsALoweredOffer(t *testing.T) {

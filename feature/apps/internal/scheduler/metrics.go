@@ -19,6 +19,7 @@ type summary struct {
 
 	departures map[string][]string // see AskDepartures
 	stuckHosts []string            // a sentence for each volume that can't leave its host
+	oldHosts   []string            // names and ids of the hosts that must be upgraded
 }
 
 type appFigures struct {
@@ -39,8 +40,12 @@ func (p *plan) summary() *summary {
 	}
 	for _, h := range p.Hosts {
 		p.summarizeDeparture(h, s)
+		if h.State == state.Ready && p.Contacts[h.ID].TooOld() {
+			s.oldHosts = append(s.oldHosts, fmt.Sprintf("%s (%s)", h.Name, h.ID))
+		}
 	}
 	slices.Sort(s.stuckHosts)
+	slices.Sort(s.oldHosts)
 	slices.Sort(s.fullVolumes)
 	slices.Sort(s.overdueCopies)
 	return s

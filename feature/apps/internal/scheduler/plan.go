@@ -214,9 +214,6 @@ func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err error) {
 	place.Version, place.Image, place.Port, place.Limits, place.Health = a.Version, a.Image, a.Port, a.Limits, a.Health
 	place.Files = a.Files
-	if p.Contacts[h.ID].LacksLiveData() { // it would not start an app that may open more files than the host itself
-		place.Limits.Files = min(place.Limits.Files, 4096)
-	}
 	if place.Environment, err = p.seal(a, h, place.ID); err != nil {
 		return fmt.Errorf("its environment can't be encrypted for an app host: %w", err)
 	}

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -24,7 +25,7 @@ type world struct {
 	now      time.Time
 	contacts map[string]live.Contact
 	off      map[string]bool
-	earlier  map[string]bool                // hosts whose build has earlierLevel
+	earlier  map[string]bool                // hosts that are below hostapi.MinLevel
 	broken   map[int]bool                   // versions of the app that do not start
 	states   map[string]hostapi.State       // by host, what it reports about all of its apps; without a state, they run
 	crashes  bool                           // containers of version 3 run for 2 of 4 seconds
@@ -35,8 +36,8 @@ type world struct {
 	lent     map[string]*lentMachine        // hosts that report for themselves
 	last     *plan
 
-	earlierLevel int
-	version      int // that all reports are about, as those of a place with a volume are
+	processLevel *int // of all placements; nil: that of their hosts
+	version      int  // that all reports are about, as those of a place with a volume are
 }
 
 func newWorld(t *testing.T) *world {
@@ -80,7 +81,11 @@ func (w *world) pass(d time.Duration) {
 			}
 			reports, last := map[string]hostapi.Place{}, w.contacts[id]
 			if last.Level = hostapi.Level; w.earlier[id] {
-				last.Level = w.earlierLevel
+				last.Level = hostapi.MinLevel - 1
+			}
+			last.Terms = hostapi.Terms{}
+			if w.states[id] == hostapi.Paused && !w.earlier[id] {
+				last.Terms.Paused = "paused"
 			}
 			for _, p := range c.OnHost[id] {
 				if p.Key == (hostapi.Key{}) {
@@ -94,7 +99,8 @@ func (w *world) pass(d time.Duration) {
 				if w.states[id] != "" {
 					state = w.states[id]
 				}
-				report := hostapi.Place{ID: p.ID, State: state, Level: last.Level, Volume: w.volumes[id]}
+				report := hostapi.Place{ID: p.ID, State: state, Volume: w.volumes[id]}
+				report.Level = *cmp.Or(w.processLevel, &last.Level)
 				report.Sick, report.Version = w.sick[id], w.version
 				if !w.busy && slices.ContainsFunc(assign.ForHost(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
 					report.State, report.Suspended = hostapi.Paused, true

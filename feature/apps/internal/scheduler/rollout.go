@@ -62,8 +62,10 @@ func (p *plan) sort(a *state.App, front bool, want int, needed []*state.Place) (
 		}
 		h := p.Hosts[place.Host]
 		hostStays := h != nil && h.State == state.Ready && !p.Lost(h.ID) && a.Trusts(h)
-		usable := hostStays && !p.pausedByOwner(place) && !p.failsAlone(place) && !p.Outdated(a, place) &&
-			!p.cannotMount(place.Files, place.Host)
+		if !front && p.Contacts[place.Host].TooOld() { // an entry host keeps its apps, because visitors know its address
+			hostStays = false
+		}
+		usable := hostStays && !p.withdrawn(place) && !p.failsAlone(place) && !p.Outdated(a, place)
 		givenUp := place.Version != a.Version && (place.Trial || p.evicted(place)) // it has no visitors to wait for
 		switch {
 		case givenUp || !place.Stop.IsZero():

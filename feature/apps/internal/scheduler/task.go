@@ -65,8 +65,8 @@ func (p *plan) runTask(a *state.App) {
 // placeTask gives a task to a host. If placed is false, reason says why the task has failed, or is "" if the caller should try again.
 func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason string) {
 	h, _ := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
-		if !p.Contacts[h.ID].SupportsTasks() {
-			return tooOld
+		if p.Contacts[h.ID].Reported.IsZero() { // it may be paused or too old, and a task gets no second placement
+			return "silent"
 		}
 		return p.unfit(a, h, nil)
 	})
@@ -75,7 +75,7 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 	case t.Version != a.Version:
 		return false, "did not start, because the app was changed"
 	case h == nil && overdue:
-		return false, "did not start, because no app host has room for one more replica of the app, and a version that knows tasks"
+		return false, "did not start, because no app host has room for one more replica of the app"
 	case !connected && overdue:
 		return false, "did not start, because the app has no entry host"
 	case h == nil || !connected:

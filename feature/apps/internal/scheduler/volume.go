@@ -110,12 +110,7 @@ func (p *plan) lostPlace(place *state.Place) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
 }
 
-func (p *plan) knowsFolders(a *state.App, host string) bool {
-	return len(a.Folders) == 0 || !p.Contacts[host].LacksVolumeCare()
-}
-
-// chooseForVolume picks the app host that gets a volume next. It prefers one that is new enough to report a pause, then one that can
-// freeze the volume, then one that can at least make the daily copy.
+// chooseForVolume picks the app host that gets a volume next.
 func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, string) {
 	unfit := func(h *state.Host) string {
 		switch old := p.Places[v.Place]; {
@@ -126,23 +121,6 @@ func (p *plan) chooseForVolume(a *state.App, v *state.Volume) (*state.Host, stri
 			return "silent" // it may have failed only seconds before a restore
 		}
 		return p.unfit(a, h, nil)
-	}
-	preferences := []func(live.Contact) bool{live.Contact.LacksTerms}
-	if a.FreezesForCopy() {
-		preferences = append(preferences, live.Contact.LacksLiveData)
-	}
-	if a.DailyCopy {
-		preferences = append(preferences, live.Contact.LacksVolumeCare)
-	}
-	for _, outdated := range preferences {
-		if h, why := p.chooseAmong(a, false, p.Left, func(h *state.Host) string {
-			if outdated(p.Contacts[h.ID]) {
-				return tooOld
-			}
-			return unfit(h)
-		}); h != nil {
-			return h, why
-		}
 	}
 	return p.chooseAmong(a, false, p.Left, unfit)
 }
@@ -178,16 +156,14 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host]) && !p.evicted(place)
 	retryAfter := failsFor
-	if v.Last.Fault == tookTooLong && !p.pausedByOwner(place) {
+	if v.Last.Fault == tookTooLong && !p.withdrawn(place) {
 		retryAfter = retrySlowMoveAfter
 	}
 	switch {
-	case len(place.Folders) > 0 && !p.knowsFolders(a, place.Host):
-		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know several folders")
-	case stays && p.cannotMount(place.Files, place.Host):
-		p.explain(a, "a volume on an app host whose version of Palisade can't start an app with files; upgrade that host")
+	case stays && p.Contacts[place.Host].TooOld():
+		p.explain(a, "a volume on an app host "+tooOld)
 	case stays && (v.Copies.Job != nil || p.Now.Sub(v.Copies.Last.At) < live.SilentAfter): // the app pauses for a copy
-	case stays && p.pausedByOwner(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
+	case stays && p.withdrawn(place) && p.Now.Sub(v.Last.At) > live.SilentAfter:
 		p.explain(a, VolumePaused)
 	case stays:
 	case v.MoveFailed && p.Now.Sub(v.Last.At) < retryAfter:
@@ -239,10 +215,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		return
 	}
 	why := p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
-	if !sameVolume && p.Contacts[h.ID].LacksVolumeCare() {
-		why = tooOld
-	}
-	if p.cannotMount(a.Files, h.ID) {
+	if p.Contacts[h.ID].TooOld() {
 		why = tooOld
 	}
 	if a.Arch != "" && h.Arch != a.Arch {

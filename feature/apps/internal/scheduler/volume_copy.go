@@ -58,8 +58,8 @@ func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
 		return "the volume was saved, loaded or moved meanwhile"
 	case p.lostPlace(place):
 		return "its app host is lost"
-	case p.Contacts[place.Host].LacksVolumeCare():
-		return "its app host runs an earlier version of Palisade"
+	case p.Contacts[place.Host].TooOld():
+		return "its app host must be upgraded"
 	case p.timedOut(v.Copies.Job):
 		return tookTooLong
 	}
@@ -71,7 +71,7 @@ func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
 
 func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Place) bool {
 	failedLately := c.Last.Fault != "" && p.Now.Sub(c.Last.At) < retryCopyAfter
-	if p.Now.Before(c.Due()) || failedLately || !p.Heard(place.Host) || p.pausedByOwner(place) {
+	if p.Now.Before(c.Due()) || failedLately || !p.Heard(place.Host) || p.withdrawn(place) {
 		return false
 	}
 	appBusy := p.Now.Sub(place.Made) < copyAfterStart || slices.ContainsFunc(p.Execs[place.ID], (*state.Exec).Runs)

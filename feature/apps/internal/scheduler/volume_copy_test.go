@@ -58,29 +58,6 @@ func TestACopyIsMadeDailyAndDelaysNoUpdate(t *testing.T) {
 	w.wantOverdue("disk full")
 }
 
-func TestAHostOfLevel1GetsNothingThatItWouldMisunderstand(t *testing.T) {
-	w := withCopy(t)
-	w.earlier["a"], w.earlierLevel = true, 1
-	w.skip(48 * time.Hour)
-	w.wantCopyJob("on an old host", false)
-	w.wantOverdue("earlier version")
-	w.want("its app goes on", "a:1", "")
-	w.app(func(a *state.App) { a.Folders = []string{"/logs"} })
-	w.skip(0)
-	w.want("a second folder", "a:1", "old size and folders")
-
-	w.earlier["a"] = false
-	w.skip(0)
-	w.want("after its upgrade", "a:1", "")
-	w.earlier["a"] = true
-	v := w.last.Volumes["shop"]
-	v.Job = &state.VolumeJob{ID: "j1", Asked: w.now}
-	w.Apply(v.Put("shop"))
-	if got := w.volumeOn("a"); !got.Hold || got.Save != "" {
-		t.Errorf("after a downgrade, the host would run or save only the first folder: %+v", got)
-	}
-}
-
 func TestARestoreKeepsThePresentData(t *testing.T) {
 	for _, fault := range []string{"", "disk full"} {
 		w := withCopy(t)

@@ -56,8 +56,7 @@ func (p *plan) willNotCreate(place *state.Place) bool {
 	case report.State == hostapi.Failed:
 		return age > failsFor
 	}
-	// The delay keeps the app from bouncing quickly between paused hosts of earlier builds.
-	return report.State == hostapi.Paused && p.pausedByOwner(place) && age > hostapi.ReportEvery
+	return report.State == hostapi.Paused && p.withdrawn(place)
 }
 
 // neverArrived reports whether an app host became unreachable before it reported the tunnel key of a new placement. Without that key, the

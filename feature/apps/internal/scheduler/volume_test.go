@@ -1,7 +1,6 @@
 package scheduler
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -41,18 +40,6 @@ func TestAVolumeStaysOnItsHost(t *testing.T) {
 	w.want("the host is lost", "a:2", "volume is lost")
 	if w.last.Volumes["shop"].Place != place || w.volumeOn("a").Create {
 		t.Error("the app has another place, or may start with an empty volume")
-	}
-}
-
-func TestAHostThatDoesNotKnowVolumesGetsNoVisitors(t *testing.T) {
-	w := withVolume(t)
-	for _, earlier := range []bool{true, false} {
-		w.earlier["a"] = earlier
-		w.pass(time.Minute)
-		drained := !w.last.Places[w.last.Volumes["shop"].Place].Drain.IsZero()
-		if drained != earlier || strings.Contains(w.last.reasons["shop"], "does not know volumes") != earlier {
-			t.Errorf("its host has an earlier version: %v; drained: %v; the reason is %q", earlier, drained, w.last.reasons["shop"])
-		}
 	}
 }
 

@@ -185,7 +185,7 @@ func (a *App) Disowns(place *Place) bool {
 	return sharesTenure || !strings.HasPrefix(place.ID, a.PlacePrefix())
 }
 
-// DefaultStopTimeout is how many seconds a copy has to end, unless its app has a setting. Hosts of earlier builds know no other time.
+// DefaultStopTimeout is how many seconds a copy has to end, unless its app has a setting.
 const DefaultStopTimeout = 30
 
 // AppsAtPort iterates over the names of the apps that have a port for visitors.

@@ -5,6 +5,7 @@ export const problems: Record<string, string> = {
   app_volume_full: 'Том приложения почти заполнен. Увеличьте его: palisade app update --volume-size.',
   app_crashing: 'Приложение падает снова и снова. См. palisade app logs; palisade app rollback возвращает прежнюю версию.',
   app_host_leaving: 'Владелец ждёт свою машину, но том с неё некуда перенести. Добавьте хост приложений или освободите место; см. palisade host ls.',
+  app_host_outdated: 'Попросите владельца машины обновить Palisade и перезапустить palisade-host или удалите хост командой palisade host rm.',
   app_short: 'У приложения слишком мало реплик. См. palisade app show и palisade host ls.',
   audit_failing: 'Аудит не пишется на диск. Пока изменения хранят другие узлы. Проверьте диск с data_dir/audit.',
   backlog_drops: 'Ядра процессора не успевают и теряют пакеты. Распределите пакеты по большему числу ядер (ethtool -L, rps_cpus).',
