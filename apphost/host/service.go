@@ -116,7 +116,7 @@ func (s *Service) follow(ctx context.Context) (left bool, err error) {
 	pause := loop.Backoff{First: firstRetry, Longest: longestRetry}
 	for {
 		after := s.want.Revision
-		if s.loaded { // an earlier build may have saved this revision without the fields that it did not know
+		if s.loaded { // before an upgrade, this revision was saved without the fields that the service did not know
 			after = hostapi.Refetch(after)
 		}
 		a, err := s.client.Assignments(ctx, after)

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -123,7 +122,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			if len(places) > 0 && places[0].Level < volumeLevel {
 				loop.Wake(outdated)
 			}
-			if len(places) > 0 && places[0].Level < hostapi.FilesLevel && places[0].State == hostapi.Paused {
+			if len(places) > 0 && places[0].Level < filesLevel && places[0].State == hostapi.Paused {
 				loop.Wake(refusesFiles)
 			}
 		}
@@ -131,7 +130,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 	to, replace := json.NewEncoder(c), false
 	for {
 		if restartsWithVolume(u.running, orders.Back) {
-			container.Volume(u.dir).Thaw() // a process of release 0.9 or earlier does not thaw the volume when it stops the app
+			container.Volume(u.dir).Thaw() // a process below filesLevel does not, and its app could not save its data
 		}
 		if u.killsEarly.Load() && restartsWithVolume(u.running, orders.Back) {
 			u.stopApp(ctx, u.running)
@@ -169,37 +168,6 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			}
 		}
 	}
-}
-
-// graceLevel is the hostapi.Level from which the process of a back gives every app its stop timeout. An older process with a volume
-// would outlive all updates, so the service replaces it when its app has to stop anyway.
-const graceLevel = 3
-
-func restartsWithVolume(running, next *placement.Back) bool {
-	if running == nil || next == nil || running.Volume == nil {
-		return false
-	}
-	return running.Idle != next.Idle || running.Version != next.Version
-}
-
-// stopApp gives an app its stop timeout, without the help of the unit's process.
-func (u *unit) stopApp(ctx context.Context, b *placement.Back) {
-	const defaultSeconds = 30
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(b.StopTimeout, defaultSeconds))*time.Second)
-	defer cancel()
-	container.Signal(ctx, b.ID, placement.ContainerDir(u.dir), b.Config.Stop)
-}
-
-// volumeLevel is the hostapi.Level from which the process of a back grows its volume and mounts several folders.
-const volumeLevel = 2
-
-// needsVolumeLevel reports whether a process from before an upgrade of the host must be replaced. That of a volume outlives all updates.
-func (u *unit) needsVolumeLevel(b *placement.Back) bool {
-	if b == nil || b.Volume == nil {
-		return false
-	}
-	use, _ := container.Volume(u.dir).Usage()
-	return b.Folders != nil || use.Size < b.Volume.Size
 }
 
 func (u *unit) orders(ctx context.Context) (placement.Orders, error) {

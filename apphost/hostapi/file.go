@@ -9,9 +9,6 @@ import (
 	"github.com/palisade/palisade/internal/pki"
 )
 
-// FilesLevel is the Level from which a host knows Back.ConfigFiles.
-const FilesLevel = 4
-
 // ConfigFile is a read-only file in a container, such as the app's configuration.
 type ConfigFile struct {
 	ID      string `json:"id"`      // the name under which Back.Environment has the file's key. No variable can have this name

@@ -7,7 +7,7 @@ import "time"
 const stopWithin = 28 * time.Second
 
 // Deadlines has the times at which apps are killed, by place. The host's service enforces them, because the process of a place may already
-// be waiting for a long stop timeout, and may be of an earlier build.
+// be waiting for a long stop timeout.
 type Deadlines map[string]time.Time
 
 // Overdue updates the deadlines, and returns the places whose apps must be killed now. Call it every second.

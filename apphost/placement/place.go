@@ -35,16 +35,6 @@ type Orders struct {
 	Stop bool `json:"stop,omitempty"`
 }
 
-// ForAnyProcess returns the orders in the form in which they are sent. A process from before hostapi.FilesLevel would run an app without
-// its files. So Back tells such a process to stop the app, and the real orders are in BackWithFiles.
-func (o Orders) ForAnyProcess() Orders {
-	if o.Back != nil && len(o.Back.Contents) > 0 {
-		stopped := hostapi.Back{ID: o.Back.ID, Version: o.Back.Version, StopTimeout: o.Back.StopTimeout, Suspended: true}
-		o.Back, o.BackWithFiles = &Back{Back: stopped, Idle: "its process is being upgraded"}, o.Back
-	}
-	return o
-}
-
 // Back is an assignment with what the host adds to it.
 type Back struct {
 	hostapi.Back

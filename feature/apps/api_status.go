@@ -83,7 +83,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 		Name: a.ID, Account: a.Account, State: "starting", Addresses: []string{}, Fronts: p.FrontsOf(a), Backs: a.Backs, Image: a.Image.Digest,
 		Version: a.Version, Port: a.Port, Limits: a.Limits, Variables: a.Variables, Places: []apitypes.AppPlace{}, Reason: leader.short[a.ID],
 		Domains: certs.Status(p, a, leader.waits), Failed: a.Failed, Serving: []int{}, Earlier: versionsOf(p.Earlier(a)),
-		Health: cmp.Or(a.Health, hostapi.HealthPort), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
+		Health: a.HealthCheck(), Timeout: int(hostapi.TimeoutOf(a.Timeout).Seconds()), Sticky: a.Sticky,
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 		Args: a.Args, VolumeFolders: a.Folders, Files: a.FilePaths(),
 	}

@@ -1,11 +1,9 @@
 package apps
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
-	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 	"github.com/palisade/palisade/fsm"
 )
@@ -85,7 +83,7 @@ func portTaken(view *fsm.View, a *state.App, before uint16) string {
 // sameContainer reports whether an app can change from b to a without a new version. A new App.Before always needs a new version.
 func sameContainer(a, b *state.App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
-		cmp.Or(a.Health, hostapi.HealthPort) == cmp.Or(b.Health, hostapi.HealthPort) &&
+		a.HealthCheck() == b.HealthCheck() &&
 		slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) &&
 		a.Volume == b.Volume && slices.Equal(a.Folders, b.Folders) && a.Restarts == b.Restarts &&
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))

@@ -152,7 +152,7 @@ func drains(c *state.Catalog, a *state.App, p *state.Place) bool {
 
 // healthOrigins returns the value of hostapi.Back.HealthOrigins for a copy: the customer's names, the fleet's name, the fronts' addresses.
 func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []string) {
-	if a.Worker || a.OriginsSince == 0 || p.Version < a.OriginsSince {
+	if a.Worker || !a.ChecksWithOrigins(p.Version) {
 		return nil
 	}
 	for _, name := range slices.Backward(c.Names(a)) {

@@ -184,7 +184,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 	}
 }
 
-// drainOutdated keeps visitors from a copy whose host has gone back to a version without volumes: what they wrote there would be lost. It
+// drainOutdated keeps visitors from a replica whose process does not know volumes: what they wrote there would be lost. It
 // reports whether the place must not be changed otherwise now.
 func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 	outdated := p.Outdated(a, place)

@@ -49,10 +49,9 @@ type App struct {
 	// PreviousFiles are the files before a change. The leader sets them for Seal, which keeps those whose content is unchanged.
 	PreviousFiles []File `json:"-"`
 
-	Health  string `json:"health,omitempty"`  // see hostapi.Back; empty in apps from before health checks
+	Health  string `json:"health,omitempty"`  // see hostapi.Back and HealthCheck
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back
-	// OriginsSince is the first version whose health check asks with the visitors' host name; 0: none. Versions from earlier builds have
-	// only shown that they work with localhost.
+	// OriginsSince is the first version whose health check asks with the visitors' host name; 0: none. See ChecksWithOrigins.
 	OriginsSince int `json:"origins_since,omitempty"`
 	// Sticky is true if a cookie keeps each visitor with one copy.
 	Sticky   bool     `json:"sticky,omitempty"`
@@ -90,7 +89,8 @@ type App struct {
 	Network netip.Prefix `json:"network,omitzero"`
 }
 
-// Level returns the hostapi.Level that the fronts or the backs of an app must have.
+// Level returns the hostapi.Level that the processes of an app's proxies or replicas must have. It can be below hostapi.MinLevel,
+// because a process goes on when its host is upgraded.
 func (a *App) Level(front bool) int {
 	if front && len(a.LinkedWorkers()) > 0 {
 		return 2
