@@ -22,7 +22,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/deploy/billing/whmcstest"
+	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
@@ -41,7 +43,7 @@ func newFleet(t *testing.T) (*apitest.Fleet, string) {
 		f.RunVM(fmt.Sprintf("vm-%d", i+1), name, "n1", fmt.Sprintf("198.51.100.%d", i+1))
 	}
 	f.Apply(fsm.CreateToken{Name: "billing", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
-	s, err := httpapi.New(api.Options{Backend: f})
+	s, err := httpapi.New(api.Options{Backend: f, Routes: quota.New().New(feature.Node{Now: time.Now}).Routes})
 	if err != nil {
 		t.Fatal(err)
 	}
