@@ -25,8 +25,8 @@ const (
 	probeEvery = 500 * time.Millisecond
 )
 
-// Back is a container that answers requests.
-type Back struct {
+// Replica is a container that answers requests.
+type Replica struct {
 	ID      string
 	Address netip.AddrPort // in the tunnel
 	Drain   bool           // it gets no new requests
@@ -34,8 +34,8 @@ type Back struct {
 	NotReady netip.AddrPort
 }
 
-type back struct {
-	Back
+type replica struct {
+	Replica
 	failed time.Time // when its last request failed; zero if that succeeded
 	turn   uint64    // number of the last request that it got, counted by the balancer
 	open   int
@@ -59,7 +59,7 @@ type Balancer struct {
 
 	lock     sync.Mutex
 	cookie   string // see SetCookie
-	backs    []*back
+	backs    []*replica
 	turn     uint64
 	requests uint64    // answered
 	noted    time.Time // when Note was called last
@@ -91,14 +91,14 @@ func (b *Balancer) replaceTransports(old, next *transports) {
 // Set replaces the backs. A removed back finishes the requests that it has.
 //
 //nolint:contextcheck,nolintlint // the probes of a back last until a later call removes it
-func (b *Balancer) Set(backs []Back) {
+func (b *Balancer) Set(backs []Replica) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
-	next := make([]*back, 0, len(backs))
+	next := make([]*replica, 0, len(backs))
 	for _, want := range backs {
-		i := slices.IndexFunc(b.backs, func(k *back) bool { return k.ID == want.ID && k.Address == want.Address })
+		i := slices.IndexFunc(b.backs, func(k *replica) bool { return k.ID == want.ID && k.Address == want.Address })
 		if i < 0 {
-			k := &back{Back: want, turn: b.turn}
+			k := &replica{Replica: want, turn: b.turn}
 			if want.NotReady.IsValid() && want.NotReady != want.Address {
 				var ctx context.Context
 				ctx, k.stop = context.WithCancel(context.Background())
@@ -131,16 +131,16 @@ func (b *Balancer) States() (backs []hostapi.BackState, requests uint64) {
 	return backs, b.requests
 }
 
-var errNoBack = errors.New("no app host can take the request")
+var errNoReplica = errors.New("no app host can take the request")
 
 // begin returns the back whose turn it is, or nil if every one was tried. Backs that are not ready or failed lately are left out, but if
 // none is better, the one that failed longest ago is taken: a site must not be down because all of its backs are busy or had one bad
 // request. The back with the id previous, which the visitor had before, goes first while it works.
-func (b *Balancer) begin(tried []*back, previous string) *back {
+func (b *Balancer) begin(tried []*replica, previous string) *replica {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	now := time.Now()
-	var best, own *back
+	var best, own *replica
 	for _, k := range b.backs {
 		if k.Drain || slices.Contains(tried, k) {
 			continue
@@ -165,7 +165,7 @@ func (b *Balancer) begin(tried []*back, previous string) *back {
 	return best
 }
 
-func order(a, b *back, now time.Time) int {
+func order(a, b *replica, now time.Time) int {
 	outA, outB := now.Sub(a.failed) < avoidFor, now.Sub(b.failed) < avoidFor
 	switch {
 	case a.unready && !b.unready:
@@ -183,7 +183,7 @@ func order(a, b *back, now time.Time) int {
 }
 
 // answered notes whether a back answered.
-func (b *Balancer) answered(k *back, ok bool) {
+func (b *Balancer) answered(k *replica, ok bool) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	k.failed = time.Now()
@@ -194,7 +194,7 @@ func (b *Balancer) answered(k *back, ok bool) {
 }
 
 // unreachable notes that a back can't be reached, and tries to reach it in the background, for avoidFor at most.
-func (b *Balancer) unreachable(k *back) {
+func (b *Balancer) unreachable(k *replica) {
 	b.answered(k, false)
 	b.lock.Lock()
 	defer b.lock.Unlock()
@@ -207,7 +207,7 @@ func (b *Balancer) unreachable(k *back) {
 		reached := false
 		for begin := time.Now(); !reached && time.Since(begin) < avoidFor; {
 			time.Sleep(probeEvery)
-			c, err := dialBack(context.Background(), &net.Dialer{}, k.Address.String())
+			c, err := dialReplica(context.Background(), &net.Dialer{}, k.Address.String())
 			if reached = err == nil; reached {
 				_ = c.Close()
 			}
@@ -224,7 +224,7 @@ func (b *Balancer) unreachable(k *back) {
 }
 
 // end notes that a back has finished a request.
-func (b *Balancer) end(k *back) {
+func (b *Balancer) end(k *replica) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	k.open--

@@ -41,7 +41,7 @@ func BenchmarkRequest(b *testing.B) {
 		}
 	}()
 	balancer, sites := entryhost.New(), entryhost.Sites{}
-	balancer.Set([]entryhost.Back{{ID: "b", Address: netip.MustParseAddrPort(l.Addr().String())}})
+	balancer.Set([]entryhost.Replica{{ID: "b", Address: netip.MustParseAddrPort(l.Addr().String())}})
 	const listen = "127.0.0.1:18099"
 	if failed := sites.Set([]entryhost.Site{{Listen: listen, Handler: balancer}}); len(failed) > 0 {
 		b.Fatal(failed)

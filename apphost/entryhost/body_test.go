@@ -14,7 +14,7 @@ import (
 // TestASmallBodyIsSentWithItsHeader: the app gets all of the request, or nothing of it.
 func TestASmallBodyIsSentWithItsHeader(t *testing.T) {
 	a := newApp(t, "a", hello)
-	b, _ := serve(t, a.Back)
+	b, _ := serve(t, a.Replica)
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("half"))
 	r.ContentLength = 8
 	w := httptest.NewRecorder()
@@ -28,7 +28,7 @@ func TestBodiesOfAllSizesArrive(t *testing.T) {
 	dead := newApp(t, "dead", hello)
 	dead.Close()
 	for _, size := range []int{1, 4 << 10, 4<<10 + 1, 1 << 20} {
-		_, s := serve(t, dead.Back, newApp(t, "a", hello).Back)
+		_, s := serve(t, dead.Replica, newApp(t, "a", hello).Replica)
 		body := strings.Repeat("x", size)
 		if status, got := send(t, "POST", s.URL, body); status != http.StatusOK || !strings.HasSuffix(got, " "+body+"?") {
 			t.Errorf("%d bytes: status %d, and an answer of %d bytes", size, status, len(got))
@@ -37,7 +37,7 @@ func TestBodiesOfAllSizesArrive(t *testing.T) {
 }
 
 func TestAnAppCanRefuseABodyBeforeItIsSent(t *testing.T) {
-	_, s := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }).Back)
+	_, s := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }).Replica)
 	c, err := net.Dial("tcp", s.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

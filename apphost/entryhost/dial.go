@@ -13,9 +13,9 @@ const (
 	firstRedial = 250 * time.Millisecond
 )
 
-// dialBack connects over a line that may lose packets. Linux repeats a SYN only after 1 and 3 seconds, which is too rare to tell loss
+// dialReplica connects over a line that may lose packets. Linux repeats a SYN only after 1 and 3 seconds, which is too rare to tell loss
 // from a dead host in good time. So further attempts start while the first one waits, and the first result counts.
-func dialBack(ctx context.Context, dialer *net.Dialer, address string) (net.Conn, error) {
+func dialReplica(ctx context.Context, dialer *net.Dialer, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	type result struct {

@@ -33,7 +33,7 @@ func TestHeldRequestsAreBoundedInTimeAndNumber(t *testing.T) {
 		time.Sleep(holdFor)
 		synctest.Wait()
 		failsAfter("when the app stays down", 0)
-		b.answered(&back{}, true)
+		b.answered(&replica{}, true)
 		failsAfter("in the next outage", holdFor)
 	})
 }

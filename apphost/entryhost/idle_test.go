@@ -13,7 +13,7 @@ func TestTheFrontClosesAnIdleConnectionBeforeTheAppDoes(t *testing.T) {
 	for header, appCloses := range closesAfter {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Keep-Alive", header) }))
 		b := New()
-		b.Set([]Back{{ID: "a", Address: netip.MustParseAddrPort(app.Listener.Addr().String())}})
+		b.Set([]Replica{{ID: "a", Address: netip.MustParseAddrPort(app.Listener.Addr().String())}})
 		b.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))
 		app.Close()
 		if idle := b.transports.Load().quick.IdleConnTimeout; idle <= 0 || idle > appCloses/2 {

@@ -73,7 +73,9 @@ func transport(ackTimeout, answerTimeout, idle time.Duration) *http.Transport {
 		Control:         setOptions(socketOption{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())}),
 	}
 	return &http.Transport{
-		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return dialBack(ctx, dialer, address) },
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return dialReplica(ctx, dialer, address)
+		},
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: idle, ResponseHeaderTimeout: answerTimeout, ExpectContinueTimeout: time.Second,
 		DisableCompression: true, // answers are passed on as they are
 	}
@@ -95,7 +97,7 @@ func proxy(t http.RoundTripper) http.Handler {
 		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // it would log visitors who hang up
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			status := http.StatusBadGateway
-			if errors.Is(err, errNoBack) {
+			if errors.Is(err, errNoReplica) {
 				status = http.StatusServiceUnavailable
 			} else if errors.Is(err, errTimeout) {
 				status = http.StatusGatewayTimeout
@@ -116,7 +118,7 @@ func isTimeout(err error) bool {
 }
 
 // noteTimeout writes a line about a request into the app's log. It leaves out the query, which may have secrets of the visitor.
-func (t *retrier) noteTimeout(r *http.Request, k *back, timeout time.Duration) {
+func (t *retrier) noteTimeout(r *http.Request, k *replica, timeout time.Duration) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	if time.Since(t.noted) >= noteEvery {
@@ -163,7 +165,7 @@ func (b *onceBody) Close() error { return nil }
 
 // follow wraps the body of an answer, so that the balancer learns how the request ends. The body of an upgraded connection, as for
 // WebSockets, stays writable.
-func (t *retrier) follow(ctx context.Context, body io.ReadCloser, k *back) io.ReadCloser {
+func (t *retrier) follow(ctx context.Context, body io.ReadCloser, k *replica) io.ReadCloser {
 	f := &followed{ReadCloser: body, sent: &k.sent, end: sync.OnceFunc(func() { t.end(k) }), fail: func() {
 		if ctx.Err() == nil {
 			t.answered(k, false)

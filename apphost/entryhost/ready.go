@@ -17,7 +17,7 @@ const (
 
 // watch finds out whether a back is ready, until ctx ends. It is ready if it refuses connections at its address NotReady. A refusal also
 // proves that its tunnel works.
-func (b *Balancer) watch(ctx context.Context, k *back) {
+func (b *Balancer) watch(ctx context.Context, k *replica) {
 	answers := make(chan error)
 	pause, timer := firstAskPause, time.NewTimer(0)
 	defer timer.Stop()
@@ -51,13 +51,13 @@ func ask(ctx context.Context, address string, answers chan<- error) {
 }
 
 // mustAsk reports whether it matters now whether a back is ready. The only back of an app gets its requests in any case.
-func (b *Balancer) mustAsk(k *back) bool {
+func (b *Balancer) mustAsk(k *replica) bool {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	return k.unready || len(b.backs) > 1 && time.Since(k.used) < quietAfter
 }
 
-func (b *Balancer) setUnready(k *back, unready bool) {
+func (b *Balancer) setUnready(k *replica, unready bool) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	if k.unready == unready {

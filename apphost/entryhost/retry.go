@@ -53,8 +53,8 @@ func (t *retrier) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // tryBacks tries each back at most once.
 func (t *retrier) tryBacks(p *pendingRequest) (*http.Response, error) {
-	transports, err := t.transports.Load(), errNoBack
-	var tried []*back
+	transports, err := t.transports.Load(), errNoReplica
+	var tried []*replica
 	for k := t.begin(tried, p.visitor.back); k != nil; k = t.begin(tried, p.visitor.back) {
 		tried = append(tried, k)
 		var answer *http.Response
@@ -94,7 +94,7 @@ func (p *pendingRequest) mayRetry() bool {
 }
 
 // addressedTo returns the request for one attempt.
-func (p *pendingRequest) addressedTo(k *back) *http.Request {
+func (p *pendingRequest) addressedTo(k *replica) *http.Request {
 	q, to := p.WithContext(p.Context()), *p.URL // the rest is shared, because the transport does not change it
 	q.URL, to.Host = &to, k.Address.String()
 	if p.small != nil {

@@ -57,7 +57,7 @@ func TestLostSYNsDoNotMoveAVisitor(t *testing.T) {
 	t.Parallel()
 	needSocketFilters(t)
 	own, other := newApp(t, "own", hello), newApp(t, "other", hello)
-	b, _ := serve(t, other.Back, own.Back)
+	b, _ := serve(t, other.Replica, own.Replica)
 	b.SetCookie("replica")
 	r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("order")), httptest.NewRecorder()
 	r.AddCookie(&http.Cookie{Name: "replica", Value: "own"})
@@ -80,7 +80,7 @@ func TestSlowALostKeepaliveProbeDoesNotEndARequest(t *testing.T) {
 		defer c.Close()
 		<-dropPackets(t, c, 7*time.Second) // the first probe comes after 5 seconds
 		_, _ = io.WriteString(c, "HTTP/1.1 204 No Content\r\n\r\n")
-	}).Back)
+	}).Replica)
 	if status, body := send(t, "POST", s.URL, ""); status != http.StatusNoContent {
 		t.Error(status, body)
 	}
@@ -89,7 +89,7 @@ func TestSlowALostKeepaliveProbeDoesNotEndARequest(t *testing.T) {
 func TestRequestsWaitForTheOnlyReplica(t *testing.T) {
 	for _, change := range []string{"restarted", "replaced"} {
 		old, next := newApp(t, "old", hello), newApp(t, "next", hello)
-		b, s := serve(t, old.Back)
+		b, s := serve(t, old.Replica)
 		old.Close()
 		bodies := []string{"", "order", strings.Repeat("x", 1<<20)}
 		var visitors sync.WaitGroup
@@ -102,7 +102,7 @@ func TestRequestsWaitForTheOnlyReplica(t *testing.T) {
 		}
 		wait.Until(t, "all requests are held", func() bool { return b.Held() == len(bodies) })
 		if change == "replaced" {
-			b.Set([]entryhost.Back{next.Back})
+			b.Set([]entryhost.Replica{next.Replica})
 		} else {
 			l, err := net.Listen("tcp", old.Address.String())
 			if err != nil {
@@ -130,7 +130,7 @@ func TestAResetRepeatsAGETButNeverAPOST(t *testing.T) {
 				_ = c.(*net.TCPConn).SetLinger(0)
 				_ = c.Close()
 			}
-		}).Back)
+		}).Replica)
 		if method == http.MethodPost {
 			send(t, "GET", s.URL, "") // net/http replays requests only on a connection that was used before
 		}

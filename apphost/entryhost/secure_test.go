@@ -68,7 +68,7 @@ func TestVisitorsComeOverHTTPS(t *testing.T) {
 		fmt.Fprint(c, "you said "+line)
 	})
 	b := entryhost.New()
-	b.Set([]entryhost.Back{app.Back})
+	b.Set([]entryhost.Replica{app.Replica})
 	var s entryhost.Sites
 	defer s.Set(nil)
 	web, secure := testenv.FreeAddress(t).String(), testenv.FreeAddress(t).String()

@@ -31,7 +31,7 @@ func (b *Balancer) affinityOf(r *http.Request) affinity {
 }
 
 // remember gives the visitor a cookie for the back that has answered, unless he has it.
-func (a affinity) remember(answer *http.Response, k *back, secure bool) {
+func (a affinity) remember(answer *http.Response, k *replica, secure bool) {
 	mayStartSession := answer.Header.Get("Set-Cookie") != ""
 	if a.cookie == "" || a.back == k.ID || publiclyCacheable(answer.Header) && !mayStartSession {
 		return
@@ -63,6 +63,6 @@ func publiclyCacheable(h http.Header) bool {
 
 // keepsVisitors reports whether a back still gets the requests of visitors with its cookie, although best is next in turn. One failed
 // request is no reason to move these visitors: they would lose their sessions.
-func (k *back) keepsVisitors(best *back) bool {
+func (k *replica) keepsVisitors(best *replica) bool {
 	return !k.probed && (!k.unready || best.unready)
 }

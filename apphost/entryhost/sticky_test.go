@@ -19,8 +19,8 @@ func TestAVisitorStaysWithHisBack(t *testing.T) {
 		})
 	}
 	a, b, c := named("a"), named("b"), named("c")
-	first, one := serve(t, a.Back, b.Back, c.Back)
-	second, two := serve(t, c.Back, b.Back, a.Back)
+	first, one := serve(t, a.Replica, b.Replica, c.Replica)
+	second, two := serve(t, c.Replica, b.Replica, a.Replica)
 	first.SetCookie("copy")
 	second.SetCookie("copy")
 	jar, _ := cookiejar.New(nil)
@@ -52,7 +52,7 @@ func TestAVisitorStaysWithHisBack(t *testing.T) {
 func TestAnAnswerForSharedCachesGetsNoCookie(t *testing.T) {
 	getsCookie := map[string]bool{"": true, "max-age=60, private": true, "max-age=0": true, "Public": false, "s-maxage=9": false}
 	for control, want := range getsCookie {
-		b, _ := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", control) }).Back)
+		b, _ := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", control) }).Replica)
 		b.SetCookie("copy")
 		w := httptest.NewRecorder()
 		b.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))
@@ -66,7 +66,7 @@ func TestACacheableAnswerThatStartsASessionGetsTheCookie(t *testing.T) {
 	b, _ := serve(t, newApp(t, "a", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "public, max-age=0")
 		w.Header().Set("Set-Cookie", "session=1")
-	}).Back)
+	}).Replica)
 	b.SetCookie("copy")
 	w := httptest.NewRecorder()
 	b.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))

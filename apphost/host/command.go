@@ -21,15 +21,15 @@ import (
 
 // Commands are the subcommands of "palisade host" for the owner of a lent machine.
 type Commands struct {
-	Join   joinCmd   `cmd:"" help:"Lend this machine to a fleet."`
-	Status statusCmd `cmd:"" help:"Show what runs on this machine, and what it uses."`
-	Pause  pauseCmd  `cmd:"" help:"Stop all apps on this machine until \"host resume\"; the fleet runs them elsewhere."`
-	Resume resumeCmd `cmd:"" help:"Let apps run on this machine again."`
-	Limit  limitCmd  `cmd:"" help:"Change how much of this machine you lend, and what its apps may transfer."`
-	Refuse refuseCmd `cmd:"" several:"" help:"Do not run an app on this machine."`
-	Leave  leaveCmd  `cmd:"" help:"Take this machine back: its apps move to other app hosts first."`
-	Run    runCmd    `cmd:"" help:"Run what the fleet assigns to this machine, as the service palisade-host does."`
-	Place  placeCmd  `cmd:"" hidden:"" help:"Run one app."`
+	Join   joinCmd      `cmd:"" help:"Lend this machine to a fleet."`
+	Status statusCmd    `cmd:"" help:"Show what runs on this machine, and what it uses."`
+	Pause  pauseCmd     `cmd:"" help:"Stop all apps on this machine until \"host resume\"; the fleet runs them elsewhere."`
+	Resume resumeCmd    `cmd:"" help:"Let apps run on this machine again."`
+	Limit  limitCmd     `cmd:"" help:"Change how much of this machine you lend, and what its apps may transfer."`
+	Refuse refuseCmd    `cmd:"" several:"" help:"Do not run an app on this machine."`
+	Leave  leaveCmd     `cmd:"" help:"Take this machine back: its apps move to other app hosts first."`
+	Run    runCmd       `cmd:"" help:"Run what the fleet assigns to this machine, as the service palisade-host does."`
+	Place  placementCmd `cmd:"" hidden:"" help:"Run one app."`
 }
 
 type folder struct {
@@ -92,7 +92,7 @@ func (c *runCmd) Run(ctx context.Context, _ console.Terminal) error {
 
 func logger() *slog.Logger { return slog.New(slog.NewTextHandler(os.Stderr, nil)) }
 
-type placeCmd struct {
+type placementCmd struct {
 	Dir string `arg:""`
 }
 
@@ -100,7 +100,7 @@ type placeCmd struct {
 // download. Package tunnel raises the limit for the buffers of devices.
 const tunnelMemory = 40 << 20
 
-func (c *placeCmd) Run(ctx context.Context, _ console.Terminal) error {
+func (c *placementCmd) Run(ctx context.Context, _ console.Terminal) error {
 	debug.SetMemoryLimit(tunnelMemory)
 	go memory.TuneSmall(ctx)
 	go placement.TuneCores(ctx)

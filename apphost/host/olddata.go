@@ -20,7 +20,7 @@ const filesLevel = 4
 const graceLevel = 3
 
 // restartsWithVolume reports whether new orders stop an app that has a volume.
-func restartsWithVolume(running, next *placement.Back) bool {
+func restartsWithVolume(running, next *placement.Replica) bool {
 	if running == nil || next == nil || running.Volume == nil {
 		return false
 	}
@@ -28,7 +28,7 @@ func restartsWithVolume(running, next *placement.Back) bool {
 }
 
 // stopApp gives an app its stop timeout, without the help of the unit's process.
-func (u *unit) stopApp(ctx context.Context, b *placement.Back) {
+func (u *unit) stopApp(ctx context.Context, b *placement.Replica) {
 	const defaultSeconds = 30
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(b.StopTimeout, defaultSeconds))*time.Second)
 	defer cancel()
@@ -39,7 +39,7 @@ func (u *unit) stopApp(ctx context.Context, b *placement.Back) {
 const volumeLevel = 2
 
 // needsVolumeLevel reports whether a process from before an upgrade of the host must be replaced. That of a volume outlives all updates.
-func (u *unit) needsVolumeLevel(b *placement.Back) bool {
+func (u *unit) needsVolumeLevel(b *placement.Replica) bool {
 	if b == nil || b.Volume == nil {
 		return false
 	}

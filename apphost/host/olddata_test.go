@@ -22,7 +22,7 @@ func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
 	u := newUnit(".", nil)
 	u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
 	u.prepare = func(context.Context) (placement.Orders, error) {
-		return placement.Orders{Back: &placement.Back{Back: hostapi.Back{ID: "p1"}, Contents: map[string][]byte{"/conf": nil}}}, nil
+		return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{ID: "p1"}, Contents: map[string][]byte{"/conf": nil}}}, nil
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	go u.run(ctx)
@@ -58,7 +58,7 @@ func TestAnOldProcessIsReplacedForAnUpdateWhoseDownloadFailedOnce(t *testing.T) 
 		if attempts == 2 {
 			return placement.Orders{}, errors.New("the download broke")
 		}
-		return placement.Orders{Back: &placement.Back{Back: hostapi.Back{ID: "p1", Version: attempts, Volume: &hostapi.Volume{}}}}, nil
+		return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{ID: "p1", Version: attempts, Volume: &hostapi.Volume{}}}}, nil
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	go u.run(ctx)

@@ -30,7 +30,7 @@ func (s *Service) back(ctx context.Context, id string) (placement.Orders, error)
 	if !found {
 		return placement.Orders{Stop: true}, nil
 	}
-	b := placement.Back{Back: assignment}
+	b := placement.Replica{Back: assignment}
 	w, verdicts, err := s.applySettings()
 	if err := errors.Join(err, b.Check()); err != nil {
 		return placement.Orders{}, err
@@ -131,7 +131,7 @@ func (s *Service) fronts() (placement.Orders, error) {
 			return o, err
 		}
 		s.state.add(f.ID, hostapi.Public(key))
-		o.Fronts = append(o.Fronts, placement.Front{Front: f, Key: key.Bytes()})
+		o.Fronts = append(o.Fronts, placement.Proxy{Front: f, Key: key.Bytes()})
 	}
 	for _, c := range s.want.Certificates {
 		certificate, err := s.open(c)

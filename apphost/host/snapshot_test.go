@@ -61,7 +61,7 @@ func TestTheServiceThawsAVolumeOnlyForOrdersThatStopTheApp(t *testing.T) {
 		u, versions := newUnit(".", nil), make(chan int, 1)
 		u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
 		u.prepare = func(context.Context) (placement.Orders, error) {
-			return placement.Orders{Back: &placement.Back{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
+			return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		go u.run(ctx)

@@ -38,8 +38,8 @@ type unit struct {
 	end     func()          // tells the process to stop, after which run returns
 
 	// These outlive a connection to the process, which ends whenever prepare fails.
-	running    *placement.Back // of the last orders that were sent
-	killsEarly atomic.Bool     // the process is older than graceLevel
+	running    *placement.Replica // of the last orders that were sent
+	killsEarly atomic.Bool        // the process is older than graceLevel
 }
 
 // prepareError is a failure of unit.prepare.

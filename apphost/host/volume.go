@@ -205,7 +205,7 @@ func (s *Service) removeSnapshot(id string) {
 }
 
 // createVolume makes the first volume of an app. As with Docker, it begins with what the image has at its path.
-func (s *Service) createVolume(ctx context.Context, b *placement.Back) error {
+func (s *Service) createVolume(ctx context.Context, b *placement.Replica) error {
 	volume := container.Volume(s.dir.place(b.ID))
 	if !b.Volume.Create || volume.Exists() {
 		return nil

@@ -10,11 +10,11 @@ import (
 	"github.com/palisade/palisade/internal/util/files"
 )
 
-func (f *fronts) endpointFile() string { return filepath.Join(f.dir, "endpoints.json") }
+func (f *proxies) endpointFile() string { return filepath.Join(f.dir, "endpoints.json") }
 
 // loadEndpoints reads the endpoints of backs that an earlier process has saved. A back behind a router can't be called without its
 // endpoint, and an idle back calls only after minutes.
-func (f *fronts) loadEndpoints() {
+func (f *proxies) loadEndpoints() {
 	if b, err := os.ReadFile(f.endpointFile()); err == nil {
 		if err := json.Unmarshal(b, &f.endpoints); err != nil {
 			f.log.Warn("read where the app hosts were", "err", err)
@@ -22,7 +22,7 @@ func (f *fronts) loadEndpoints() {
 	}
 }
 
-func (f *fronts) saveEndpoints() {
+func (f *proxies) saveEndpoints() {
 	now := map[string]netip.AddrPort{}
 	f.lock.Lock()
 	for _, p := range f.open {

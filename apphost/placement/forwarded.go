@@ -7,7 +7,7 @@ import (
 )
 
 // countForwarded adds what the kernel has forwarded since the last call to the totals of the backs.
-func (f *fronts) countForwarded(ctx context.Context) {
+func (f *proxies) countForwarded(ctx context.Context) {
 	if !f.hasRules || len(f.ways) == 0 {
 		return
 	}

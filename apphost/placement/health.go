@@ -66,7 +66,7 @@ type checker struct {
 	sickAlone func() bool  // see hostapi.Back
 }
 
-func newChecker(wanted func() *Back, c *container.Container, link *tunnel.Tunnel) checker {
+func newChecker(wanted func() *Replica, c *container.Container, link *tunnel.Tunnel) checker {
 	first, began := wanted(), time.Now()
 	listening := func() error {
 		switch {

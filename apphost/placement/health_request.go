@@ -24,7 +24,7 @@ type healthRequests struct {
 }
 
 // check requests a path from the app. The path of HealthAuto may well not exist, so only a server error fails that check.
-func (h *healthRequests) check(want *Back) check {
+func (h *healthRequests) check(want *Replica) check {
 	path, firstError := want.Health, http.StatusBadRequest
 	if path == hostapi.HealthAuto {
 		path, firstError = "/", http.StatusInternalServerError
@@ -49,7 +49,7 @@ func (h *healthRequests) check(want *Back) check {
 
 // firstAccepted returns the first answer that is not a 4xx, with which servers refuse a host name that they do not know. If there is none,
 // it returns the answer for the first origin.
-func (h *healthRequests) firstAccepted(ctx context.Context, want *Back, path string) (origin string, status int, err error) {
+func (h *healthRequests) firstAccepted(ctx context.Context, want *Replica, path string) (origin string, status int, err error) {
 	origins := append(slices.Clone(want.HealthOrigins), "http://localhost")
 	if h.chosen != "" && slices.Equal(h.origins, want.HealthOrigins) {
 		origins = []string{h.chosen}
@@ -66,7 +66,7 @@ func (h *healthRequests) firstAccepted(ctx context.Context, want *Back, path str
 }
 
 // get sends the request that a front would send for a visitor of this URL.
-func (h *healthRequests) get(ctx context.Context, want *Back, target string) (status int, err error) {
+func (h *healthRequests) get(ctx context.Context, want *Replica, target string) (status int, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
 	if err != nil {
 		return 0, err

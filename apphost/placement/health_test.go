@@ -40,7 +40,7 @@ func TestHealthFollowsTheAnswersOfAnApp(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			usual := new(healthRequests).check(&Back{})
+			usual := new(healthRequests).check(&Replica{})
 			usual.run = func(ctx context.Context) error {
 				if age := time.Since(began); age >= c.from && age < c.until {
 					return c.unwell(ctx)
@@ -91,7 +91,7 @@ func TestTheHealthCheckAsksWithANameThatTheAppAccepts(t *testing.T) {
 	requests := healthRequests{dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", app.Listener.Addr().String())
 	}}
-	want := &Back{Back: hostapi.Back{Health: hostapi.HealthAuto, Addresses: make([]netip.Prefix, 1)}}
+	want := &Replica{Back: hostapi.Back{Health: hostapi.HealthAuto, Addresses: make([]netip.Prefix, 1)}}
 	if err := requests.check(want).run(t.Context()); err != nil {
 		t.Errorf("a version from an earlier build: %v", err)
 	}

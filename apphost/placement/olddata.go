@@ -7,7 +7,7 @@ import "github.com/palisade/palisade/apphost/hostapi"
 func (o Orders) ForAnyProcess() Orders {
 	if o.Back != nil && len(o.Back.Contents) > 0 {
 		stopped := hostapi.Back{ID: o.Back.ID, Version: o.Back.Version, StopTimeout: o.Back.StopTimeout, Suspended: true}
-		o.Back, o.BackWithFiles = &Back{Back: stopped, Idle: "its process is being upgraded"}, o.Back
+		o.Back, o.BackWithFiles = &Replica{Back: stopped, Idle: "its process is being upgraded"}, o.Back
 	}
 	return o
 }

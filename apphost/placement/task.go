@@ -29,13 +29,13 @@ type exitError struct {
 	code int
 }
 
-func (b *back) saveOutcome(o outcome) error {
+func (b *replica) saveOutcome(o outcome) error {
 	text, _ := json.Marshal(o) // plain data can always be encoded
 	return files.ReplaceBytes(filepath.Join(b.dir, taskFile), text)
 }
 
 // savedOutcome returns the outcome of the task, and whether it was ever started.
-func (b *back) savedOutcome() (o outcome, started bool) {
+func (b *replica) savedOutcome() (o outcome, started bool) {
 	text, err := os.ReadFile(filepath.Join(b.dir, taskFile))
 	if err != nil || json.Unmarshal(text, &o) != nil {
 		o = outcome{Reason: "its app host can't read its state"}
@@ -44,7 +44,7 @@ func (b *back) savedOutcome() (o outcome, started bool) {
 }
 
 // runTask runs a command once, and reports its outcome until ctx ends.
-func (b *back) runTask(ctx context.Context) {
+func (b *replica) runTask(ctx context.Context) {
 	o, started := b.savedOutcome()
 	for !started && ctx.Err() == nil { // new orders may come before it starts
 		err := b.start(ctx, b.wanted())
@@ -68,7 +68,7 @@ func (b *back) runTask(ctx context.Context) {
 }
 
 // beginTask waits until a front answers, because a task gets no second try, and records that the task starts.
-func (b *back) beginTask(ctx context.Context, w *ways) error {
+func (b *replica) beginTask(ctx context.Context, w *ways) error {
 	const limit = time.Minute
 	for end := time.Now().Add(limit); time.Now().Before(end) && loop.Sleep(ctx, pingEvery-pingWait); {
 		fronts := b.wanted().Fronts

@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// testFront is a front that leads to an "internet" whose only server says the front's name and then nothing more.
-func testFront(t *testing.T, name string, host nstest.NS, number int, back hostapi.Key) hostapi.FrontPeer {
+// testProxy is a front that leads to an "internet" whose only server says the front's name and then nothing more.
+func testProxy(t *testing.T, name string, host nstest.NS, number int, back hostapi.Key) hostapi.FrontPeer {
 	t.Helper()
 	ns := nstest.New(t)
 	wire := fmt.Sprintf("wire%d", number)
@@ -91,7 +91,7 @@ func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fronts := []hostapi.FrontPeer{testFront(t, "A", host, 1, hostapi.Public(key)), testFront(t, "B", host, 2, hostapi.Public(key))}
+	fronts := []hostapi.FrontPeer{testProxy(t, "A", host, 1, hostapi.Public(key)), testProxy(t, "B", host, 2, hostapi.Public(key))}
 	w := &ways{log: slog.Default()}
 	if err := host.Do(func() (err error) {
 		w.link, err = tunnel.Open(tunnel.Options{

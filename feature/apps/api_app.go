@@ -77,7 +77,7 @@ func errNoBase() error {
 func (s *service) arch() string {
 	count, commonest := map[string]int{}, runtime.GOARCH
 	for _, h := range s.catalogs.Now().Hosts {
-		if h.Role == state.Back && h.State == state.Ready {
+		if h.Role == state.AppHost && h.State == state.Ready {
 			if count[h.Arch]++; count[h.Arch] > count[commonest] {
 				commonest = h.Arch
 			}
@@ -329,7 +329,7 @@ func ownHostsByDefault(v *fsm.View, b *apitypes.AppRequest) bool {
 		return false
 	}
 	for _, h := range state.Hosts.All(v) {
-		if h.Own && h.Role == state.Back && h.State == state.Ready {
+		if h.Own && h.Role == state.AppHost && h.State == state.Ready {
 			return true
 		}
 	}

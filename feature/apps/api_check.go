@@ -23,7 +23,9 @@ func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) 
 	if err != nil {
 		return nil, err
 	}
-	needs := apitypes.ImageRequirements{Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker, RecordsSource: true}
+	needs := apitypes.ImageRequirements{
+		Arch: s.arch(), MaxImageBytes: s.cfg.MaxImageBytes, Port: a.Port == 0 && !a.Worker, RecordsSource: true,
+	}
 	present := a.Image.Digest
 	a.Image, a.Port = hostapi.Image{}, cmp.Or(a.Port, 80) // the best case: an image that has a port and takes no room
 	a.Command = *cmp.Or(in.Body.Command, &in.Body.Args)

@@ -92,7 +92,7 @@ func (s *service) newExec(ctx context.Context, f api.Fleet, o execOrder) (*state
 }
 
 // replicaForExec returns the running replica that a request names, or else one that serves.
-func replicaForExec(p *live.Snapshot, o execOrder) (*state.Place, error) {
+func replicaForExec(p *live.Snapshot, o execOrder) (*state.Placement, error) {
 	a, id := o.app, o.Replica
 	if p.Stopped[a.Account] != nil {
 		return nil, api.Refuse(wire.CodeConflict, "%s does not run, because the account is blocked", a.ID)
@@ -207,9 +207,9 @@ func (s *service) takeExec(ctx context.Context, f api.Fleet, in *hostExecInput, 
 		return err
 	}
 	e := state.ReadExec(v, in.ID)
-	var place state.Place
+	var place state.Placement
 	if e != nil && e.Runs() {
-		place, _ = state.Places.Get(v, e.Place)
+		place, _ = state.Placements.Get(v, e.Place)
 	}
 	if e == nil || place.Host != host {
 		return api.Refuse(wire.CodeNotFound, "this host runs no command %s", api.Echo(in.ID))

@@ -76,7 +76,7 @@ func (s *service) invite(ctx context.Context, f api.Fleet, in *inviteInput) (*fe
 	}
 	h := state.Host{Role: in.Body.Role, Owner: hostapi.CleanLine(in.Body.Owner), Address: in.Body.Address, State: state.Invited,
 		Until: s.node.Now().Add(tokenLife).Truncate(time.Second)}
-	if h.Role == state.Back && h.Address.IsValid() {
+	if h.Role == state.AppHost && h.Address.IsValid() {
 		return nil, api.RefuseField("body.address", h.Address, "is for entry hosts; an app host needs no public address, and its own is not stored")
 	}
 	id := state.NewID("h")

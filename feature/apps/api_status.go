@@ -149,7 +149,7 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 	return out
 }
 
-func show(p *live.Snapshot, place *state.Place) apitypes.AppPlace {
+func show(p *live.Snapshot, place *state.Placement) apitypes.AppPlace {
 	_, known := p.Contacts[place.Host].Places[place.ID]
 	report := p.LastReport(place)
 	out := apitypes.AppPlace{ID: place.ID, Host: place.Host, Role: state.RoleOf(place.Front), State: string(report.State),

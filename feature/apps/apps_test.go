@@ -25,7 +25,7 @@ import (
 func TestAnAppRunsOnLentMachines(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	b.start(b.placer.Run)
+	b.start(b.scheduler.Run)
 	front := b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")})
 	back := b.join(apitypes.Invitation{Role: "back"})
 
@@ -246,7 +246,7 @@ func TestAHostReachesItsOwnAssignmentsAlone(t *testing.T) {
 func (b *bed) plan1(hosts ...*machine) {
 	b.t.Helper()
 	for range 2 { // the first plan gives an app its network, and the second one its places
-		if _, err := b.placer.Plan(b.t.Context(), b.now()); err != nil {
+		if _, err := b.scheduler.Plan(b.t.Context(), b.now()); err != nil {
 			b.t.Fatal(err)
 		}
 	}

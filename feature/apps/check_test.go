@@ -28,7 +28,7 @@ func TestTheCheckRefusesWhatTheChangeWould(t *testing.T) {
 	if b.View().Index() != before {
 		t.Error("a check has changed the state")
 	}
-	b.Apply(state.Hosts.Put("h1", state.Host{Role: state.Back, State: state.Ready, Arch: "riscv64"}, nil))
+	b.Apply(state.Hosts.Put("h1", state.Host{Role: state.AppHost, State: state.Ready, Arch: "riscv64"}, nil))
 	b.start(b.catalogs.Run)
 	wait.Until(t, "the check names the hosts' processor", func() bool {
 		return call[apitypes.ImageRequirements](b, "POST", "/v1/apps/shop/check", apitypes.AppRequest{}, 200).Arch == "riscv64"

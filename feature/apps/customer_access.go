@@ -186,7 +186,7 @@ func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, 
 	for i := range out.Places {
 		out.Reason = strings.ReplaceAll(out.Reason, " host "+out.Places[i].Host+":", " host:")
 		out.Places[i].Host, out.Places[i].HostName = "", ""
-		if out.Places[i].Role == state.Front { // it serves other apps, too
+		if out.Places[i].Role == state.EntryHost { // it serves other apps, too
 			out.Reason, out.Places[i].Reason = strings.TrimSuffix(out.Reason, out.Places[i].Reason), ""
 		} else if out.Places[i].State == string(hostapi.Paused) && (out.Volume == nil || out.Volume.Job == "") {
 			out.Places[i].Reason = "" // it may have the limits that the host's owner has set

@@ -150,7 +150,7 @@ func TestCopiesThatStillRunCountAgainstTheQuota(t *testing.T) {
 	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 9 << 30, Disk: 9 << 30})
 	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: image, Backs: 2, CPU: 1}, 200)
 	for _, id := range []string{"p1", "p2"} {
-		b.Apply(state.Places.Put(id, state.Place{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, nil))
+		b.Apply(state.Placements.Put(id, state.Placement{App: "shop", Version: b.shop().Version, Limits: b.shop().Limits}, nil))
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Backs: 1, CPU: 0.1, Before: []string{"false"}}, 200)
 	b.as("ann", "PUT", "/v1/apps/blog", apitypes.AppRequest{Image: image}, 409)

@@ -22,15 +22,15 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// webFront is a front with real sites, at ports of this machine.
-type webFront struct {
+// webEntryHost is a front with real sites, at ports of this machine.
+type webEntryHost struct {
 	*machine
 	sites       entryhost.Sites
 	web, secure string
 }
 
 // serve carries out the front's assignments, and reports to the fleet.
-func (w *webFront) serve(t *testing.T) {
+func (w *webEntryHost) serve(t *testing.T) {
 	t.Helper()
 	a, err := w.Assignments(t.Context(), "")
 	if err != nil {
@@ -76,7 +76,7 @@ func (w *webFront) serve(t *testing.T) {
 }
 
 // visit requests https://NAME/ like a browser that trusts these authorities.
-func (w *webFront) visit(t *testing.T, name string, roots *x509.CertPool) (string, *x509.Certificate) {
+func (w *webEntryHost) visit(t *testing.T, name string, roots *x509.CertPool) (string, *x509.Certificate) {
 	t.Helper()
 	c := &http.Client{Transport: &http.Transport{ForceAttemptHTTP2: true, DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: name, MinVersion: tls.VersionTLS12}}}
@@ -98,7 +98,7 @@ func (w *webFront) visit(t *testing.T, name string, roots *x509.CertPool) (strin
 type street struct {
 	*bed
 	*domaintest.Authority
-	front  *webFront
+	front  *webEntryHost
 	back   *machine
 	image  string
 	status apitypes.AppStatus // of the app "shop", as last shown
@@ -117,10 +117,11 @@ func newStreet(t *testing.T, records bool) *street {
 		}
 	})
 	b.start(b.catalogs.Run)
-	b.start(b.placer.Run)
+	b.start(b.scheduler.Run)
 	b.start(b.issuer.Run)
 	s := &street{bed: b, Authority: authority, back: b.join(apitypes.Invitation{Role: "back"})}
-	s.front = &webFront{machine: b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}), web: web.String(),
+	s.front = &webEntryHost{machine: b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
+		web:    web.String(),
 		secure: secure.String()}
 	t.Cleanup(func() { s.front.sites.Set(nil) })
 	s.image = call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200).Digest

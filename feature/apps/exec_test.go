@@ -39,7 +39,8 @@ func TestAnExecIsStartedOnceAndBounded(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.join(apitypes.Invitation{Role: state.Back}).SendExec(t.Context(), id, strings.NewReader("")); code(err) != wire.CodeNotFound {
+	if err := b.join(apitypes.Invitation{Role: state.AppHost}).SendExec(t.Context(), id,
+		strings.NewReader("")); code(err) != wire.CodeNotFound {
 		t.Errorf("another host sends the result: %v", err)
 	}
 	b.cfg.MaxImageBytes = 1000
@@ -69,7 +70,7 @@ func TestTheInputOfAnExecReachesOnlyItsHost(t *testing.T) {
 	if err := m.Image(t.Context(), e.Input, got); err != nil || got.String() != "dump" || e.User != "postgres" || len(m.want.Execs) != 1 {
 		t.Errorf("the host is assigned %+v, and gets %q: %v", m.want.Execs, got, err)
 	}
-	if err := b.join(apitypes.Invitation{Role: state.Back}).Image(t.Context(), e.Input, got); code(err) != wire.CodeNotFound {
+	if err := b.join(apitypes.Invitation{Role: state.AppHost}).Image(t.Context(), e.Input, got); code(err) != wire.CodeNotFound {
 		t.Errorf("another host asks for the input: %v", err)
 	}
 	b.as("ann", "PUT", "/v1/apps/shop", apitypes.AppRequest{Image: e.Input.Digest}, 422)

@@ -28,7 +28,7 @@ type files = map[string][]byte
 func (b *bed) wantFiles(what string, want files, variables ...string) {
 	b.t.Helper()
 	c, environment := state.ReadAll(b.View()), b.shopVariables()
-	got, err := hostapi.DecryptFiles(c.AssignedFiles(&state.Place{Files: c.Apps["shop"].Files}), environment)
+	got, err := hostapi.DecryptFiles(c.AssignedFiles(&state.Placement{Files: c.Apps["shop"].Files}), environment)
 	if err != nil || !maps.EqualFunc(got, want, bytes.Equal) || !slices.Equal(slices.Sorted(maps.Keys(environment)), variables) {
 		b.t.Errorf("%s: the files are %.40q (%v), and the variables %v", what, got, err, environment)
 	}

@@ -43,10 +43,10 @@ func (s *service) join(ctx context.Context, f api.Fleet, _ *struct{}, w http.Res
 	}
 	h.State, h.Token, h.Key, h.Offer = state.Ready, q.Token, q.Key, q.Offer
 	h.Name, h.Arch, h.Kernel, h.Runtime = short(q.Name), short(q.Arch), short(q.Kernel), short(q.Runtime)
-	if h.Role == state.Front && !h.Address.IsValid() {
+	if h.Role == state.EntryHost && !h.Address.IsValid() {
 		h.Address = addressOf(r)
 	}
-	if a := q.IPv6; h.Role == state.Front && a.Is6() && a.Zone() == "" && a.IsGlobalUnicast() && !a.IsPrivate() {
+	if a := q.IPv6; h.Role == state.EntryHost && a.Is6() && a.Zone() == "" && a.IsGlobalUnicast() && !a.IsPrivate() {
 		h.Address6 = a
 	}
 	_, err := s.node.Commit(ctx, "host:"+id, state.Hosts.Put(id, h, o),
@@ -65,7 +65,7 @@ func (s *service) admitted(id string, role state.Role) hostapi.JoinAnswer {
 	a := hostapi.JoinAnswer{Host: id, Role: role}
 	c := s.catalogs.Now()
 	for _, other := range slices.Sorted(maps.Keys(c.Hosts)) {
-		if h := c.Hosts[other]; role == state.Back && h.Role == state.Front && h.State == state.Ready && h.Address.IsValid() &&
+		if h := c.Hosts[other]; role == state.AppHost && h.Role == state.EntryHost && h.State == state.Ready && h.Address.IsValid() &&
 			len(a.Fronts) < maxMeasured {
 			a.Fronts = append(a.Fronts, h.Address)
 		}
@@ -78,7 +78,7 @@ func offerFault(role state.Role, q hostapi.JoinRequest) string {
 	switch {
 	case q.Arch == "":
 		return "arch is missing: the type of the processor"
-	case role == state.Front:
+	case role == state.EntryHost:
 		return ""
 	case !q.Offer.Usable():
 		return "offer: lend a part of a core, 32 MiB of memory and 64 MiB of disk at least"
@@ -138,7 +138,7 @@ func (s *service) report(ctx context.Context, f api.Fleet, _ *struct{}, w http.R
 }
 
 // knownBacks returns what a front reported about backs, without those of other apps.
-func knownBacks(c *state.Catalog, front *state.Place, reported []hostapi.BackState) (backs []hostapi.BackState) {
+func knownBacks(c *state.Catalog, front *state.Placement, reported []hostapi.BackState) (backs []hostapi.BackState) {
 	if !front.Front {
 		return nil
 	}
@@ -153,11 +153,11 @@ func knownBacks(c *state.Catalog, front *state.Place, reported []hostapi.BackSta
 // learnKey stores the public key of a place's tunnel. A key that another place has is refused: with it, a host could take that place's
 // packets.
 func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p hostapi.Place) error {
-	o, known := state.Places.Object(s.node.View(), p.ID)
+	o, known := state.Placements.Object(s.node.View(), p.ID)
 	if !known || p.Key == (hostapi.Key{}) {
 		return nil
 	}
-	place, _ := state.Places.Decode(o)
+	place, _ := state.Placements.Decode(o)
 	holder := c.Holder[p.Key]
 	switch {
 	case place.Host != host || place.Key == p.Key:
@@ -168,12 +168,12 @@ func (s *service) learnKey(ctx context.Context, c *state.Catalog, host string, p
 		return api.Refuse(wire.CodeConflict, "the key was changed a moment ago")
 	}
 	place.Key = p.Key
-	_, err := s.node.Commit(ctx, "host:"+host, state.Places.Put(p.ID, place, o))
+	_, err := s.node.Commit(ctx, "host:"+host, state.Placements.Put(p.ID, place, o))
 	return err
 }
 
 // knownDomains returns what a front reported about host names, without those that its app does not have.
-func knownDomains(c *state.Catalog, front *state.Place, reported []hostapi.DomainState) (domains []hostapi.DomainState) {
+func knownDomains(c *state.Catalog, front *state.Placement, reported []hostapi.DomainState) (domains []hostapi.DomainState) {
 	a := c.Apps[front.App]
 	if !front.Front || a == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 
 func TestStaffSeeWhatALenderAccepts(t *testing.T) {
 	b, m, _ := annsVolume(t)
-	front := b.join(apitypes.Invitation{Role: state.Front})
+	front := b.join(apitypes.Invitation{Role: state.EntryHost})
 	b.plan1(front)
 	listedWith := func(terms hostapi.Terms) apitypes.ListedHost {
 		t.Helper()
@@ -49,7 +49,7 @@ func TestLenderAndStaffLearnWhyAHostCannotLeave(t *testing.T) {
 		return err == nil && slices.Equal(d.WaitsFor, []string{reason})
 	})
 	listed := call[apitypes.HostList](b, "GET", "/v1/hosts", nil, 200).Items[0]
-	if problem := b.placer.DepartureProblem(); !m.want.Leaving || listed.Reason != reason || !strings.HasSuffix(problem, reason) {
+	if problem := b.scheduler.DepartureProblem(); !m.want.Leaving || listed.Reason != reason || !strings.HasSuffix(problem, reason) {
 		t.Errorf("the host is listed as %+v, and the problem is %q", listed, problem)
 	}
 }

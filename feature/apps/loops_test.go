@@ -27,7 +27,8 @@ func TestLoopsSleepWhileAppsAreNotUsed(t *testing.T) {
 		node := featuretest.Node(fleet, feature.Node{DataDir: t.TempDir()})
 		node.View = func() *fsm.View { reads.Add(1); return fleet.View() }
 		s := newService(node, &Config{})
-		for _, run := range []func(context.Context) error{s.catalogs.Run, s.files, s.linker.Run, s.placer.Run, s.issuer.Run, s.counter.Run} {
+		for _, run := range []func(context.Context) error{s.catalogs.Run, s.files, s.connector.Run, s.scheduler.Run, s.issuer.Run,
+			s.counter.Run} {
 			wait.Background(t, run)
 		}
 		wantIdle := func(joining string) {

@@ -14,7 +14,7 @@ func TestAnOutageIsRecordedAfterFiveMinutes(t *testing.T) {
 	elected := b.now()
 	downAfter := func(silence time.Duration) bool {
 		b.later(silence)
-		if _, err := b.placer.Plan(t.Context(), elected); err != nil {
+		if _, err := b.scheduler.Plan(t.Context(), elected); err != nil {
 			t.Fatal(err)
 		}
 		return shared.AppOutages.Count(b.View()) > 0

@@ -19,7 +19,7 @@ import (
 func TestANewVersionThatFailsGoesBack(t *testing.T) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	b.start(b.placer.Run)
+	b.start(b.scheduler.Run)
 	hosts := []*machine{b.join(apitypes.Invitation{Role: "front", Address: netip.MustParseAddr("203.0.113.5")}),
 		b.join(apitypes.Invitation{Role: "back"}), b.join(apitypes.Invitation{Role: "back"})}
 	good := call[apitypes.StoredImage](b, "POST", "/v1/app-images", imagetest.Archive(t, "hello"), 200)

@@ -32,7 +32,7 @@ func withApps(t testing.TB, n int) *bed {
 	}
 	put(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net"}, nil))
 	put(state.Creations.Put(state.CreatedID, state.Creation{}, nil))
-	put(state.Hosts.Put("front", state.Host{Role: state.Front, State: state.Ready, Address: netip.MustParseAddr("203.0.113.5")}, nil))
+	put(state.Hosts.Put("front", state.Host{Role: state.EntryHost, State: state.Ready, Address: netip.MustParseAddr("203.0.113.5")}, nil))
 	reports, ledgers := map[string]map[string]hostapi.Place{"front": {}}, map[string][]state.Entry{}
 	for i := range n {
 		name, account, host := fmt.Sprint("app", i), fmt.Sprint("account", i), fmt.Sprint("back", i/appsPerBack)
@@ -41,7 +41,7 @@ func withApps(t testing.TB, n int) *bed {
 		}
 		if reports[host] == nil {
 			reports[host] = map[string]hostapi.Place{}
-			put(state.Hosts.Put(host, state.Host{Role: state.Back, State: state.Ready}, nil))
+			put(state.Hosts.Put(host, state.Host{Role: state.AppHost, State: state.Ready}, nil))
 		}
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30}
 		a := state.App{Account: account, Fronts: 1, Backs: 1, Version: 1, Port: 80, Limits: limits, Number: i + 1, Listen: uint16(8001 + i)}
@@ -51,8 +51,9 @@ func withApps(t testing.TB, n int) *bed {
 		put(state.Releases.Put(name, a.Release(b.now()), nil))
 		put(state.Quotas.Put(account, state.StoredQuota{AppQuota: state.AppQuota{Apps: 9, CPU: 9, Memory: 9 << 30, Disk: 9 << 30}}, nil))
 		put(state.Domains.Put(name+".example.org", state.Domain{App: name, Account: account, Proven: b.now()}, nil))
-		put(state.Places.Put(frontID, state.Place{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))}, nil))
-		put(state.Places.Put(backID, state.Place{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))}, nil))
+		put(state.Placements.Put(frontID, state.Placement{App: name, Host: "front", Front: true, Key: sha256.Sum256([]byte(frontID))}, nil))
+		put(state.Placements.Put(backID, state.Placement{App: name, Host: host, Version: 1, Limits: limits, Key: sha256.Sum256([]byte(backID))},
+			nil))
 		reports["front"][frontID] = hostapi.Place{ID: frontID, State: hostapi.Running, Backs: []hostapi.BackState{{ID: backID, Up: true}}}
 		reports[host][backID] = hostapi.Place{ID: backID, State: hostapi.Running}
 		ledgers[host] = append(ledgers[host], state.Entry{App: name, Account: account, Usage: hostapi.Usage{CoreHours: 1}})

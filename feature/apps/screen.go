@@ -61,7 +61,7 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 
 // highestPlace returns the highest version among the places that are left of an app, which may have been stopped a moment ago.
 func highestPlace(view *fsm.View, app string) (version int) {
-	for _, p := range state.PlacesOf(view, app) {
+	for _, p := range state.PlacementsOf(view, app) {
 		version = max(version, p.Version)
 	}
 	return version

@@ -37,7 +37,7 @@ func TestWhatWouldLoseTheDataOfAVolumeIsRefused(t *testing.T) {
 func annsVolume(t *testing.T) (*bed, *machine, apitypes.AppRequest) {
 	b := newBed(t)
 	b.start(b.catalogs.Run)
-	m := b.join(apitypes.Invitation{Role: state.Back})
+	m := b.join(apitypes.Invitation{Role: state.AppHost})
 	m.tell()
 	image := b.admit("ann", state.AppQuota{Apps: 2, CPU: 2, Memory: 1 << 30, Disk: 2 << 30})
 	request := apitypes.AppRequest{Image: image, Disk: 1 << 20, Volume: &state.VolumeSpec{Path: "/data"}}
@@ -186,7 +186,7 @@ func TestAFullVolumeIsAnnouncedOnce(t *testing.T) {
 		}
 		m.tell()
 		b.plan1()
-		if problem := b.placer.FullVolumeProblem(); (problem != "") != (percent >= 80) {
+		if problem := b.scheduler.FullVolumeProblem(); (problem != "") != (percent >= 80) {
 			t.Errorf("at %d %%, the problem is %q", percent, problem)
 		}
 		if o, exists := customers.KindFullVolume.Object(b.View(), "shop"); exists {

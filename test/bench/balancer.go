@@ -36,13 +36,13 @@ func (b *bench) balancerAlone(ctx context.Context, running *daemons, backs []fle
 // balance passes requests from port 80 to backs until ctx ends, with the code and the tuning of a front. The addresses of the backs are
 // separated by commas.
 func balance(ctx context.Context, addresses string) error {
-	var backs []entryhost.Back
+	var backs []entryhost.Replica
 	for text := range strings.SplitSeq(addresses, ",") {
 		address, err := netip.ParseAddrPort(text)
 		if err != nil {
 			return err
 		}
-		backs = append(backs, entryhost.Back{ID: text, Address: address})
+		backs = append(backs, entryhost.Replica{ID: text, Address: address})
 	}
 	balancer := entryhost.New()
 	balancer.Set(backs)

@@ -138,7 +138,7 @@ var rules = []rule{
 var partOrders = map[string][]string{
 	"enforce/nft/internal": {"nfnetlink", "ruleset", "nftset", "nftrule", "conntrack xdp", "blocklayout listlayout featurelayout"},
 	"feature/apps/internal": {"state", "apitypes registry cli", "imagestore logstore", "live", "assign quota", "placement", "certs",
-		"metering", "vmlink"},
+		"metering", "connection"},
 	"feature/move/internal": {"ether retry", "state migrate", "topology", "protocol", "netdev", "linkrules", "cleanup",
 		"homeapi policystep"},
 	"feature/quota/internal": {"bill", "state", "archive ledger", "metering statements"},

@@ -60,7 +60,7 @@ func ForHost(c *state.Catalog, host string) hostapi.Assignments {
 	return a
 }
 
-func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
+func backOf(c *state.Catalog, a *state.App, p *state.Placement) hostapi.Back {
 	b := hostapi.Back{
 		ID: p.ID, App: a.ID, Image: p.Image, Port: p.Port, Environment: p.Environment, Limits: p.Limits,
 		Addresses: p.Prefixes(a), DNS: a.DNS(), Fronts: []hostapi.FrontPeer{}, Health: p.Health, Timeout: a.Timeout,
@@ -80,7 +80,7 @@ func backOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Back {
 	return b
 }
 
-func execsOf(c *state.Catalog, p *state.Place) (running []hostapi.Exec) {
+func execsOf(c *state.Catalog, p *state.Placement) (running []hostapi.Exec) {
 	for _, e := range c.Execs[p.ID] {
 		if e.Runs() {
 			running = append(running, hostapi.Exec{ID: e.ID, Place: p.ID, Command: e.Command, User: e.User, Input: e.Input})
@@ -103,7 +103,7 @@ func FrontPeers(c *state.Catalog, a *state.App) (peers []hostapi.FrontPeer) {
 	return peers
 }
 
-func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
+func frontOf(c *state.Catalog, a *state.App, p *state.Placement) hostapi.Front {
 	f := hostapi.Front{
 		ID: p.ID, App: a.ID, Listen: ":" + strconv.Itoa(int(a.Listen)), Tunnel: a.TunnelPort(),
 		Addresses: p.Prefixes(a),
@@ -140,18 +140,18 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Place) hostapi.Front {
 }
 
 // isPeer reports whether a place is a back in the tunnels of an app's fronts. No packet goes to a host that was removed.
-func isPeer(c *state.Catalog, a *state.App, p *state.Place) bool {
+func isPeer(c *state.Catalog, a *state.App, p *state.Placement) bool {
 	return !p.Front && p.Key != (hostapi.Key{}) && c.Hosts[p.Host] != nil && !a.Disowns(p)
 }
 
 // drains reports whether a back must get no new requests or connections.
-func drains(c *state.Catalog, a *state.App, p *state.Place) bool {
+func drains(c *state.Catalog, a *state.App, p *state.Placement) bool {
 	lacksData := p.Volume > 0 && p.ID != c.VolumeOf(a).Place
 	return !p.Drain.IsZero() || p.Trial || p.Once || lacksData
 }
 
 // healthOrigins returns the value of hostapi.Back.HealthOrigins for a copy: the customer's names, the fleet's name, the fronts' addresses.
-func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []string) {
+func healthOrigins(c *state.Catalog, a *state.App, p *state.Placement) (origins []string) {
 	if a.Worker || !a.ChecksWithOrigins(p.Version) {
 		return nil
 	}
@@ -169,7 +169,7 @@ func healthOrigins(c *state.Catalog, a *state.App, p *state.Place) (origins []st
 // linkPeers returns the links of an app as its fronts see them.
 func linkPeers(c *state.Catalog, a *state.App) (peers []hostapi.LinkPeer) {
 	for _, l := range a.Links {
-		if key, known := c.LinkKeys[state.LinkID(a, l)]; known && l.Worker == "" {
+		if key, known := c.LinkKeys[state.ConnectionID(a, l)]; known && l.Worker == "" {
 			peers = append(peers, hostapi.LinkPeer{Key: key, Address: a.Alias(l), Ports: l.Ports})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // assignVolume adds the volume to the assignment of a back that has one.
-func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Back) {
+func assignVolume(c *state.Catalog, a *state.App, p *state.Placement, b *hostapi.Back) {
 	if p.Volume == 0 {
 		return
 	}
@@ -32,7 +32,7 @@ func assignVolume(c *state.Catalog, a *state.App, p *state.Place, b *hostapi.Bac
 }
 
 // assignFolders rewrites the finished assignment of a volume if it has several folders, see hostapi.VolumeFolders.
-func assignFolders(p *state.Place, b *hostapi.Back) {
+func assignFolders(p *state.Placement, b *hostapi.Back) {
 	if len(p.Folders) > 0 {
 		b.Folders = &hostapi.VolumeFolders{Paths: p.Folders, Volume: *b.Volume}
 		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Hold: true}
@@ -40,7 +40,7 @@ func assignFolders(p *state.Place, b *hostapi.Back) {
 }
 
 // keptBack returns the assignment that makes a host keep a volume. Nothing runs there, but hosts require limits and addresses.
-func keptBack(c *state.Catalog, p *state.Place) hostapi.Back {
+func keptBack(c *state.Catalog, p *state.Placement) hostapi.Back {
 	v := c.Kept[p.ID]
 	b := hostapi.Back{
 		ID: p.ID, App: p.App, Image: p.Image, Limits: p.Limits, Version: p.Version, Worker: true,

@@ -8,7 +8,7 @@ import (
 )
 
 // WorkerRoute returns how an entry host of an app passes on the packets of a link to a worker. ok is false if it must pass none.
-func WorkerRoute(c *state.Catalog, a *state.App, l state.VMLink, host string) (route hostapi.WorkerRoute, ok bool) {
+func WorkerRoute(c *state.Catalog, a *state.App, l state.Connection, host string) (route hostapi.WorkerRoute, ok bool) {
 	worker := c.LinkedWorker(a, l)
 	if worker == nil {
 		return route, false
@@ -26,12 +26,12 @@ func WorkerRoute(c *state.Catalog, a *state.App, l state.VMLink, host string) (r
 
 // WorkerReplica returns the replica that gets a worker's connections, or nil. While one replaces another, the older one keeps them until
 // the plan retires it.
-func WorkerReplica(c *state.Catalog, worker *state.App) *state.Place {
-	replicas := slices.DeleteFunc(slices.Clone(c.OfApp[worker.ID]), func(p *state.Place) bool {
+func WorkerReplica(c *state.Catalog, worker *state.App) *state.Placement {
+	replicas := slices.DeleteFunc(slices.Clone(c.OfApp[worker.ID]), func(p *state.Placement) bool {
 		return !isPeer(c, worker, p) || drains(c, worker, p)
 	})
 	if len(replicas) == 0 {
 		return nil
 	}
-	return slices.MinFunc(replicas, func(x, y *state.Place) int { return x.Made.Compare(y.Made) })
+	return slices.MinFunc(replicas, func(x, y *state.Placement) int { return x.Made.Compare(y.Made) })
 }

@@ -73,7 +73,7 @@ func (i *Issuer) customers(ctx context.Context, c *state.Catalog) error {
 func wildcardRecord(c *state.Catalog) string {
 	var records []string
 	for _, h := range c.Hosts {
-		if h.Role != state.Front || h.State != state.Ready {
+		if h.Role != state.EntryHost || h.State != state.Ready {
 			continue
 		}
 		for _, a := range h.Addresses() {

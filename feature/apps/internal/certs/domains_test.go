@@ -17,9 +17,9 @@ func TestANameIsReadyUntilItsCertificateEnds(t *testing.T) {
 	fleet, now := apitest.New(t), time.Now()
 	fleet.Apply(state.WebSettings.Put(state.WebID, state.Web{Domain: "apps.example.net", Wildcard: true}, nil))
 	fleet.Apply(state.Certificates.Put("apps.example.net", state.Certificate{Until: now.Add(time.Hour)}, nil))
-	fleet.Apply(state.Hosts.Put("f", state.Host{Role: state.Front, State: state.Ready}, nil))
+	fleet.Apply(state.Hosts.Put("f", state.Host{Role: state.EntryHost, State: state.Ready}, nil))
 	fleet.Apply(state.Apps.Put("shop", state.App{}, nil))
-	fleet.Apply(state.Places.Put("p1", state.Place{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, nil))
+	fleet.Apply(state.Placements.Put("p1", state.Placement{App: "shop", Host: "f", Front: true, Key: hostapi.Key{1}}, nil))
 	reports := map[string]hostapi.Place{"p1": {State: hostapi.Running,
 		Domains: []hostapi.DomainState{{Name: "shop.apps.example.net", Secure: true}}}}
 	p := &live.Snapshot{Catalog: state.ReadAll(fleet.View()), Contacts: map[string]live.Contact{"f": {Heard: now, Places: reports}}, Now: now}

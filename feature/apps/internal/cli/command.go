@@ -24,25 +24,25 @@ type Commands struct {
 }
 
 type appCmd struct {
-	Run        runCmd      `cmd:"" help:"Run a container image, or change how an app runs."`
-	Update     updateCmd   `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
-	Restart    restartCmd  `cmd:"" several:"" help:"Replace all replicas of an app by new ones, as an update does."`
-	Rollback   rollbackCmd `cmd:"" help:"Go back to one of the last five versions, with its variables, files and limits."`
-	Transfer   transferCmd `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, files, output and earlier versions."`
-	Ls         appLsCmd    `cmd:"" aliases:"list" list:"" help:"List the apps."`
-	Show       showCmd     `cmd:"" several:"" help:"Show an app and where it runs."`
-	Logs       logsCmd     `cmd:"" help:"Show the last lines that an app has written."`
-	Task       taskCmd     `cmd:"" help:"Run a command once with the image, variables, files and private connections of an app. Ends with its exit code."`
-	Exec       execCmd     `cmd:"" help:"Run a command in a live replica, and print its output when it has ended. Ends with its exit code."`
-	Scale      scaleCmd    `cmd:"" several:"" help:"Change on how many app hosts an app runs."`
-	Domain     domainCmd   `cmd:"" help:"Add and remove the custom domains of an app."`
-	Connect    linkCmd     `cmd:"" help:"Let an app reach a port of a VM or a worker of its account, privately."`
-	Disconnect unlinkCmd   `cmd:"" several:"link" help:"Remove the private connection from an app to a VM or a worker."`
-	Volume     volumeCmd   `cmd:"" help:"Copy, restore, save and load the volume of an app, and list the volumes that are kept."`
-	Usage      usageCmd    `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
-	Quota      quotaCmd    `cmd:"" help:"Show or set how much an account may run with its own token."`
-	Stop       stopCmd     `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
-	Rm         appRmCmd    `cmd:"" aliases:"remove" help:"End an app, and delete its volume permanently."`
+	Run        runCmd        `cmd:"" help:"Run a container image, or change how an app runs."`
+	Update     updateCmd     `cmd:"" help:"Give an app a new version. Unlike run, it never creates an app."`
+	Restart    restartCmd    `cmd:"" several:"" help:"Replace all replicas of an app by new ones, as an update does."`
+	Rollback   rollbackCmd   `cmd:"" help:"Go back to one of the last five versions, with its variables, files and limits."`
+	Transfer   transferCmd   `cmd:"" help:"Give an app to another account. It restarts, and loses its variables, files, output and earlier versions."`
+	Ls         appLsCmd      `cmd:"" aliases:"list" list:"" help:"List the apps."`
+	Show       showCmd       `cmd:"" several:"" help:"Show an app and where it runs."`
+	Logs       logsCmd       `cmd:"" help:"Show the last lines that an app has written."`
+	Task       taskCmd       `cmd:"" help:"Run a command once with the image, variables, files and private connections of an app. Ends with its exit code."`
+	Exec       execCmd       `cmd:"" help:"Run a command in a live replica, and print its output when it has ended. Ends with its exit code."`
+	Scale      scaleCmd      `cmd:"" several:"" help:"Change on how many app hosts an app runs."`
+	Domain     domainCmd     `cmd:"" help:"Add and remove the custom domains of an app."`
+	Connect    connectCmd    `cmd:"" help:"Let an app reach a port of a VM or a worker of its account, privately."`
+	Disconnect disconnectCmd `cmd:"" several:"link" help:"Remove the private connection from an app to a VM or a worker."`
+	Volume     volumeCmd     `cmd:"" help:"Copy, restore, save and load the volume of an app, and list the volumes that are kept."`
+	Usage      usageCmd      `cmd:"" list:"" help:"Show what apps have used in a month, for bills."`
+	Quota      quotaCmd      `cmd:"" help:"Show or set how much an account may run with its own token."`
+	Stop       stopCmd       `cmd:"" help:"End an app. Its volume is kept for 7 days; all else that it has written is deleted."`
+	Rm         appRmCmd      `cmd:"" aliases:"remove" help:"End an app, and delete its volume permanently."`
 }
 
 func appPath(name string) string { return "/v1/apps/" + url.PathEscape(name) }
@@ -68,7 +68,7 @@ func countRunning(a *apitypes.AppStatus) (fronts, backs int) {
 	for _, p := range a.Places {
 		switch {
 		case p.State != string(hostapi.Running):
-		case p.Role == state.Front:
+		case p.Role == state.EntryHost:
 			fronts++
 		case p.Version == a.Version:
 			backs++

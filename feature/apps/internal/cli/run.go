@@ -270,11 +270,11 @@ func (c *scaleCmd) Run(ctx context.Context, t console.Terminal) error {
 func placed(a *apitypes.AppStatus) bool {
 	count := map[state.Role]int{}
 	for _, p := range a.Places {
-		if p.State != "ending" && (p.Role == state.Front || p.Version == a.Version) {
+		if p.State != "ending" && (p.Role == state.EntryHost || p.Version == a.Version) {
 			count[p.Role]++
 		}
 	}
-	return count[state.Front] >= a.Fronts && count[state.Back] >= a.Backs
+	return count[state.EntryHost] >= a.Fronts && count[state.AppHost] >= a.Backs
 }
 
 type rollbackCmd struct {

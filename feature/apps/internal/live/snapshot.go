@@ -38,7 +38,7 @@ func (p *Snapshot) silence(host string) time.Duration {
 }
 
 // LastReport returns the last report of a host about a place.
-func (p *Snapshot) LastReport(place *state.Place) hostapi.Place {
+func (p *Snapshot) LastReport(place *state.Placement) hostapi.Place {
 	report := p.Contacts[place.Host].Places[place.ID]
 	if place.Volume > 0 && report.Version != place.Version && report.Version != 0 { // it is about the version before
 		return hostapi.Place{ID: place.ID, State: hostapi.Starting, Level: report.Level}
@@ -56,15 +56,17 @@ func (p *Snapshot) VolumeUse(a *state.App) hostapi.VolumeUse {
 }
 
 // Runs reports whether a place serves, as its host says.
-func (p *Snapshot) Runs(place *state.Place) bool {
+func (p *Snapshot) Runs(place *state.Placement) bool {
 	return place.Key != hostapi.Key{} && p.Hosts[place.Host] != nil && p.Heard(place.Host) && p.LastReport(place).State == hostapi.Running
 }
 
 // Works reports whether a place runs and is healthy, as its host says.
-func (p *Snapshot) Works(place *state.Place) bool { return p.Runs(place) && !p.LastReport(place).Sick }
+func (p *Snapshot) Works(place *state.Placement) bool {
+	return p.Runs(place) && !p.LastReport(place).Sick
+}
 
 // Outdated reports whether the process that runs a place is of a build that can't do what its app needs.
-func (p *Snapshot) Outdated(a *state.App, place *state.Place) bool {
+func (p *Snapshot) Outdated(a *state.App, place *state.Placement) bool {
 	return p.Runs(place) && p.LastReport(place).Level < a.Level(place.Front)
 }
 
@@ -74,7 +76,7 @@ func (p *Snapshot) FrontsOf(a *state.App) int {
 	all := 0
 	if p.Web.Domain != "" && !a.Worker {
 		for _, h := range p.Hosts {
-			if h.Role == state.Front && h.State == state.Ready && !p.Lost(h.ID) {
+			if h.Role == state.EntryHost && h.State == state.Ready && !p.Lost(h.ID) {
 				all++
 			}
 		}
@@ -91,7 +93,7 @@ func (p *Snapshot) Offer(h *state.Host) hostapi.Offer {
 func (p *Snapshot) Left(h *state.Host) hostapi.Offer { return p.OfferLeft(h, p.OnHost[h.ID]) }
 
 // OfferLeft returns what a host would have free if it ran these places.
-func (p *Snapshot) OfferLeft(h *state.Host, places []*state.Place) hostapi.Offer {
+func (p *Snapshot) OfferLeft(h *state.Host, places []*state.Placement) hostapi.Offer {
 	left, images := p.Offer(h), map[string]bool{}
 	for _, place := range places {
 		if !place.Kept {

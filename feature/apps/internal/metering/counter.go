@@ -155,7 +155,7 @@ func (c *Counter) Count(p *live.Snapshot) {
 }
 
 // seen returns what the fronts of a back say: how much the back has sent since the last call, and whether a front reaches it.
-func (c *Counter) seen(p *live.Snapshot, back *state.Place) (sent uint64, up bool) {
+func (c *Counter) seen(p *live.Snapshot, back *state.Placement) (sent uint64, up bool) {
 	for _, f := range p.OfApp[back.App] {
 		if !f.Front || !p.Heard(f.Host) {
 			continue

@@ -12,26 +12,26 @@ import (
 )
 
 // withdrawn reports whether the app host has said that it is paused, or has evicted this replica.
-func (p *plan) withdrawn(place *state.Place) bool {
+func (p *plan) withdrawn(place *state.Placement) bool {
 	return p.Contacts[place.Host].Terms.Paused != "" || p.evicted(place)
 }
 
 // evicted reports whether the app host's owner wants this replica off the machine, because its app is refused or exceeds the limits.
-func (p *plan) evicted(place *state.Place) bool {
+func (p *plan) evicted(place *state.Placement) bool {
 	return p.Contacts[place.Host].Places[place.ID].Evicted
 }
 
 // failsAlone reports whether an app fails on this host and runs on another: then the host is to blame, and not the app.
-func (p *plan) failsAlone(place *state.Place) bool {
+func (p *plan) failsAlone(place *state.Placement) bool {
 	return p.LastReport(place).State == hostapi.Failed && p.Now.Sub(place.Made) > failsFor &&
-		slices.ContainsFunc(p.OfApp[place.App], func(other *state.Place) bool {
+		slices.ContainsFunc(p.OfApp[place.App], func(other *state.Placement) bool {
 			return other.Front == place.Front && other.Version == place.Version && p.Runs(other)
 		})
 }
 
 // choose returns the host for another place of an app: the one with the most free memory among those that fit. good has the places of the
 // app that stay. free returns what a host has left. If no host fits, choose returns the reason.
-func (p *plan) choose(a *state.App, isFront bool, good []*state.Place, free func(*state.Host) hostapi.Offer) (*state.Host, string) {
+func (p *plan) choose(a *state.App, isFront bool, good []*state.Placement, free func(*state.Host) hostapi.Offer) (*state.Host, string) {
 	return p.chooseAmong(a, isFront, free, func(h *state.Host) string { return p.unfit(a, h, good) })
 }
 
@@ -80,7 +80,7 @@ const tooOld = "whose version of Palisade must be upgraded"
 
 // unfit says why a host can't run another place of an app whose places in good stay. The text is printed after a number of hosts, as in "2
 // silent".
-func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
+func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Placement) string {
 	switch {
 	case h.State != state.Ready:
 		return "leaving"
@@ -92,13 +92,13 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		return "paused by its owner"
 	case slices.Contains(p.Contacts[h.ID].Terms.Refused, a.ID):
 		return "whose owner refuses it"
-	case h.Role == state.Back && a.Arch != "" && h.Arch != a.Arch:
+	case h.Role == state.AppHost && a.Arch != "" && h.Arch != a.Arch:
 		return "with another processor than " + a.Arch
-	case p.Contacts[h.ID].Reported.IsZero() && a.Level(h.Role == state.Front) > 0: // this leader does not know its level yet
+	case p.Contacts[h.ID].Reported.IsZero() && a.Level(h.Role == state.EntryHost) > 0: // this leader does not know its level yet
 		return "silent"
-	case p.Contacts[h.ID].TooOld(), p.Contacts[h.ID].Level < a.Level(h.Role == state.Front):
+	case p.Contacts[h.ID].TooOld(), p.Contacts[h.ID].Level < a.Level(h.Role == state.EntryHost):
 		return tooOld
-	case h.Role == state.Front && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
+	case h.Role == state.EntryHost && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Placement) bool { return p.Outdated(a, place) }):
 		return tooOld // one process runs all proxies of an entry host
 	}
 	for _, place := range p.OnHost[h.ID] {
@@ -115,7 +115,7 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 		switch {
 		case place.Host == h.ID:
 			return "running it already"
-		case h.Role == state.Front || other == nil: // fronts belong to the fleet's owner, so they need not have different owners
+		case h.Role == state.EntryHost || other == nil: // fronts belong to the fleet's owner, so they need not have different owners
 		case h.Own && other.Own: // the hoster does not take all of his machines back at once
 		case h.Owner != "" && h.Owner == other.Owner:
 			return "of an owner who runs a replica already"
@@ -123,7 +123,7 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Place) string {
 			return "behind the same public address as another replica"
 		}
 	}
-	if h.Role == state.Front {
+	if h.Role == state.EntryHost {
 		for _, place := range p.OnHost[h.ID] {
 			if other := p.Apps[place.App]; other != nil && other != a && other.Listen == a.Listen {
 				return fmt.Sprintf("using port %d for the app %s", a.Listen, other.ID)
@@ -150,7 +150,7 @@ func (p *plan) lacks(h *state.Host, left hostapi.Offer, a *state.App) string {
 	l := a.Limits
 	l.Disk += a.Volume.Size
 	// The image of one of the app's own copies may be about to go, see leftWithout.
-	if !slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Place) bool {
+	if !slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Placement) bool {
 		return place.Image.Digest == a.Image.Digest && (place.App != a.ID || left == p.Left(h))
 	}) {
 		l.Disk += a.Image.Space()

@@ -12,8 +12,8 @@ import (
 func TestAnAppIsKeptToTheHostersOwnHosts(t *testing.T) {
 	own := func(h *state.Host) { h.Own, h.Owner = true, "hoster" }
 	w := withCopies(t, "a", "b")
-	w.host("c", state.Back, own)
-	w.host("d", state.Back, own)
+	w.host("c", state.AppHost, own)
+	w.host("d", state.AppHost, own)
 	w.app(func(a *state.App) { a.OwnHosts = true })
 	w.pass(time.Minute)
 	w.want("there are two own hosts", "c:1 d:1", "")
@@ -22,7 +22,7 @@ func TestAnAppIsKeptToTheHostersOwnHosts(t *testing.T) {
 	w.want("but no third", "c:1 d:1", "2 not the hoster's own")
 
 	w = withVolume(t)
-	w.host("c", state.Back, own)
+	w.host("c", state.AppHost, own)
 	w.app(func(a *state.App) { a.Version, a.OwnHosts = 2, true })
 	w.pass(2 * time.Second)
 	w.want("a lent host gets no new version", "a:1", "")
@@ -35,8 +35,8 @@ func TestAnAppIsKeptToTheHostersOwnHosts(t *testing.T) {
 func TestAppsHaveIPv6IfTheirFrontHas(t *testing.T) {
 	for _, address := range []netip.Addr{{}, netip.MustParseAddr("2001:db8::1")} {
 		w := newWorld(t)
-		w.host("a", state.Back, nil)
-		w.host("f", state.Front, func(h *state.Host) { h.Address6 = address })
+		w.host("a", state.AppHost, nil)
+		w.host("f", state.EntryHost, func(h *state.Host) { h.Address6 = address })
 		w.app(func(*state.App) {})
 		w.pass(5 * time.Second)
 		c := state.ReadAll(w.View())

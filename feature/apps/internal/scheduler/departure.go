@@ -15,7 +15,7 @@ import (
 const AskDepartures fsm.Question[struct{}, map[string][]string] = "app_departures"
 
 // AnswerDepartures answers AskDepartures.
-func (p *Placer) AnswerDepartures(context.Context, struct{}) *map[string][]string {
+func (p *Scheduler) AnswerDepartures(context.Context, struct{}) *map[string][]string {
 	if s := p.last.Load(); s != nil {
 		return &s.departures
 	}
@@ -23,7 +23,7 @@ func (p *Placer) AnswerDepartures(context.Context, struct{}) *map[string][]strin
 }
 
 // DepartureProblem names the hosts that can't leave without the help of staff.
-func (p *Placer) DepartureProblem() string {
+func (p *Scheduler) DepartureProblem() string {
 	if s := p.last.Load(); s != nil {
 		return text.FirstFew(s.stuckHosts, 3, "; ")
 	}
@@ -31,7 +31,7 @@ func (p *Placer) DepartureProblem() string {
 }
 
 // OldHostProblem names the hosts that must be upgraded.
-func (p *Placer) OldHostProblem() string {
+func (p *Scheduler) OldHostProblem() string {
 	if s := p.last.Load(); s != nil && len(s.oldHosts) > 0 {
 		return "these hosts run a version before " + hostapi.MinRelease + ", and get no new apps: " + text.FirstFew(s.oldHosts, 3, ", ")
 	}
@@ -54,7 +54,7 @@ func (p *plan) summarizeDeparture(h *state.Host, s *summary) {
 }
 
 // departureBlocker says why a replica is still on a leaving app host, and whether staff must act before it can move.
-func (p *plan) departureBlocker(place *state.Place) (reason string, stuck bool) {
+func (p *plan) departureBlocker(place *state.Placement) (reason string, stuck bool) {
 	volume, kept := "the volume of "+place.App, p.Kept[place.ID]
 	switch {
 	case place.Volume == 0:

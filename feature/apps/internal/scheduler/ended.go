@@ -16,7 +16,7 @@ const maxResting = 50
 // stillEnding reports whether a copy of the stopped app with this name still needs its place and its fronts.
 func (p *plan) stillEnding(name string) bool {
 	a := p.Ended[name]
-	return a != nil && slices.ContainsFunc(p.LastCopies(a), func(place *state.Place) bool { return !p.hasEnded(a, place, a.Ended) })
+	return a != nil && slices.ContainsFunc(p.LastCopies(a), func(place *state.Placement) bool { return !p.hasEnded(a, place, a.Ended) })
 }
 
 // forgetEnded frees the names and ports that have rested, or that a new app has taken over.

@@ -45,7 +45,7 @@ func TestAKeptVolumeOutlivesAHostThatLeaves(t *testing.T) {
 	w := withVolume(t)
 	place := w.last.Volumes["shop"].Place
 	w.stopShop()
-	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
+	w.host("a", state.AppHost, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
 	w.skip(2 * leavePatience)
 	if w.volumeOn("a").Save == "" {
 		t.Fatal("the host is not asked for the volume")

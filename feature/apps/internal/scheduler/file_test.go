@@ -29,8 +29,8 @@ func TestAFileIsStoredWhileAnythingRefersToIt(t *testing.T) {
 	w.app(func(a *state.App) { a.Files = with("app") })
 	w.Apply(state.Releases.Put("shop", state.Release{Files: with("release")}, nil))
 	w.Apply(state.Versions.Put(state.VersionID("shop", 1), state.Release{Files: with("version")}, nil))
-	w.Apply(state.Places.Put("p1", state.Place{Files: with("replica")}, nil))
-	w.Apply(state.Places.Put("p2", state.Place{Files: with("kept")}, nil))
+	w.Apply(state.Placements.Put("p1", state.Placement{Files: with("replica")}, nil))
+	w.Apply(state.Placements.Put("p2", state.Placement{Files: with("kept")}, nil))
 	with("unused")
 	p := plan{Snapshot: w.snapshot(), ops: map[string][]fsm.Op{}}
 	p.Places["p2"].Kept = true

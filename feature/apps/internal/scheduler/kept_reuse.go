@@ -19,7 +19,7 @@ func awaitedBy(c *state.Catalog, a *state.App) *state.Volume {
 }
 
 // fitsAgain reports whether a new app can run on the host that has its kept volume.
-func (p *plan) fitsAgain(a *state.App, place *state.Place) bool {
+func (p *plan) fitsAgain(a *state.App, place *state.Placement) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
 	suits := sameArch && a.Trusts(h) && !p.Contacts[h.ID].TooOld()
@@ -45,7 +45,7 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 		p.explain(a, "no replica yet, because its kept volume must move to another app host first")
 	default:
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
-		reused := &state.Place{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume, Folders: a.Folders}
+		reused := &state.Placement{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume, Folders: a.Folders}
 		if err := p.put(a, p.Hosts[place.Host], reused); err != nil {
 			p.explain(a, err.Error())
 			return

@@ -74,7 +74,7 @@ func TestFreeingANameSparesItsNextOwner(t *testing.T) {
 
 func TestAStopDuringAMoveKeepsTheArchive(t *testing.T) {
 	w := withVolume(t)
-	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
+	w.host("a", state.AppHost, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
 	w.pass(5 * time.Second)
 	v := w.last.Volumes["shop"]
 	v.Job.Archive.Digest = "sha256:1"

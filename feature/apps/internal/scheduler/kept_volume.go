@@ -37,7 +37,7 @@ func (p *plan) reconcileKept(stored *state.Volume) {
 }
 
 // followKept ends a save that has failed. If the volume must leave its host, it has it saved, and then removes its place.
-func (p *plan) followKept(v *state.Volume, place *state.Place, mustLeave bool) {
+func (p *plan) followKept(v *state.Volume, place *state.Placement, mustLeave bool) {
 	report := p.LastReport(place)
 	v.Made = v.Made || report.Volume.Exists
 	switch {
@@ -67,7 +67,7 @@ func (p *plan) keepReplaced(a *state.App, before, now *state.Volume) {
 }
 
 // keepAsReplaced retains the volume of the replaced placement as a kept volume, so that its data is not lost.
-func (p *plan) keepAsReplaced(a *state.App, before *state.Volume, old *state.Place) {
+func (p *plan) keepAsReplaced(a *state.App, before *state.Volume, old *state.Placement) {
 	kept := before.Keep(a, p.Now)
 	if awaited := p.Kept[old.ID]; awaited != nil { // the app has never run with it
 		*kept = *awaited

@@ -77,7 +77,7 @@ func (w *world) removeShop() {
 // withLenders returns a world in which the fleet prefers the machine "a" to "b". On "a", apps take their whole stop timeout.
 func withLenders(t *testing.T) *world {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
+	w.host("f", state.EntryHost, nil)
 	w.lend("a", 4<<30).stubborn = true
 	w.lend("b", 2<<30)
 	w.pass(time.Second)
@@ -140,7 +140,7 @@ func playPair(w *world, byLender lenderEvent, byCustomer customerEvent, volume b
 	}
 	for w.now.Sub(lenderActed) < 30*time.Second {
 		w.pass(time.Second)
-		isNew := func(place *state.Place) bool { return earlier[place.ID] == nil }
+		isNew := func(place *state.Placement) bool { return earlier[place.ID] == nil }
 		if !w.off["a"] && slices.ContainsFunc(w.last.OnHost["a"], isNew) {
 			w.t.Fatal("the machine is chosen although it has said that it takes nothing")
 		}
@@ -238,12 +238,12 @@ func TestAnUpdateDuringAPauseIsNotRolledBack(t *testing.T) {
 func TestANewVolumeLeavesAHostThatDoesNotCreateIt(t *testing.T) {
 	for _, reported := range []hostapi.State{hostapi.Failed, hostapi.Paused} {
 		w := newWorld(t)
-		w.host("f", state.Front, nil)
-		w.host("a", state.Back, nil)
+		w.host("f", state.EntryHost, nil)
+		w.host("a", state.AppHost, nil)
 		w.states["a"] = hostapi.Starting
 		w.runShop(true)
 		w.pass(5 * time.Second)
-		w.host("b", state.Back, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
+		w.host("b", state.AppHost, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
 		w.pass(2 * time.Second)
 		w.want("at first", "a:1", w.last.reasons["shop"])
 		w.states["a"] = reported

@@ -36,7 +36,7 @@ const (
 )
 
 func (w *world) lend(id string, memory int64) *lentMachine {
-	w.host(id, state.Back, func(h *state.Host) { h.Name, h.Offer.CPU, h.Offer.Memory = id+"-pc", 2, memory })
+	w.host(id, state.AppHost, func(h *state.Host) { h.Name, h.Offer.CPU, h.Offer.Memory = id+"-pc", 2, memory })
 	w.lent[id] = &lentMachine{deadlines: lender.Deadlines{}, replicas: map[string]*replica{}}
 	return w.lent[id]
 }

@@ -33,7 +33,7 @@ func (p *plan) summary() *summary {
 		figures := appFigures{name: a.ID, account: a.Account}
 		if p.Stopped[a.Account] == nil {
 			figures.wanted = a.Backs
-			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Place) bool { return !p.Works(place) }))
+			figures.healthy = len(slices.DeleteFunc(p.serving(a), func(place *state.Placement) bool { return !p.Works(place) }))
 		}
 		s.apps = append(s.apps, figures)
 		p.summarizeVolume(a, s)
@@ -52,7 +52,7 @@ func (p *plan) summary() *summary {
 }
 
 // CrashProblem names an app that keeps crashing.
-func (p *Placer) CrashProblem() string {
+func (p *Scheduler) CrashProblem() string {
 	s := p.last.Load()
 	if s == nil || len(s.crashes) == 0 {
 		return ""
@@ -67,12 +67,12 @@ func (p *Placer) CrashProblem() string {
 
 // metrics has the copies of each app. Only the leader has values.
 type metrics struct {
-	placer          *Placer
+	placer          *Scheduler
 	wanted, healthy *prometheus.Desc
 }
 
-// NewMetrics returns the metrics of a placer's last plan.
-func NewMetrics(p *Placer) prometheus.Collector {
+// NewMetrics returns the metrics of a scheduler's last plan.
+func NewMetrics(p *Scheduler) prometheus.Collector {
 	labels := []string{"app", "account"}
 	return &metrics{
 		placer:  p,

@@ -11,12 +11,12 @@ import (
 
 func TestAnOldHostGetsNoAppAndIsNamed(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, func(h *state.Host) { h.Name = "attic" })
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, func(h *state.Host) { h.Name = "attic" })
 	w.earlier["a"] = true
 	w.app(func(*state.App) {})
 	problem := func() string {
-		var p Placer
+		var p Scheduler
 		p.last.Store(w.last.summary())
 		return p.OldHostProblem()
 	}
@@ -38,8 +38,8 @@ func TestAnOldHostKeepsItsAppsUntilOthersRunThem(t *testing.T) {
 	w.earlier["f"], w.earlier["a"] = true, true
 	w.pass(time.Minute)
 	w.want("without another app host", "a:1", tooOld)
-	w.host("b", state.Back, nil)
-	w.host("g", state.Front, nil)
+	w.host("b", state.AppHost, nil)
+	w.host("g", state.EntryHost, nil)
 	w.pass(time.Minute)
 	w.want("with another app host", "b:1", "")
 	if len(w.last.OnHost["f"]) != 1 {
@@ -76,7 +76,7 @@ func TestAnOldHostCanPauseAndLeaveWithAVolume(t *testing.T) {
 	w.earlier["a"], w.states["a"] = true, hostapi.Paused
 	w.pass(time.Minute)
 	w.want("during the pause", "a:1", tooOld)
-	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
+	w.host("a", state.AppHost, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
 	w.pass(5 * time.Second)
 	if got := w.volumeOn("a"); got.Save == "" {
 		t.Errorf("the host is not told to hand its volume over: %+v", got)

@@ -38,7 +38,7 @@ func (p *plan) recordOutages(view *fsm.View, before map[string]time.Time) map[st
 
 // isUp reports whether an app has a healthy replica. That of a volume runs its previous version while the host downloads the next one.
 func (p *plan) isUp(a *state.App) bool {
-	runsPrevious := func(place *state.Place) bool {
+	runsPrevious := func(place *state.Placement) bool {
 		report := p.Contacts[place.Host].Places[place.ID]
 		previous := place.Volume > 0 && report.Version != 0 && report.Version != place.Version
 		return previous && p.Heard(place.Host) && !report.Sick && (report.State == hostapi.Running || report.State == hostapi.Fetching)

@@ -41,7 +41,7 @@ type plan struct {
 
 	unmovable map[string]string // why a volume can't leave its host, by place
 
-	maxCopyBytes int64           // see Placer
+	maxCopyBytes int64           // see Scheduler
 	copying      map[string]bool // the hosts on which this plan starts a daily copy
 	surplus      map[string]bool // see surplusCopies
 
@@ -81,7 +81,7 @@ func (p *plan) run() {
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.Apps)) {
 		a := p.Apps[id]
-		p.remove(id, slices.DeleteFunc(slices.Clone(p.OfApp[id]), func(place *state.Place) bool { return !a.Disowns(place) })...)
+		p.remove(id, slices.DeleteFunc(slices.Clone(p.OfApp[id]), func(place *state.Placement) bool { return !a.Disowns(place) })...)
 		switch {
 		case a.Number == 0:
 			p.number(a)
@@ -115,16 +115,16 @@ func (p *plan) run() {
 	}
 }
 
-func (p *plan) remove(group string, places ...*state.Place) {
+func (p *plan) remove(group string, places ...*state.Placement) {
 	for _, place := range places {
-		p.ops[group] = append(p.ops[group], state.Places.Delete(place.ID, 0))
+		p.ops[group] = append(p.ops[group], state.Placements.Delete(place.ID, 0))
 		p.OfApp[place.App] = without(p.OfApp[place.App], place)
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 	}
 }
 
-func without(all []*state.Place, one *state.Place) []*state.Place {
-	return slices.DeleteFunc(slices.Clone(all), func(p *state.Place) bool { return p == one })
+func without(all []*state.Placement, one *state.Placement) []*state.Placement {
+	return slices.DeleteFunc(slices.Clone(all), func(p *state.Placement) bool { return p == one })
 }
 
 // number gives an app its number, and with it its own network and ports.
@@ -174,17 +174,17 @@ func compareBool(a, b bool) int {
 }
 
 // place puts an app on a host.
-func (p *plan) place(a *state.App, h *state.Host, front bool) (*state.Place, error) {
-	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Front: front}
+func (p *plan) place(a *state.App, h *state.Host, front bool) (*state.Placement, error) {
+	place := &state.Placement{ID: state.NewID(a.PlacePrefix()), Front: front}
 	if !front {
 		place.Command = a.Command
-		place.Trial = slices.ContainsFunc(p.serving(a), func(other *state.Place) bool { return other.Version != a.Version })
+		place.Trial = slices.ContainsFunc(p.serving(a), func(other *state.Placement) bool { return other.Version != a.Version })
 	}
 	return place, p.put(a, h, place)
 }
 
 // put completes a new place of an app on a host, and stores it.
-func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
+func (p *plan) put(a *state.App, h *state.Host, place *state.Placement) error {
 	place.App, place.Host, place.Made = a.ID, h.ID, p.Now
 	n, others := state.FirstBackAt, slices.Concat(p.OfApp[a.ID], p.TaskPlaces[a.ID])
 	if place.Front {
@@ -193,10 +193,10 @@ func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 	for used := true; used; n++ {
 		place.Address = state.HostIn(a.Network, n)
 		used = n >= state.FirstLinkAt && n < state.FirstLinkAt+state.MaxLinks ||
-			slices.ContainsFunc(others, func(other *state.Place) bool { return other.Address == place.Address })
+			slices.ContainsFunc(others, func(other *state.Placement) bool { return other.Address == place.Address })
 	}
 	// The tunnel has IPv6 only if one of the app's fronts has an IPv6 address.
-	leads := func(f *state.Place) bool {
+	leads := func(f *state.Placement) bool {
 		return f.Front && p.Hosts[f.Host] != nil && p.Hosts[f.Host].Address6.IsValid()
 	}
 	place.IPv6 = leads(place) || slices.ContainsFunc(p.OfApp[a.ID], leads)
@@ -205,13 +205,13 @@ func (p *plan) put(a *state.App, h *state.Host, place *state.Place) error {
 			return err
 		}
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, *place, nil))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Placements.Put(place.ID, *place, nil))
 	p.Add(place)
 	return nil
 }
 
 // setVersion gives a back what it needs of the app's present version.
-func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Place) (err error) {
+func (p *plan) setVersion(a *state.App, h *state.Host, place *state.Placement) (err error) {
 	place.Version, place.Image, place.Port, place.Limits, place.Health = a.Version, a.Image, a.Port, a.Limits, a.Health
 	place.Files = a.Files
 	if place.Environment, err = p.seal(a, h, place.ID); err != nil {
@@ -233,7 +233,7 @@ func (p *plan) host(h *state.Host) {
 	case h.State == state.Invited && p.Now.Sub(h.Until) > keepInvited, h.State == state.Gone && p.Now.Sub(h.Leaving) > keepGone:
 		remove()
 	case h.State == state.Leaving && p.Now.Sub(h.Leaving) > leavePatience:
-		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Place) bool { return place.Volume > 0 })...)
+		p.remove(h.ID, slices.DeleteFunc(slices.Clone(p.OnHost[h.ID]), func(place *state.Placement) bool { return place.Volume > 0 })...)
 		if len(p.OnHost[h.ID]) > 0 { // the host would delete a volume that it has not handed over
 			return
 		}
@@ -246,15 +246,15 @@ func (p *plan) host(h *state.Host) {
 }
 
 // lastingLinks returns the links of an app whose VMs still belong to its account.
-func (p *plan) lastingLinks(a *state.App) []state.VMLink {
-	return slices.DeleteFunc(slices.Clone(a.Links), func(l state.VMLink) bool { return p.EndedLinks[state.LinkID(a, l)] })
+func (p *plan) lastingLinks(a *state.App) []state.Connection {
+	return slices.DeleteFunc(slices.Clone(a.Links), func(l state.Connection) bool { return p.EndedLinks[state.ConnectionID(a, l)] })
 }
 
 // forgetLinkKeys deletes the keys of links that were removed.
 func (p *plan) forgetLinkKeys() {
 	for id := range p.LinkKeys {
 		if _, exists := p.EndedLinks[id]; !exists {
-			p.ops[id] = []fsm.Op{state.LinkKeys.Delete(id, 0)}
+			p.ops[id] = []fsm.Op{state.ConnectionKeys.Delete(id, 0)}
 		}
 	}
 }

@@ -90,7 +90,7 @@ func (w *world) pass(d time.Duration) {
 			for _, p := range c.OnHost[id] {
 				if p.Key == (hostapi.Key{}) {
 					copy(p.Key[:], p.ID)
-					w.Apply(state.Places.Put(p.ID, *p, nil))
+					w.Apply(state.Placements.Put(p.ID, *p, nil))
 				}
 				state := hostapi.Running
 				if !p.Front && (w.broken[p.Version] || w.crashes && p.Version == 3 && w.now.Unix()%4 < 2) {
@@ -156,21 +156,21 @@ func TestHostsThatFailAreReplaced(t *testing.T) {
 	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(2 * time.Second)
 	w.want("without hosts", "", "there is no entry host yet")
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
-	w.host("b", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
+	w.host("b", state.AppHost, nil)
 	w.pass(5 * time.Second)
 	w.want("with hosts", "a:1 b:1", "")
 
 	w.off["a"] = true
-	w.host("c", state.Back, nil)
+	w.host("c", state.AppHost, nil)
 	w.pass(2 * time.Minute)
 	w.want("a laptop is closed for a moment", "a:1 b:1", "")
 	w.pass(2 * time.Minute)
 	w.want("and stays closed", "b:1 c:1", "")
 	w.off["a"] = false
 
-	w.Apply(state.Hosts.Put("b", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
+	w.Apply(state.Hosts.Put("b", state.Host{Role: state.AppHost, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
 	w.pass(2 * time.Second)
 	w.want("an owner takes his machine back", "a:1 b:1 c:1", "")
 	w.pass(time.Minute)
@@ -185,14 +185,14 @@ func TestHostsThatFailAreReplaced(t *testing.T) {
 
 func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
 	w.app(func(a *state.App) {})
 	w.pass(2 * live.StableAfter)
 	w.states["a"] = hostapi.Paused
 	w.pass(2 * live.StableAfter)
 	w.want("the owner of the only host does not want it", "a:1", "1 paused by its owner")
-	w.host("b", state.Back, nil)
+	w.host("b", state.AppHost, nil)
 	w.pass(2 * live.StableAfter)
 	w.want("there is another host", "b:1", "")
 
@@ -202,7 +202,7 @@ func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 	w.want("it fails on one host", "a:1 b:1", "")
 	w.pass(failsFor)
 	w.want("and goes on failing", "a:1 b:1", "1 on which it fails")
-	w.host("c", state.Back, nil)
+	w.host("c", state.AppHost, nil)
 	w.pass(2 * live.StableAfter)
 	w.want("a third host comes", "b:1 c:1", "")
 	w.states["b"], w.states["c"] = hostapi.Failed, hostapi.Failed
@@ -212,16 +212,16 @@ func TestAHostThatDoesNotRunAnAppIsReplaced(t *testing.T) {
 
 func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, func(h *state.Host) { h.Owner = "ann" })
-	w.host("b", state.Back, func(h *state.Host) { h.Owner = "ann" })
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, func(h *state.Host) { h.Owner = "ann" })
+	w.host("b", state.AppHost, func(h *state.Host) { h.Owner = "ann" })
 	w.app(func(a *state.App) { a.Backs = 3 })
 	w.pass(5 * time.Second)
 	w.want("one owner", "a:1", "1 of an owner who runs a replica already")
-	w.host("c", state.Back, nil)
+	w.host("c", state.AppHost, nil)
 	w.contacts["c"] = live.Contact{From: w.contacts["a"].From}
-	w.host("d", state.Back, func(h *state.Host) { h.Arch = "arm64" })
-	w.host("e", state.Back, func(h *state.Host) { h.Offer.Memory = 256 << 20 })
+	w.host("d", state.AppHost, func(h *state.Host) { h.Arch = "arm64" })
+	w.host("e", state.AppHost, func(h *state.Host) { h.Offer.Memory = 256 << 20 })
 	w.pass(5 * time.Second)
 	w.want("one line", "a:1", "1 behind the same public address")
 	w.want("another processor", "a:1", "1 with another processor than amd64")
@@ -230,9 +230,9 @@ func TestCopiesDoNotShareAnOwnerOrALine(t *testing.T) {
 
 func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
-	w.host("b", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
+	w.host("b", state.AppHost, nil)
 	w.app(func(a *state.App) { a.Backs = 2 })
 	w.pass(2 * live.StableAfter)
 	w.broken[2] = true
@@ -257,7 +257,7 @@ func TestAnUpdateKeepsTheAppRunning(t *testing.T) {
 	w.app(func(a *state.App) { a.Version, a.Limits.Memory = 5, 1<<30 }) // no host has room for two
 	for range 120 {
 		w.pass(time.Second)
-		if serves := slices.ContainsFunc(w.last.OfApp["shop"], func(p *state.Place) bool {
+		if serves := slices.ContainsFunc(w.last.OfApp["shop"], func(p *state.Placement) bool {
 			return !p.Front && p.Drain.IsZero() &&
 				w.last.Runs(p)
 		}); !serves {
@@ -282,8 +282,8 @@ func (w *world) failure() string {
 
 func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, func(h *state.Host) { h.Offer.Memory = 600 << 20 })
 	w.app(func(a *state.App) {})
 	w.pass(2 * live.StableAfter)
 	for _, c := range []struct {
@@ -304,8 +304,8 @@ func TestTheLastCopyEndsOnlyIfTheUserSaysSo(t *testing.T) {
 
 func TestFiveEarlierVersionsAreKept(t *testing.T) {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
 	w.broken[6] = true
 	for version := 1; version <= 9; version++ {
 		w.app(func(a *state.App) { a.Version = version })

@@ -26,7 +26,7 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 	if r != nil && r.Version < a.First {
 		p.ops[a.ID], r = append(p.ops[a.ID], state.Releases.Delete(a.ID, 0)), nil
 	}
-	var failed *state.Place
+	var failed *state.Placement
 	waits := false
 	for _, place := range p.OfApp[a.ID] {
 		switch {
@@ -73,7 +73,7 @@ func (p *plan) forgetVersions(app string, forget func(i int, r *state.Release) b
 }
 
 // fails reports whether a copy still does not work after the time that it has to start.
-func (p *plan) fails(a *state.App, place *state.Place) bool {
+func (p *plan) fails(a *state.App, place *state.Placement) bool {
 	age, report := p.timeWithImage(place), p.LastReport(place)
 	switch {
 	case report.State == hostapi.Failed, report.Crashes > 1 && !p.Runs(place), report.Crashes > 2:
@@ -89,7 +89,7 @@ func (p *plan) fails(a *state.App, place *state.Place) bool {
 }
 
 // timeWithImage returns how long a replica has had to start. The download of its image does not count, unless its host fails or is lost.
-func (p *plan) timeWithImage(place *state.Place) time.Duration {
+func (p *plan) timeWithImage(place *state.Placement) time.Duration {
 	contact, age := p.Contacts[place.Host], p.Now.Sub(place.Made)
 	report := contact.Places[place.ID]
 	hostFails := report.State == hostapi.Failed && report.Reason != report.Crash // it fetches the image again for each attempt

@@ -15,9 +15,9 @@ import (
 // withCopies returns a world in which the app runs on each of these hosts.
 func withCopies(t *testing.T, hosts ...string) *world {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
+	w.host("f", state.EntryHost, nil)
 	for _, id := range hosts {
-		w.host(id, state.Back, nil)
+		w.host(id, state.AppHost, nil)
 	}
 	w.app(func(a *state.App) { a.Backs = len(hosts) })
 	w.pass(2 * live.StableAfter)
@@ -48,7 +48,7 @@ func TestACopyKeepsItsTunnelUntilItHasEnded(t *testing.T) {
 
 func TestEndingCopiesCantPileUp(t *testing.T) {
 	w := withCopies(t, "a")
-	w.host("b", state.Back, nil)
+	w.host("b", state.AppHost, nil)
 	w.busy = true
 	for i, refused := range []bool{false, true} {
 		w.app(func(a *state.App) { a.Version, a.StopTimeout = a.Version+1, 3600 })

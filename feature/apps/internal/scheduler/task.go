@@ -70,7 +70,7 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 		}
 		return p.unfit(a, h, nil)
 	})
-	connected := slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return place.Front && p.Runs(place) })
+	connected := slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Placement) bool { return place.Front && p.Runs(place) })
 	switch overdue := p.Now.Sub(t.Asked) > live.SilentAfter && p.Now.Sub(p.Began) > live.SilentAfter; {
 	case t.Version != a.Version:
 		return false, "did not start, because the app was changed"
@@ -81,7 +81,7 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 	case h == nil || !connected:
 		return false, ""
 	}
-	place := &state.Place{ID: t.ID, Once: true, Command: t.Command}
+	place := &state.Placement{ID: t.ID, Once: true, Command: t.Command}
 	if err := p.put(a, h, place); err != nil {
 		return false, "did not start: " + err.Error()
 	}
@@ -89,7 +89,7 @@ func (p *plan) placeTask(a *state.App, t *state.AppTask) (placed bool, reason st
 }
 
 // outcome returns how the task in a place has ended. The reason is "" while it may still run.
-func (p *plan) outcome(place *state.Place) (exit *int, reason string) {
+func (p *plan) outcome(place *state.Placement) (exit *int, reason string) {
 	const unknown = "; it may have run in part"
 	if place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host) {
 		return nil, "has lost its app host" + unknown

@@ -12,11 +12,11 @@ import (
 // migrating returns a world in which version 1 runs on a, and the command before version 2 on b.
 func migrating(t *testing.T) *world {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
 	w.app(func(*state.App) {})
 	w.pass(5 * time.Second)
-	w.host("b", state.Back, nil)
+	w.host("b", state.AppHost, nil)
 	w.app(func(a *state.App) { a.Version, a.Before = 2, &state.FirstTask{Command: []string{"migrate"}} })
 	w.pass(time.Minute)
 	if w.want("while the command runs", "a:1 b:2", ""); len(w.last.TaskPlaces["shop"]) != 1 {

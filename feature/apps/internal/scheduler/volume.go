@@ -68,7 +68,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 		p.keepReplaced(a, &before, &v)
 	default:
 		v.Made = v.Made || p.Contacts[place.Host].Places[place.ID].Volume.Exists
-		p.noteCrashes(a, []*state.Place{place})
+		p.noteCrashes(a, []*state.Placement{place})
 		outdated := p.drainOutdated(a, place)
 		p.beginMove(a, &v, place)
 		if !outdated && v.Job == nil { // after a move, the next host runs the new version
@@ -90,7 +90,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 		p.ops[a.ID] = append(p.ops[a.ID], v.Put(a.ID))
 	}
 	if v.Place != "" {
-		p.remove(a.ID, slices.DeleteFunc(slices.Clone(p.OfApp[a.ID]), func(o *state.Place) bool {
+		p.remove(a.ID, slices.DeleteFunc(slices.Clone(p.OfApp[a.ID]), func(o *state.Placement) bool {
 			return o.Front || o.ID == v.Place || o.ID == v.Old
 		})...)
 	}
@@ -106,7 +106,7 @@ const VolumeLost = `no replica, because the app host with its volume is lost. It
 const VolumePaused = `no replica, because the owner of the app host with its volume has paused it. It waits for that host. ` +
 	`To move it with its present data, run "palisade app volume save" and then "load"; staff can also remove the host with "palisade host rm"`
 
-func (p *plan) lostPlace(place *state.Place) bool {
+func (p *plan) lostPlace(place *state.Placement) bool {
 	return place == nil || p.Hosts[place.Host] == nil || p.Lost(place.Host)
 }
 
@@ -132,7 +132,7 @@ func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
 		p.explain(a, "no app host for its volume: "+why)
 		return false
 	}
-	place := &state.Place{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size, Folders: a.Folders}
+	place := &state.Placement{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size, Folders: a.Folders}
 	if err := p.put(a, h, place); err != nil {
 		p.explain(a, err.Error())
 		return false
@@ -142,7 +142,7 @@ func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
 }
 
 // followJob takes the next step of a job, when the host has done its part.
-func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
+func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Placement) {
 	switch state := p.Contacts[place.Host].Places[place.ID].Volume; {
 	case state.Job == v.Job.ID && (state.Fault != "" || v.Loads()):
 		v.End(p.Now, state.Fault)
@@ -153,7 +153,7 @@ func (p *plan) followJob(a *state.App, v *state.Volume, place *state.Place) {
 
 // beginMove starts to move a volume off an app host that is leaving, is untrusted or has evicted the app, once another one can take it.
 // After a failed move, it waits before the next attempt. A pause moves no volume, because the upload would keep the lent machine busy.
-func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
+func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Placement) {
 	stays := p.Hosts[place.Host].State == state.Ready && a.Trusts(p.Hosts[place.Host]) && !p.evicted(place)
 	retryAfter := failsFor
 	if v.Last.Fault == tookTooLong && !p.withdrawn(place) {
@@ -186,7 +186,7 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Place) {
 
 // drainOutdated keeps visitors from a replica whose process does not know volumes: what they wrote there would be lost. It
 // reports whether the place must not be changed otherwise now.
-func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
+func (p *plan) drainOutdated(a *state.App, place *state.Placement) bool {
 	outdated := p.Outdated(a, place)
 	if outdated {
 		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know volumes")
@@ -200,12 +200,12 @@ func (p *plan) drainOutdated(a *state.App, place *state.Place) bool {
 	if outdated {
 		changed.Drain = p.Now
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Placements.Put(place.ID, changed, place.Stored))
 	return true
 }
 
 // updateInPlace gives the place of a volume the present version. Its host ends the old container before it starts the new one.
-func (p *plan) updateInPlace(a *state.App, place *state.Place) {
+func (p *plan) updateInPlace(a *state.App, place *state.Placement) {
 	h := p.Hosts[place.Host]
 	sameVolume := place.Volume >= a.Volume.Size && slices.Equal(place.Folders, a.Folders)
 	if place.Version == a.Version && sameVolume || !a.Trusts(h) { // then only the next host gets the new variables
@@ -238,5 +238,5 @@ func (p *plan) updateInPlace(a *state.App, place *state.Place) {
 		p.explain(a, err.Error())
 		return
 	}
-	p.ops[a.ID] = append(p.ops[a.ID], state.Places.Put(place.ID, changed, place.Stored))
+	p.ops[a.ID] = append(p.ops[a.ID], state.Placements.Put(place.ID, changed, place.Stored))
 }

@@ -47,12 +47,12 @@ func (p *plan) reconcileCopies(a *state.App, v *state.Volume) {
 }
 
 // worthCopying is false for a failing app: its data may be damaged, and would replace both good copies within two days.
-func (p *plan) worthCopying(a *state.App, place *state.Place) bool {
+func (p *plan) worthCopying(a *state.App, place *state.Placement) bool {
 	return p.Stopped[a.Account] != nil || p.Works(place) && p.LastReport(place).Crashes < crashing
 }
 
 // copyFault says why the job for a copy can't succeed, or returns "".
-func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
+func (p *plan) copyFault(v *state.Volume, place *state.Placement) string {
 	switch {
 	case v.Job != nil:
 		return "the volume was saved, loaded or moved meanwhile"
@@ -69,7 +69,7 @@ func (p *plan) copyFault(v *state.Volume, place *state.Place) string {
 	return ""
 }
 
-func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Place) bool {
+func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Placement) bool {
 	failedLately := c.Last.Fault != "" && p.Now.Sub(c.Last.At) < retryCopyAfter
 	if p.Now.Before(c.Due()) || failedLately || !p.Heard(place.Host) || p.withdrawn(place) {
 		return false
@@ -79,7 +79,7 @@ func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Place) bool {
 		return false
 	}
 	// A host makes one copy at a time, because each needs room on its disk and shares its line.
-	return !p.copying[place.Host] && !slices.ContainsFunc(p.OnHost[place.Host], func(other *state.Place) bool {
+	return !p.copying[place.Host] && !slices.ContainsFunc(p.OnHost[place.Host], func(other *state.Placement) bool {
 		v := p.Volumes[other.App]
 		return v != nil && v.Place == other.ID && v.Copies.Job != nil
 	})

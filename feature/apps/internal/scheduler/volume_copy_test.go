@@ -183,7 +183,7 @@ func TestAStoppedAppsCopyIsRestoredWhileItsHostIsLost(t *testing.T) {
 	for _, cores := range []float64{0.5, 2} { // the lost host has one
 		w := withCopy(t)
 		place := w.last.Volumes["shop"].Place
-		w.host("b", state.Back, func(h *state.Host) { h.Offer.CPU = 2 })
+		w.host("b", state.AppHost, func(h *state.Host) { h.Offer.CPU = 2 })
 		w.stopShop()
 		w.off["a"] = true
 		w.skip(time.Hour)

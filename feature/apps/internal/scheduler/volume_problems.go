@@ -22,7 +22,7 @@ func (p *plan) summarizeVolume(a *state.App, s *summary) {
 }
 
 // FullVolumeProblem names the apps whose volumes are nearly full.
-func (p *Placer) FullVolumeProblem() string {
+func (p *Scheduler) FullVolumeProblem() string {
 	if s := p.last.Load(); s != nil && len(s.fullVolumes) > 0 {
 		return "the volumes of these apps are nearly full: " + text.FirstFew(s.fullVolumes, 3, ", ")
 	}
@@ -30,7 +30,7 @@ func (p *Placer) FullVolumeProblem() string {
 }
 
 // OverdueCopyProblem names the apps whose daily copies are overdue.
-func (p *Placer) OverdueCopyProblem() string {
+func (p *Scheduler) OverdueCopyProblem() string {
 	if s := p.last.Load(); s != nil && len(s.overdueCopies) > 0 {
 		return "the daily copies of these apps are overdue: " + text.FirstFew(s.overdueCopies, 3, ", ")
 	}

@@ -44,7 +44,7 @@ func (p *plan) redirectNew(a *state.App, v *state.Volume) {
 }
 
 // willNotCreate reports whether the app host has not created the volume of a placement, and is unlikely to do so soon.
-func (p *plan) willNotCreate(place *state.Place) bool {
+func (p *plan) willNotCreate(place *state.Placement) bool {
 	report, age := p.Contacts[place.Host].Places[place.ID], p.Now.Sub(place.Made)
 	switch {
 	case report.Volume.Exists, p.Hosts[place.Host] == nil:
@@ -61,12 +61,12 @@ func (p *plan) willNotCreate(place *state.Place) bool {
 
 // neverArrived reports whether an app host became unreachable before it reported the tunnel key of a new placement. Without that key, the
 // replica has had no network, so no visitor's data can be on it.
-func (p *plan) neverArrived(place *state.Place) bool {
+func (p *plan) neverArrived(place *state.Placement) bool {
 	return place.Key == hostapi.Key{} && !p.Heard(place.Host)
 }
 
 // refusesLoad reports whether the owner of a host keeps it from loading an archive into the volume that it has.
-func (p *plan) refusesLoad(v *state.Volume, place *state.Place) bool {
+func (p *plan) refusesLoad(v *state.Volume, place *state.Placement) bool {
 	report := p.Contacts[place.Host].Places[place.ID].Volume
 	loaded := report.Job == v.Job.ID && report.Fault == ""
 	return p.withdrawn(place) && !loaded

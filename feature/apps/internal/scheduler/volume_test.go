@@ -12,12 +12,12 @@ import (
 // withVolume returns a world in which the app's volume is on a, and b is free.
 func withVolume(t *testing.T) *world {
 	w := newWorld(t)
-	w.host("f", state.Front, nil)
-	w.host("a", state.Back, nil)
+	w.host("f", state.EntryHost, nil)
+	w.host("a", state.AppHost, nil)
 	w.volumes["a"] = hostapi.VolumeState{Exists: true}
 	w.app(func(a *state.App) { a.Volume = state.VolumeSpec{Path: "/data", Size: 1 << 30} })
 	w.pass(5 * time.Second)
-	w.host("b", state.Back, nil)
+	w.host("b", state.AppHost, nil)
 	return w
 }
 
@@ -45,7 +45,7 @@ func TestAVolumeStaysOnItsHost(t *testing.T) {
 
 func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 	w := withVolume(t)
-	w.Apply(state.Hosts.Put("a", state.Host{Role: state.Back, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
+	w.Apply(state.Hosts.Put("a", state.Host{Role: state.AppHost, State: state.Leaving, Leaving: w.now, Arch: "amd64"}, nil))
 	for _, fault := range []string{"the disk is full", ""} {
 		w.pass(leavePatience + time.Minute)
 		v := w.last.Volumes["shop"]
@@ -73,7 +73,7 @@ func TestALeavingHostKeepsAVolumeUntilAnotherHasIt(t *testing.T) {
 
 func TestALongMoveIsExplainedAndNotRepeatedAtOnce(t *testing.T) {
 	w := withVolume(t)
-	w.host("a", state.Back, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
+	w.host("a", state.AppHost, func(h *state.Host) { h.State, h.Leaving = state.Leaving, w.now })
 	w.skip(0)
 	w.skip(time.Hour)
 	w.want("during the upload", "a:1", VolumeMoving)

@@ -54,9 +54,9 @@ type App struct {
 	// OriginsSince is the first version whose health check asks with the visitors' host name; 0: none. See ChecksWithOrigins.
 	OriginsSince int `json:"origins_since,omitempty"`
 	// Sticky is true if a cookie keeps each visitor with one copy.
-	Sticky   bool     `json:"sticky,omitempty"`
-	Links    []VMLink `json:"links,omitempty"`
-	OwnHosts bool     `json:"own_hosts,omitempty"` // its copies and tasks run only on hosts with Host.Own
+	Sticky   bool         `json:"sticky,omitempty"`
+	Links    []Connection `json:"links,omitempty"`
+	OwnHosts bool         `json:"own_hosts,omitempty"` // its copies and tasks run only on hosts with Host.Own
 	// Worker is true for an app without a port. It never changes.
 	Worker  bool     `json:"worker,omitempty"`
 	Command []string `json:"command,omitempty"` // see hostapi.Back
@@ -173,11 +173,11 @@ func validHealth(health string) bool {
 }
 
 // Trusts reports whether a host may get the variables, links and volume of an app. All apps must trust the fronts.
-func (a *App) Trusts(h *Host) bool { return !a.OwnHosts || h.Own || h.Role == Front }
+func (a *App) Trusts(h *Host) bool { return !a.OwnHosts || h.Own || h.Role == EntryHost }
 
 // Disowns reports whether a place is left from an earlier app with this name, or from before a transfer. Such a place has another
 // customer's secrets, or keeps that customer's port open.
-func (a *App) Disowns(place *Place) bool {
+func (a *App) Disowns(place *Placement) bool {
 	if !place.Front {
 		return place.Version < a.First
 	}

@@ -131,7 +131,8 @@ func InUse(v *fsm.View) bool {
 
 func catalogKinds() []*objects.Info {
 	return []*objects.Info{
-		&Hosts.Info, &Apps.Info, &EndedApps.Info, &Places.Info, &Releases.Info, &Versions.Info, &Tasks.Info, &Volumes.Info, &LinkKeys.Info,
+		&Hosts.Info, &Apps.Info, &EndedApps.Info, &Placements.Info, &Releases.Info, &Versions.Info, &Tasks.Info, &Volumes.Info,
+		&ConnectionKeys.Info,
 		&WebSettings.Info, &Domains.Info, &Certificates.Info, &Execs.Info, &FileParts.Info,
 	}
 }

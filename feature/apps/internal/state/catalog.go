@@ -12,10 +12,10 @@ import (
 type Catalog struct {
 	Hosts  map[string]*Host
 	Apps   map[string]*App
-	Places map[string]*Place
-	OnHost map[string][]*Place
-	OfApp  map[string][]*Place    // without those of tasks and kept volumes
-	Holder map[hostapi.Key]string // id of the place by the public key of its tunnel
+	Places map[string]*Placement
+	OnHost map[string][]*Placement
+	OfApp  map[string][]*Placement // without those of tasks and kept volumes
+	Holder map[hostapi.Key]string  // id of the place by the public key of its tunnel
 	// Stopped has the accounts whose apps must not run, with the block. Silenced has those whose containers may answer requests but reach
 	// nothing themselves.
 	Stopped, Silenced map[string]*fsm.Block
@@ -29,19 +29,19 @@ type Catalog struct {
 	DomainsOf    map[string][]*Domain // by app, sorted by name
 	Certificates map[string]*Certificate
 
-	Tasks      map[string][]*AppTask // by app, oldest first
-	Volumes    map[string]*Volume    // by app
-	Execs      map[string][]*Exec    // by place; only from ReadAll
-	TaskPlaces map[string][]*Place   // by app
-	FileParts  map[string][]byte     // by id; only from ReadAll
+	Tasks      map[string][]*AppTask   // by app, oldest first
+	Volumes    map[string]*Volume      // by app
+	Execs      map[string][]*Exec      // by place; only from ReadAll
+	TaskPlaces map[string][]*Placement // by app
+	FileParts  map[string][]byte       // by id; only from ReadAll
 
 	Ended     map[string]*App    // stopped apps, by name
 	Kept      map[string]*Volume // by place
 	LegalHold map[string]bool    // by the account of a kept volume
 
-	LinkKeys   map[string]hostapi.Key // by LinkID
+	LinkKeys   map[string]hostapi.Key // by ConnectionID
 	LinkedVMs  map[string]bool        // by id
-	EndedLinks map[string]bool        // has every link to a VM by LinkID; true if the VM was sold or deleted
+	EndedLinks map[string]bool        // has every link to a VM by ConnectionID; true if the VM was sold or deleted
 
 	blocks map[string][]*fsm.Block // the active ones, by account
 
@@ -53,7 +53,7 @@ type Catalog struct {
 }
 
 // Add adds a place to the catalog and its indexes.
-func (c *Catalog) Add(p *Place) {
+func (c *Catalog) Add(p *Placement) {
 	c.Places[p.ID] = p
 	c.OnHost[p.Host] = append(c.OnHost[p.Host], p)
 	if p.Once {

@@ -25,14 +25,14 @@ func (c *Catalog) AppsWithTunnels() []*App {
 }
 
 // LastCopies returns the backs of a stopped app, with the one whose volume is kept.
-func (c *Catalog) LastCopies(a *App) []*Place {
+func (c *Catalog) LastCopies(a *App) []*Placement {
 	all := slices.Clone(c.OfApp[a.ID])
 	for _, v := range c.KeptOf(a.ID, a.Account) {
 		if place := c.Places[v.Place]; place != nil && !v.Kept.Replaced {
 			all = append(all, place)
 		}
 	}
-	return slices.DeleteFunc(all, func(place *Place) bool { return place.Front || a.Disowns(place) })
+	return slices.DeleteFunc(all, func(place *Placement) bool { return place.Front || a.Disowns(place) })
 }
 
 // RestsFor returns the stopped app that keeps an account from taking a name, or nil.

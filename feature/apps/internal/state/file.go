@@ -141,7 +141,7 @@ func filePathFault(name string) string {
 }
 
 // AssignedFiles returns the files of a place for its host. If a part is missing, the host fails to decrypt the file, and says so.
-func (c *Catalog) AssignedFiles(p *Place) (files []hostapi.ConfigFile) {
+func (c *Catalog) AssignedFiles(p *Placement) (files []hostapi.ConfigFile) {
 	for _, f := range p.Files {
 		assigned := hostapi.ConfigFile{ID: f.keyName(), Path: f.Path}
 		for _, id := range f.PartIDs() {

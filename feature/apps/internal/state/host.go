@@ -14,16 +14,16 @@ type Role = string
 
 // The roles of hosts.
 const (
-	Back  Role = hostapi.RoleBack  // runs containers
-	Front Role = hostapi.RoleFront // has a public address, and balances requests over backs
+	AppHost   Role = hostapi.RoleBack  // runs containers
+	EntryHost Role = hostapi.RoleFront // has a public address, and balances requests over backs
 )
 
 // RoleOf returns the role that a host needs for a front or a back.
 func RoleOf(isFront bool) Role {
 	if isFront {
-		return Front
+		return EntryHost
 	}
-	return Back
+	return AppHost
 }
 
 // RoleName returns what users call a host with this role.

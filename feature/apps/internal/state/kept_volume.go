@@ -65,7 +65,7 @@ func (c *Catalog) ReplacedVolume(a *App) string {
 func (c *Catalog) DeleteKept(v *Volume) []fsm.Op {
 	ops := []fsm.Op{Volumes.Delete(KeptID(v.Place), v.Stored.Revision)}
 	if c.Places[v.Place] != nil {
-		ops = append(ops, Places.Delete(v.Place, 0))
+		ops = append(ops, Placements.Delete(v.Place, 0))
 	}
 	return ops
 }

@@ -27,8 +27,8 @@ var (
 		Name: "app_ended", Feature: "apps", Limit: 2 * MaxApps,
 		Owner: func(_ string, a *App) objects.Owner { return objects.Owner{Account: a.Account} },
 	})
-	// Places have random ids. The limit allows two fronts and two copies for each app.
-	Places = objects.Declare(objects.Spec[Place]{Name: "app_place", Feature: "apps", Limit: 4 * MaxApps})
+	// Placements have random ids. The limit allows two fronts and two copies for each app.
+	Placements = objects.Declare(objects.Spec[Placement]{Name: "app_place", Feature: "apps", Limit: 4 * MaxApps})
 	// Releases have the names of their apps as ids.
 	Releases = objects.Declare(objects.Spec[Release]{Name: "app_release", Feature: "apps"})
 	// Versions are the earlier releases of apps, by VersionID.
@@ -39,8 +39,8 @@ var (
 	FileParts = objects.Declare(objects.Spec[FilePart]{Name: "app_file", Feature: "apps", Limit: 4 * MaxApps})
 	// Execs have random ids.
 	Execs = objects.Declare(objects.Spec[Exec]{Name: "app_exec", Feature: "apps"})
-	// LinkKeys have the ids of LinkID.
-	LinkKeys = objects.Declare(objects.Spec[LinkKey]{Name: "app_link_key", Feature: "apps"})
+	// ConnectionKeys have the ids of ConnectionID.
+	ConnectionKeys = objects.Declare(objects.Spec[ConnectionKey]{Name: "app_link_key", Feature: "apps"})
 	// Certificates have the host names that they are for as ids.
 	Certificates = objects.Declare(objects.Spec[Certificate]{Name: "app_certificate", Feature: "apps"})
 	// Ledgers have ids that begin with the month and the host.
@@ -53,8 +53,8 @@ var (
 
 // Indexes let a request about one app read only that app's objects.
 var (
-	placesByApp   = Places.Index(func(_ string, p *Place) []string { return []string{p.App} })
-	placesByHost  = Places.Index(func(_ string, p *Place) []string { return []string{p.Host} })
+	placesByApp   = Placements.Index(func(_ string, p *Placement) []string { return []string{p.App} })
+	placesByHost  = Placements.Index(func(_ string, p *Placement) []string { return []string{p.Host} })
 	tasksByApp    = Tasks.Index(func(_ string, t *AppTask) []string { return []string{t.App} })
 	domainsByApp  = Domains.Index(func(_ string, d *Domain) []string { return []string{d.App} })
 	versionsByApp = Versions.Index(func(id string, _ *Release) []string { return []string{appOfVersion(id)} })

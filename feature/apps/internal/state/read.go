@@ -40,7 +40,7 @@ func ReadApps(v *fsm.View, names ...string) *Catalog {
 		return slices.Values(found)
 	})
 	c.addHosts(withIDs(v, &Hosts.Info, slices.Collect(maps.Keys(c.OnHost))))
-	c.addHosts(hostsByRole.Objects(v, Front))
+	c.addHosts(hostsByRole.Objects(v, EntryHost))
 	c.addCertificates(withIDs(v, &Certificates.Info, c.HostNames()))
 	return c
 }
@@ -62,7 +62,7 @@ func ReadAccount(v *fsm.View, account string) *Catalog {
 // ReadHost is ReadApps for the apps that have a place on a host.
 func ReadHost(v *fsm.View, host string) *Catalog {
 	var names []string
-	for _, p := range Places.Each(placesByHost.Objects(v, host)) {
+	for _, p := range Placements.Each(placesByHost.Objects(v, host)) {
 		names = append(names, p.App)
 	}
 	return ReadApps(v, names...)
@@ -81,11 +81,11 @@ func withIDs(v *fsm.View, kind *objects.Info, ids []string) iter.Seq[*fsm.Object
 func newCatalog(v *fsm.View) *Catalog {
 	c := &Catalog{
 		Hosts: map[string]*Host{}, Apps: map[string]*App{}, Ended: map[string]*App{}, OfAccount: map[string][]*App{},
-		Places: map[string]*Place{}, OnHost: map[string][]*Place{}, OfApp: map[string][]*Place{}, Holder: map[hostapi.Key]string{},
+		Places: map[string]*Placement{}, OnHost: map[string][]*Placement{}, OfApp: map[string][]*Placement{}, Holder: map[hostapi.Key]string{},
 		Stopped: map[string]*fsm.Block{}, Silenced: map[string]*fsm.Block{}, blocks: map[string][]*fsm.Block{},
 		Releases: map[string]*Release{}, Versions: map[string][]*Release{},
 		Domains: map[string]*Domain{}, DomainsOf: map[string][]*Domain{}, Certificates: map[string]*Certificate{},
-		Tasks: map[string][]*AppTask{}, TaskPlaces: map[string][]*Place{},
+		Tasks: map[string][]*AppTask{}, TaskPlaces: map[string][]*Placement{},
 		Volumes: map[string]*Volume{}, Kept: map[string]*Volume{}, LegalHold: map[string]bool{},
 		Pages: map[string]hostapi.Suspension{}, Next: make(chan struct{}),
 	}
@@ -114,7 +114,7 @@ func (c *Catalog) readApps(v *fsm.View, selected selector) {
 	c.readReleases(selected)
 	c.readTasks(selected)
 	c.readVolumes(v, selected)
-	for o, p := range Places.Each(selected(&Places.Info, placesByApp)) {
+	for o, p := range Placements.Each(selected(&Placements.Info, placesByApp)) {
 		p.ID, p.Stored, p.Kept = o.ID, o, c.Kept[o.ID] != nil
 		c.Add(&p)
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/connection"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -68,7 +68,7 @@ func TestALinkStaysWithinTheAccount(t *testing.T) {
 		t.Fatalf("the app is %+v", a)
 	}
 	call[any](b, "PUT", "/v1/vms/v2", map[string]string{"owner": "bob"}, 200)
-	if policy, _ := vmlink.Policy(b.View(), b.shop(), b.shop().Links[0], b.now()); len(policy.Ports) > 0 {
+	if policy, _ := connection.Policy(b.View(), b.shop(), b.shop().Links[0], b.now()); len(policy.Ports) > 0 {
 		t.Error("the link is open after the VM was sold")
 	}
 	if b.plan1(); len(b.shop().Links) > 0 {
@@ -109,7 +109,7 @@ func TestBlocksHoldOnALink(t *testing.T) {
 			if res := b.Apply(c.block); res.Err != nil {
 				t.Fatal(res.Err)
 			}
-			policy, _ := vmlink.Policy(b.View(), b.shop(), b.shop().Links[0], b.now().Add(c.after))
+			policy, _ := connection.Policy(b.View(), b.shop(), b.shop().Links[0], b.now().Add(c.after))
 			if len(policy.Ports) != c.open || c.bits != 0 && policy.In.Bits != c.bits {
 				t.Errorf("the link allows %+v", policy)
 			}

@@ -27,8 +27,8 @@ const (
 	applyEvery = 5 * time.Second
 )
 
-// fronts runs all fronts of this host. They share listeners and the table of nftables.
-type fronts struct {
+// proxies runs the proxies of all apps on this entry host. They share listeners and the table of nftables.
+type proxies struct {
 	dir     string
 	log     *slog.Logger
 	changed func()
@@ -38,7 +38,7 @@ type fronts struct {
 
 	lock sync.Mutex
 	want Orders
-	open map[string]*frontPlace // by id
+	open map[string]*proxy // by id
 
 	// Only run uses these.
 	ways      []entryhost.Way // as last set
@@ -50,8 +50,8 @@ type fronts struct {
 	counters  map[netip.Addr]uint64 // the last result of entryhost.Forwarded for the present rules
 }
 
-type frontPlace struct {
-	want      Front
+type proxy struct {
+	want      Proxy
 	link      *tunnel.Tunnel // nil until it could be opened
 	balancer  *entryhost.Balancer
 	lines     lines
@@ -61,12 +61,12 @@ type frontPlace struct {
 	domains   []hostapi.DomainState
 }
 
-func newFronts(dir string, log *slog.Logger, changed func()) *fronts {
-	return &fronts{dir: dir, log: log, changed: changed, wake: make(chan struct{}, 1), open: map[string]*frontPlace{},
+func newProxies(dir string, log *slog.Logger, changed func()) *proxies {
+	return &proxies{dir: dir, log: log, changed: changed, wake: make(chan struct{}, 1), open: map[string]*proxy{},
 		endpoints: map[string]netip.AddrPort{}}
 }
 
-func (f *fronts) set(o Orders) {
+func (f *proxies) set(o Orders) {
 	f.lock.Lock()
 	defer f.lock.Unlock()
 	f.want = o
@@ -76,7 +76,7 @@ func (f *fronts) set(o Orders) {
 	loop.Wake(f.wake)
 }
 
-func (f *fronts) places(after uint64) []hostapi.Place {
+func (f *proxies) places(after uint64) []hostapi.Place {
 	f.lock.Lock()
 	defer f.lock.Unlock()
 	var all []hostapi.Place
@@ -96,7 +96,7 @@ func (f *fronts) places(after uint64) []hostapi.Place {
 }
 
 // count adds what went through the tunnel, and what was forwarded for each back.
-func (o *frontPlace) count(p *hostapi.Place) {
+func (o *proxy) count(p *hostapi.Place) {
 	for _, peer := range o.link.Peers() {
 		p.Used.Sent, p.Used.Received = p.Used.Sent+peer.Sent, p.Used.Received+peer.Received
 	}
@@ -105,7 +105,7 @@ func (o *frontPlace) count(p *hostapi.Place) {
 	}
 }
 
-func (f *fronts) run(ctx context.Context) {
+func (f *proxies) run(ctx context.Context) {
 	f.loadEndpoints()
 	tick := time.NewTicker(saveEvery)
 	defer tick.Stop()
@@ -132,13 +132,13 @@ func (f *fronts) run(ctx context.Context) {
 }
 
 // apply opens, changes and closes fronts until they match the orders. The next call tries again what has failed.
-func (f *fronts) apply(ctx context.Context, orders Orders) {
+func (f *proxies) apply(ctx context.Context, orders Orders) {
 	f.lock.Lock()
 	defer f.lock.Unlock()
 	before, want := f.states(), orders.Fronts
 	var sites []entryhost.Site
-	var owners []*frontPlace // of sites
-	own := map[int]bool{}    // sites at an app's own port
+	var owners []*proxy   // of sites
+	own := map[int]bool{} // sites at an app's own port
 	var ways []entryhost.Way
 	var listen []string
 	for _, w := range want {
@@ -154,7 +154,7 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 		}
 	}
 	for id, p := range f.open {
-		if !slices.ContainsFunc(want, func(w Front) bool { return w.ID == id }) {
+		if !slices.ContainsFunc(want, func(w Proxy) bool { return w.ID == id }) {
 			p.balancer.Set(nil)
 			p.close()
 			delete(f.open, id)
@@ -204,8 +204,8 @@ func (f *fronts) apply(ctx context.Context, orders Orders) {
 	}
 }
 
-func (f *fronts) newPlace() *frontPlace {
-	p := &frontPlace{balancer: entryhost.New()}
+func (f *proxies) newPlace() *proxy {
+	p := &proxy{balancer: entryhost.New()}
 	p.balancer.Changed = f.changed
 	p.balancer.Note = func(text string) {
 		p.lines.add(logPrefix + text)
@@ -214,7 +214,7 @@ func (f *fronts) newPlace() *frontPlace {
 	return p
 }
 
-func (f *fronts) setRules(ctx context.Context, ways []entryhost.Way, listen []string) error {
+func (f *proxies) setRules(ctx context.Context, ways []entryhost.Way, listen []string) error {
 	if !f.cleared { // while the rules for these devices still exist
 		if err := tunnel.RemoveLeft(entryhost.DevicePrefix); err != nil {
 			return err
@@ -234,7 +234,7 @@ func (f *fronts) setRules(ctx context.Context, ways []entryhost.Way, listen []st
 
 // states returns a summary of each place; a change in it is reported at once. It includes the backs, because a front without a working
 // back can't answer visitors.
-func (f *fronts) states() map[string]string {
+func (f *proxies) states() map[string]string {
 	all := map[string]string{}
 	for id, p := range f.open {
 		backs, _ := p.balancer.States()
@@ -246,11 +246,11 @@ func (f *fronts) states() map[string]string {
 	return all
 }
 
-func (o *frontPlace) fail(err error) {
+func (o *proxy) fail(err error) {
 	o.state, o.reason = hostapi.Failed, hostapi.CleanLine(err.Error())
 }
 
-func (o *frontPlace) close() {
+func (o *proxy) close() {
 	if o.link != nil {
 		o.link.Close()
 		o.link = nil
@@ -258,7 +258,7 @@ func (o *frontPlace) close() {
 }
 
 // connect opens the tunnel and sets its peers.
-func (f *fronts) connect(p *frontPlace, w Front) error {
+func (f *proxies) connect(p *proxy, w Proxy) error {
 	if p.want.Tunnel != w.Tunnel || !reflect.DeepEqual(p.want.Addresses, w.Addresses) {
 		p.close()
 	}
@@ -274,11 +274,11 @@ func (f *fronts) connect(p *frontPlace, w Front) error {
 		}
 	}
 	var peers []tunnel.Peer
-	var backs []entryhost.Back
+	var backs []entryhost.Replica
 	for _, b := range w.Backs {
 		peers = append(peers, tunnel.Peer{Key: b.Key, Endpoint: f.endpoints[b.Key.String()], Allowed: hosts(b.Addresses)})
 		if len(b.Addresses) > 0 {
-			backs = append(backs, entryhost.Back{
+			backs = append(backs, entryhost.Replica{
 				ID: b.ID, Address: netip.AddrPortFrom(b.Addresses[0], b.Port), Drain: b.Drain,
 				NotReady: netip.AddrPortFrom(b.Addresses[0], hostapi.NotReadyPort),
 			})

@@ -1,5 +1,5 @@
-// Package vmlink connects apps to the VMs of this node.
-package vmlink
+// Package connection connects apps to the VMs of this node.
+package connection
 
 import (
 	"context"
@@ -28,53 +28,53 @@ import (
 // linkEvery is how often a node compares its links with the state and the kernel, besides after changes.
 const linkEvery = time.Second
 
-// AskLinks asks a node for the links to its VMs, by state.LinkID: why each one does not work, or "".
+// AskLinks asks a node for the links to its VMs, by state.ConnectionID: why each one does not work, or "".
 const AskLinks fsm.Question[struct{}, map[string]string] = "app_links"
 
-// Linker runs the ends of the links to the VMs on this node.
-type Linker struct {
+// Connector runs the ends of the links to the VMs on this node.
+type Connector struct {
 	node     feature.Node
 	catalogs *state.Cache
 	changes  <-chan struct{}
-	rules    linkRules
+	rules    connectionRules
 	faults   atomic.Pointer[map[string]string] // see AskLinks
-	ends     map[string]*linkEnd               // only Run uses it
+	ends     map[string]*connectionEnd         // only Run uses it
 }
 
-// linkSpec has the parameters with which a linkEnd is opened.
-type linkSpec struct {
+// connectionSpec has the parameters with which a connectionEnd is opened.
+type connectionSpec struct {
 	app     *state.App // only its name and account
-	link    state.VMLink
+	link    state.Connection
 	options vmport.Options
 	taps    []string
 }
 
-// NewLinker returns a linker without open links.
-func NewLinker(n feature.Node, catalogs *state.Cache) *Linker {
-	return &Linker{node: n, catalogs: catalogs, changes: catalogs.Subscribe(), rules: newLinkRules()}
+// NewConnector returns a connector without open connections.
+func NewConnector(n feature.Node, catalogs *state.Cache) *Connector {
+	return &Connector{node: n, catalogs: catalogs, changes: catalogs.Subscribe(), rules: newLinkRules()}
 }
 
 // Restriction returns the rules that the agent must keep in the kernel. No link opens without them.
-func (k *Linker) Restriction() restrict.Any { return k.rules }
+func (k *Connector) Restriction() restrict.Any { return k.rules }
 
 // Answer answers AskLinks.
-func (k *Linker) Answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
+func (k *Connector) Answer(context.Context, struct{}) *map[string]string { return k.faults.Load() }
 
 // Run opens and closes link ends to match the state, until ctx ends. It first waits for this node to catch up, because a VM in an old
 // state may have another owner by now.
-func (k *Linker) Run(ctx context.Context) error {
+func (k *Connector) Run(ctx context.Context) error {
 	select {
 	case <-k.node.CaughtUp:
 	case <-ctx.Done():
 		return nil
 	}
-	k.ends = map[string]*linkEnd{}
+	k.ends = map[string]*connectionEnd{}
 	defer k.closeOthers(nil)
 	return reconcile.Loop{Node: &k.node, Wake: k.changes, Reconcile: k.round}.Run(ctx)
 }
 
 // round never fails: the fault of a link is shown in the status of its app.
-func (k *Linker) round(ctx context.Context) (time.Duration, error) {
+func (k *Connector) round(ctx context.Context) (time.Duration, error) {
 	c := k.catalogs.Now()
 	k.pass(ctx, c)
 	if len(c.LinkedVMs) == 0 {
@@ -83,7 +83,7 @@ func (k *Linker) round(ctx context.Context) (time.Duration, error) {
 	return loop.UntilTick(linkEvery), nil
 }
 
-func (k *Linker) pass(ctx context.Context, c *state.Catalog) {
+func (k *Connector) pass(ctx context.Context, c *state.Catalog) {
 	wanted, faults := k.wanted(c)
 	defer k.faults.Store(&faults)
 	for id, spec := range wanted {
@@ -102,8 +102,8 @@ func (k *Linker) pass(ctx context.Context, c *state.Catalog) {
 }
 
 // wanted returns the links to VMs that run here, and why others to VMs of this node can't work.
-func (k *Linker) wanted(c *state.Catalog) (wanted map[string]linkSpec, faults map[string]string) {
-	wanted, faults = map[string]linkSpec{}, map[string]string{}
+func (k *Connector) wanted(c *state.Catalog) (wanted map[string]connectionSpec, faults map[string]string) {
+	wanted, faults = map[string]connectionSpec{}, map[string]string{}
 	v := k.node.View()
 	var here *guestInterfaces
 	for _, a := range c.AppsWithTunnels() {
@@ -114,12 +114,12 @@ func (k *Linker) wanted(c *state.Catalog) (wanted map[string]linkSpec, faults ma
 			if here == nil {
 				here = k.guestInterfaces()
 			}
-			spec := linkSpec{app: &state.App{ID: a.ID, Account: a.Account}, link: l,
+			spec := connectionSpec{app: &state.App{ID: a.ID, Account: a.Account}, link: l,
 				options: vmport.Options{Address: l.Address, Alias: a.Alias(l), Network: a.Network, MTU: tunnel.MTU}}
 			if err := here.attach(&spec); err != nil {
-				faults[state.LinkID(a, l)] = err.Error()
+				faults[state.ConnectionID(a, l)] = err.Error()
 			} else {
-				wanted[state.LinkID(a, l)] = spec
+				wanted[state.ConnectionID(a, l)] = spec
 			}
 		}
 	}
@@ -133,7 +133,7 @@ type guestInterfaces struct {
 	indexes map[string]int       // by name
 }
 
-func (k *Linker) guestInterfaces() *guestInterfaces {
+func (k *Connector) guestInterfaces() *guestInterfaces {
 	g := &guestInterfaces{nics: maps.Collect(k.node.Guests()), shared: feature.SharedTaps(k.node.Guests()), indexes: map[string]int{}}
 	for _, l := range k.node.Links.All() {
 		g.indexes[l.Name] = l.Index
@@ -143,7 +143,7 @@ func (k *Linker) guestInterfaces() *guestInterfaces {
 
 // attach adds the VM's interfaces to a spec, first the one that has the link's address. If none has it, as with a declared address, the
 // first card of the VM takes the packets.
-func (g *guestInterfaces) attach(spec *linkSpec) error {
+func (g *guestInterfaces) attach(spec *connectionSpec) error {
 	nics := slices.DeleteFunc(slices.Clone(g.nics[spec.link.VM]), func(n fsm.NIC) bool {
 		return !slices.Contains([]string{"", fsm.NetworkBridge, fsm.NetworkRouted}, n.Network) || n.MAC == fsm.MAC{} || g.shared[n.Tap] ||
 			g.indexes[n.Tap] == 0
@@ -162,7 +162,7 @@ func (g *guestInterfaces) attach(spec *linkSpec) error {
 }
 
 // closeOthers closes the link ends that are no longer wanted, or whose spec has changed.
-func (k *Linker) closeOthers(wanted map[string]linkSpec) {
+func (k *Connector) closeOthers(wanted map[string]connectionSpec) {
 	for id, e := range k.ends {
 		if !reflect.DeepEqual(e.spec, wanted[id]) {
 			e.tunnel.Close()
@@ -172,17 +172,17 @@ func (k *Linker) closeOthers(wanted map[string]linkSpec) {
 }
 
 // connect opens an end if need be, tells the fleet its key, and calls the app's fronts. It returns why the link does not work yet.
-func (k *Linker) connect(ctx context.Context, c *state.Catalog, id string, spec linkSpec) error {
+func (k *Connector) connect(ctx context.Context, c *state.Catalog, id string, spec connectionSpec) error {
 	e := k.ends[id]
 	if e == nil {
 		var err error
-		if e, err = openLinkEnd(&k.node, spec); err != nil { //nolint:contextcheck // it lasts until closeOthers
+		if e, err = openEnd(&k.node, spec); err != nil { //nolint:contextcheck // it lasts until closeOthers
 			return err
 		}
 		k.ends[id] = e
 	}
-	if stored, _ := state.LinkKeys.Get(k.node.View(), id); stored.Key != e.key {
-		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, state.LinkKeys.Put(id, state.LinkKey{Key: e.key}, nil)); err != nil {
+	if stored, _ := state.ConnectionKeys.Get(k.node.View(), id); stored.Key != e.key {
+		if _, err := k.node.Commit(ctx, "node:"+k.node.ID, state.ConnectionKeys.Put(id, state.ConnectionKey{Key: e.key}, nil)); err != nil {
 			return fmt.Errorf("the VM's node can't store the key of its tunnel: %w", err)
 		}
 	}

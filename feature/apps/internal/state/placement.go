@@ -11,9 +11,9 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Place is an app's front or back on a host. It has a copy of all that its host needs, so that a new version of the app does not change the
-// places of the old one.
-type Place struct {
+// Placement is an app's proxy or replica on a host. It has a copy of all that its host needs, so that a new version of the app does not
+// change the places of the old one.
+type Placement struct {
 	ID     string      `json:"-"`
 	Stored *fsm.Object `json:"-"` // from which it was read; nil if it is new
 	Kept   bool        `json:"-"` // it only holds a KeptVolume
@@ -52,7 +52,7 @@ func (a *App) PlacePrefix() string { return "p" + a.Tenure }
 func NewTenure() string { return strings.ToLower(rand.Text()[:5]) + "-" }
 
 // Addresses returns the place's addresses in the tunnel, IPv4 first.
-func (p *Place) Addresses() []netip.Addr {
+func (p *Placement) Addresses() []netip.Addr {
 	if !p.IPv6 {
 		return []netip.Addr{p.Address}
 	}
@@ -61,7 +61,7 @@ func (p *Place) Addresses() []netip.Addr {
 }
 
 // Prefixes returns the place's addresses, with the prefix lengths of the app's networks.
-func (p *Place) Prefixes(a *App) (all []netip.Prefix) {
+func (p *Placement) Prefixes(a *App) (all []netip.Prefix) {
 	for _, address := range p.Addresses() {
 		bits := a.Network.Bits()
 		if address.Is6() {
@@ -83,7 +83,7 @@ func HostIn(p netip.Prefix, n int) netip.Addr {
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)})
 }
 
-// PlacesOf iterates over all places with the name of an app, including those of tasks, kept volumes and earlier apps of that name.
-func PlacesOf(v *fsm.View, app string) iter.Seq2[*fsm.Object, Place] {
-	return Places.Each(placesByApp.Objects(v, app))
+// PlacementsOf iterates over all places with the name of an app, including those of tasks, kept volumes and earlier apps of that name.
+func PlacementsOf(v *fsm.View, app string) iter.Seq2[*fsm.Object, Placement] {
+	return Placements.Each(placesByApp.Objects(v, app))
 }

@@ -35,13 +35,13 @@ func parseLinks(given ...string) (all []apitypes.LinkRequest, _ error) {
 	return all, nil
 }
 
-type linkCmd struct {
+type connectCmd struct {
 	Name string        `arg:"" help:"App."`
 	Port string        `arg:"" name:"vm-port" help:"A port of a VM or a worker, such as db1:5432. In full: NAME=VM@ADDRESS:PORT, with the host name for the app and one of the VM's addresses."`
 	Wait time.Duration `default:"1m" help:"How long to wait until the private connection works; 0 does not wait."`
 }
 
-func (c *linkCmd) Run(ctx context.Context, t console.Terminal) error {
+func (c *connectCmd) Run(ctx context.Context, t console.Terminal) error {
 	asked, err := parseLinks(c.Port)
 	if err != nil {
 		return err
@@ -72,12 +72,12 @@ func (c *linkCmd) Run(ctx context.Context, t console.Terminal) error {
 	return ctx.Err()
 }
 
-type unlinkCmd struct {
+type disconnectCmd struct {
 	Name string `arg:"" help:"App."`
 	Link string `arg:"" help:"Host name of the private connection, as app show lists it."`
 }
 
-func (c *unlinkCmd) Run(ctx context.Context, t console.Terminal) error {
+func (c *disconnectCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Put(ctx, appPath(c.Name), apitypes.AppRequest{Unlink: []string{c.Link}}, nil)
 }
 

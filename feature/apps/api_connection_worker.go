@@ -18,8 +18,8 @@ import (
 )
 
 // workerLink returns a link to the worker that a request names, without ports. Another account's app counts as missing.
-func workerLink(v *fsm.View, a *state.App, r apitypes.LinkRequest) (state.VMLink, error) {
-	l := state.VMLink{Name: r.HostName(), Worker: strings.TrimPrefix(r.VM, apitypes.WorkerPrefix)}
+func workerLink(v *fsm.View, a *state.App, r apitypes.LinkRequest) (state.Connection, error) {
+	l := state.Connection{Name: r.HostName(), Worker: strings.TrimPrefix(r.VM, apitypes.WorkerPrefix)}
 	switch worker, known := state.Apps.Get(v, l.Worker); {
 	case a.Account == "":
 		return l, fmt.Errorf("%w (it has none), nor one of its workers; give the app an --account", errNotOwnVM)
@@ -50,7 +50,7 @@ func checkWorkerLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 }
 
 // workerLinkStatus needs a snapshot that has both the app and the worker.
-func workerLinkStatus(p *live.Snapshot, a *state.App, l state.VMLink) apitypes.AppLink {
+func workerLinkStatus(p *live.Snapshot, a *state.App, l state.Connection) apitypes.AppLink {
 	shown := apitypes.AppLink{Name: l.Name, Worker: l.Worker, Address: netip.IPv4Unspecified(), Ports: l.Ports, State: "waiting"}
 	if a.Network.IsValid() {
 		shown.Address = a.Alias(l)
@@ -71,7 +71,7 @@ func workerLinkStatus(p *live.Snapshot, a *state.App, l state.VMLink) apitypes.A
 }
 
 // workerLinkFault says why a link does not work through every running entry host of the app; "" if it does.
-func workerLinkFault(p *live.Snapshot, a *state.App, l state.VMLink) string {
+func workerLinkFault(p *live.Snapshot, a *state.App, l state.Connection) string {
 	replica := assign.WorkerReplica(p.Catalog, p.LinkedWorker(a, l))
 	if replica == nil || !p.Runs(replica) {
 		return "the worker does not run"

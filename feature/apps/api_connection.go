@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/connection"
 	"github.com/palisade/palisade/feature/apps/internal/live"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/feature/apps/internal/vmlink"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -25,7 +25,7 @@ var linkName = regexp.MustCompile(`^[a-z]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 // changeLinks applies the fields Link and Unlink of a request.
 func changeLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	for _, name := range b.Unlink {
-		i := slices.IndexFunc(a.Links, func(l state.VMLink) bool { return l.Name == strings.ToLower(name) })
+		i := slices.IndexFunc(a.Links, func(l state.Connection) bool { return l.Name == strings.ToLower(name) })
 		if i < 0 {
 			return api.Refuse(wire.CodeNotFound, "the app %s has no private connection %s", a.ID, api.Echo(name))
 		}
@@ -41,15 +41,15 @@ func changeLinks(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 
 // linkTarget returns the link that a request asks for, without ports. old is the app's link with that host name, if it has one. A name
 // means a VM rather than a worker, unless old leads to that worker.
-func linkTarget(v *fsm.View, a *state.App, r apitypes.LinkRequest, old state.VMLink) (state.VMLink, error) {
+func linkTarget(v *fsm.View, a *state.App, r apitypes.LinkRequest, old state.Connection) (state.Connection, error) {
 	vm, err := ownVM(v, a.Account, r.VM)
 	if errors.Is(err, errNotOwnVM) || old.Worker == r.VM {
 		return workerLink(v, a, r)
 	}
 	if err != nil {
-		return state.VMLink{}, err
+		return state.Connection{}, err
 	}
-	l := state.VMLink{Name: r.HostName(), VM: vm.ID, Address: cmp.Or(r.Address, old.Address)}
+	l := state.Connection{Name: r.HostName(), VM: vm.ID, Address: cmp.Or(r.Address, old.Address)}
 	if vm.State == fsm.VMGone && old.VM == vm.ID { // an absent VM has no addresses, but keeps its links
 		return l, nil
 	}
@@ -58,7 +58,7 @@ func linkTarget(v *fsm.View, a *state.App, r apitypes.LinkRequest, old state.VML
 }
 
 // targetOf identifies where a link leads, in words for people.
-func targetOf(l state.VMLink) string {
+func targetOf(l state.Connection) string {
 	if l.Worker != "" {
 		return "the worker " + l.Worker
 	}
@@ -66,8 +66,8 @@ func targetOf(l state.VMLink) string {
 }
 
 func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
-	var old state.VMLink
-	i := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return other.Name == r.HostName() })
+	var old state.Connection
+	i := slices.IndexFunc(a.Links, func(other state.Connection) bool { return other.Name == r.HostName() })
 	if i >= 0 {
 		old = a.Links[i]
 	}
@@ -75,7 +75,7 @@ func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
 	if err != nil {
 		return err
 	}
-	same := slices.IndexFunc(a.Links, func(other state.VMLink) bool { return targetOf(other) == targetOf(l) })
+	same := slices.IndexFunc(a.Links, func(other state.Connection) bool { return targetOf(other) == targetOf(l) })
 	switch {
 	case !linkName.MatchString(l.Name) || l.Name == "localhost":
 		return fmt.Errorf("needs a host name of letters, digits and hyphens, as in db=%s:%d", cmp.Or(l.VM, l.Worker), r.Port)
@@ -87,7 +87,7 @@ func addLink(a *state.App, v *fsm.View, r apitypes.LinkRequest) error {
 		i >= 0 && len(a.Links[i].Ports) == state.MaxLinkPorts && !slices.Contains(a.Links[i].Ports, r.Port):
 		return fmt.Errorf("exceeds the limit: an app can have %d private connections with %d ports each", state.MaxLinks, state.MaxLinkPorts)
 	case i < 0:
-		for slices.ContainsFunc(a.Links, func(other state.VMLink) bool { return other.Slot == l.Slot }) {
+		for slices.ContainsFunc(a.Links, func(other state.Connection) bool { return other.Slot == l.Slot }) {
 			l.Slot++
 		}
 		i, a.Links = len(a.Links), append(a.Links, l)
@@ -150,16 +150,16 @@ func (s *service) linksOf(ctx context.Context, f api.Fleet, p *live.Snapshot, a 
 			continue
 		}
 		shown := apitypes.AppLink{Name: l.Name, VM: l.VM, Address: l.Address, Ports: l.Ports, From: a.Network, State: "waiting"}
-		policy, _ := vmlink.Policy(v, a, l, p.Now)
+		policy, _ := connection.Policy(v, a, l, p.Now)
 		switch {
 		case len(policy.Ports) < len(l.Ports):
 			shown.State, shown.Reason = "blocked", "a block holds on the VM, or on one of these ports"
 		case vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating:
 			shown.Reason = "the VM is " + string(vm.State)
-		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Place) bool { return p.Outdated(a, place) }):
+		case slices.ContainsFunc(p.OfApp[a.ID], func(place *state.Placement) bool { return p.Outdated(a, place) }):
 			shown.Reason = outdatedHost
 		default:
-			if shown.Reason = vmlink.Fault(ctx, f, vm.Node, state.LinkID(a, l)); shown.Reason == "" {
+			if shown.Reason = connection.Fault(ctx, f, vm.Node, state.ConnectionID(a, l)); shown.Reason == "" {
 				shown.State = "ready"
 			}
 		}

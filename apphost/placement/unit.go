@@ -24,10 +24,10 @@ import (
 
 // Orders are what a unit has to run.
 type Orders struct {
-	Back   *Back   `json:"back,omitempty"`
-	Fronts []Front `json:"fronts,omitempty"`
+	Back   *Replica `json:"back,omitempty"`
+	Fronts []Proxy  `json:"fronts,omitempty"`
 	// BackWithFiles replaces Back, see ForAnyProcess.
-	BackWithFiles *Back `json:"back_with_files,omitempty"`
+	BackWithFiles *Replica `json:"back_with_files,omitempty"`
 	// Certificates and Thumbprint are for the domains of all fronts.
 	Certificates []entryhost.Certificate `json:"certificates,omitempty"`
 	Thumbprint   string                  `json:"thumbprint,omitempty"`
@@ -35,8 +35,8 @@ type Orders struct {
 	Stop bool `json:"stop,omitempty"`
 }
 
-// Back is an assignment with what the host adds to it.
-type Back struct {
+// Replica is an assignment with what the host adds to it.
+type Replica struct {
 	hostapi.Back
 
 	Key     []byte            `json:"private_key"` // of the tunnel
@@ -49,8 +49,8 @@ type Back struct {
 	Contents map[string][]byte `json:"contents,omitempty"` // the decrypted ConfigFiles, by their paths
 }
 
-// Front is an assignment with what the host adds to it.
-type Front struct {
+// Proxy is an assignment with what the host adds to it.
+type Proxy struct {
 	hostapi.Front
 
 	Key []byte `json:"private_key"` // of the tunnel
@@ -192,9 +192,9 @@ func (u *unit) order(ctx context.Context, o Orders) {
 	}
 	notify := func() { loop.Wake(u.changed) }
 	if o.Back != nil {
-		u.runner = newBack(u.dir, u.log, notify)
+		u.runner = newReplica(u.dir, u.log, notify)
 	} else {
-		u.runner = newFronts(u.dir, u.log, notify)
+		u.runner = newProxies(u.dir, u.log, notify)
 	}
 	u.runner.set(o)
 	u.running.Go(func() { u.runner.run(ctx) })

@@ -15,9 +15,9 @@ import (
 // TestAPlanAfterTheEndOfLeadershipIsLeftOut: the nodes' reports may be gone before the loop that plans has ended.
 func TestAPlanAfterTheEndOfLeadershipIsLeftOut(t *testing.T) {
 	w := newWorld(t)
-	w.host("a", state.Back, nil)
+	w.host("a", state.AppHost, nil)
 	node := featuretest.Node(w, feature.Node{})
-	p := &Placer{node: node, contacts: live.NewTracker(node)}
+	p := &Scheduler{node: node, contacts: live.NewTracker(node)}
 	ended, end := context.WithCancel(t.Context())
 	end()
 	if _, err := p.Plan(ended, w.now); err == nil || p.last.Load() != nil {

@@ -1,4 +1,4 @@
-package vmlink
+package connection
 
 import (
 	"errors"
@@ -13,20 +13,20 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
-// linkRules drop the packets that a VM sends to a linked app, so that they never leave the node without encryption. The link still
+// connectionRules drop the packets that a VM sends to a linked app, so that they never leave the node without encryption. The link still
 // gets them, because its packet socket reads them before nftables does. If the VM migrates, its new node sets the rules first.
-type linkRules struct {
-	*restrict.Restriction[linkAnswers]
+type connectionRules struct {
+	*restrict.Restriction[connectionAnswers]
 }
 
-// linkAnswers are the packets from a TCP port of a VM to the network of an app.
-type linkAnswers struct {
+// connectionAnswers are the packets from a TCP port of a VM to the network of an app.
+type connectionAnswers struct {
 	Port    uint16       `json:"port"`
 	Network netip.Prefix `json:"network"`
 }
 
-func newLinkRules() linkRules {
-	return linkRules{restrict.New(restrict.Definition[linkAnswers]{
+func newLinkRules() connectionRules {
+	return connectionRules{restrict.New(restrict.Definition[connectionAnswers]{
 		Names:  restrict.Names{Table: "app_links", Label: "app_links", Title: "links of apps"},
 		Decide: decideLinkRules, Render: renderLinkRules,
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
@@ -37,7 +37,7 @@ func newLinkRules() linkRules {
 
 // decideLinkRules returns a measure for each linked port of this node's VMs. It includes the links of stopped apps, because a VM may
 // still retransmit packets to them.
-func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers]) {
+func decideLinkRules(s *restrict.State) (measures []restrict.Measure[connectionAnswers]) {
 	here := map[string]bool{}
 	for _, vm := range s.VMs {
 		here[vm.ID] = true
@@ -56,14 +56,15 @@ func decideLinkRules(s *restrict.State) (measures []restrict.Measure[linkAnswers
 
 // portMeasures returns one measure for each port. It leaves Measure.What empty, so that a restore which loses the link also removes its
 // rules.
-func portMeasures(l state.VMLink, network netip.Prefix) (all []restrict.Measure[linkAnswers]) {
+func portMeasures(l state.Connection, network netip.Prefix) (all []restrict.Measure[connectionAnswers]) {
 	for _, port := range l.Ports {
-		all = append(all, restrict.Measure[linkAnswers]{VM: l.VM, Effect: fmt.Sprint(port, network), Terms: linkAnswers{port, network}})
+		all = append(all, restrict.Measure[connectionAnswers]{VM: l.VM, Effect: fmt.Sprint(port, network),
+			Terms: connectionAnswers{port, network}})
 	}
 	return all
 }
 
-func renderLinkRules(p *restrict.Plan[linkAnswers]) restrict.Rules {
+func renderLinkRules(p *restrict.Plan[connectionAnswers]) restrict.Rules {
 	const priority = -450 // after the chains of blocks
 	chain := table.Chain{Name: "answers", Hook: restrict.Hook(fsm.Out), Priority: priority}
 	for _, m := range p.Measures {
@@ -77,13 +78,14 @@ func renderLinkRules(p *restrict.Plan[linkAnswers]) restrict.Rules {
 }
 
 // inForce returns an error unless the kernel has the rules for all ports and interfaces of a link.
-func (r linkRules) inForce(spec linkSpec) error {
+func (r connectionRules) inForce(spec connectionSpec) error {
 	if why := r.Broken(); why != "" {
 		return errors.New("the VM's node can't set its rules: " + why)
 	}
 	p, notYet := r.Plan(), errors.New("the VM's node has not set its rules yet")
 	for _, want := range portMeasures(spec.link, spec.options.Network) {
-		if !slices.ContainsFunc(p.Measures, func(m restrict.Measure[linkAnswers]) bool { return m.VM == want.VM && m.Terms == want.Terms }) {
+		if !slices.ContainsFunc(p.Measures,
+			func(m restrict.Measure[connectionAnswers]) bool { return m.VM == want.VM && m.Terms == want.Terms }) {
 			return notYet
 		}
 	}

@@ -14,8 +14,8 @@ const (
 	FirstLinkAt  = 240 // in the app's network
 )
 
-// VMLink lets an app reach TCP ports of a VM or a worker of its account.
-type VMLink struct {
+// Connection lets an app reach TCP ports of a VM or a worker of its account.
+type Connection struct {
 	Name    string     `json:"name"` // the host name in the app's containers
 	VM      string     `json:"vm"`
 	Address netip.Addr `json:"address"` // of the VM
@@ -25,19 +25,19 @@ type VMLink struct {
 	Worker string `json:"worker,omitempty"`
 }
 
-// LinkKey is the public key of a link's tunnel on the VM's node.
-type LinkKey struct {
+// ConnectionKey is the public key of a link's tunnel on the VM's node.
+type ConnectionKey struct {
 	Key hostapi.Key `json:"key"`
 }
 
-// LinkID identifies a link in the whole fleet.
-func LinkID(a *App, l VMLink) string { return a.ID + "." + l.Name }
+// ConnectionID identifies a link in the whole fleet.
+func ConnectionID(a *App, l Connection) string { return a.ID + "." + l.Name }
 
 // Alias returns the address at which the app's containers reach a linked VM or worker.
-func (a *App) Alias(l VMLink) netip.Addr { return HostIn(a.Network, FirstLinkAt+l.Slot) }
+func (a *App) Alias(l Connection) netip.Addr { return HostIn(a.Network, FirstLinkAt+l.Slot) }
 
 // LinkedVM returns the VM of a link, or nil unless it certainly belongs to the app's account.
-func LinkedVM(v *fsm.View, a *App, l VMLink) *fsm.VM {
+func LinkedVM(v *fsm.View, a *App, l Connection) *fsm.VM {
 	if vm, known := v.VM(l.VM); known && l.Worker == "" && a.Account != "" && vm.ConfirmedOwner() == a.Account {
 		return vm
 	}
@@ -55,7 +55,7 @@ func (a *App) LinkedWorkers() (names []string) {
 }
 
 // LinkedWorker returns the worker of a link, or nil unless the app's account has a worker with that name now.
-func (c *Catalog) LinkedWorker(a *App, l VMLink) *App {
+func (c *Catalog) LinkedWorker(a *App, l Connection) *App {
 	if worker := c.Apps[l.Worker]; worker != nil && worker.Worker && a.Account != "" && worker.Account == a.Account {
 		return worker
 	}
@@ -63,8 +63,8 @@ func (c *Catalog) LinkedWorker(a *App, l VMLink) *App {
 }
 
 // WorkerPolicy returns what the blocks on an app's account let pass its link to a worker.
-func (c *Catalog) WorkerPolicy(a *App, l VMLink) LinkPolicy {
-	policy := NewLinkPolicy(l.Ports)
+func (c *Catalog) WorkerPolicy(a *App, l Connection) ConnectionPolicy {
+	policy := NewConnectionPolicy(l.Ports)
 	for _, b := range c.blocks[a.Account] {
 		policy.Apply(b)
 	}
@@ -72,7 +72,7 @@ func (c *Catalog) WorkerPolicy(a *App, l VMLink) LinkPolicy {
 }
 
 // FrontOn returns an app's front on a host, or nil.
-func (c *Catalog) FrontOn(a *App, host string) *Place {
+func (c *Catalog) FrontOn(a *App, host string) *Placement {
 	for _, p := range c.OfApp[a.ID] {
 		if p.Front && p.Host == host && !a.Disowns(p) {
 			return p
@@ -84,7 +84,7 @@ func (c *Catalog) FrontOn(a *App, host string) *Place {
 // readLinks reads the keys of links, and finds the links that have ended.
 func (c *Catalog) readLinks(v *fsm.View) {
 	c.LinkKeys, c.LinkedVMs, c.EndedLinks = map[string]hostapi.Key{}, map[string]bool{}, map[string]bool{}
-	for o, k := range LinkKeys.All(v) {
+	for o, k := range ConnectionKeys.All(v) {
 		c.LinkKeys[o.ID], c.Holder[k.Key] = k.Key, o.ID
 	}
 	for _, a := range c.AppsWithTunnels() {
@@ -93,7 +93,7 @@ func (c *Catalog) readLinks(v *fsm.View) {
 				continue
 			}
 			vm, known := v.VM(l.VM)
-			c.LinkedVMs[l.VM], c.EndedLinks[LinkID(a, l)] = true, !known || a.Account == "" || vm.Owner != a.Account
+			c.LinkedVMs[l.VM], c.EndedLinks[ConnectionID(a, l)] = true, !known || a.Account == "" || vm.Owner != a.Account
 		}
 	}
 }

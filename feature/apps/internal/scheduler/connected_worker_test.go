@@ -10,14 +10,15 @@ import (
 
 func TestALinkFollowsItsWorkerOnEveryEntryHost(t *testing.T) {
 	w := newWorld(t)
-	for id, role := range map[string]state.Role{"f": state.Front, "g": state.Front, "h": state.Front, "a": state.Back, "b": state.Back} {
+	for id, role := range map[string]state.Role{"f": state.EntryHost, "g": state.EntryHost, "h": state.EntryHost, "a": state.AppHost,
+		"b": state.AppHost} {
 		w.host(id, role, nil)
 	}
 	w.app(func(a *state.App) { a.Account, a.Worker = "ann", true })
 	web, _ := state.Apps.Get(w.View(), "shop")
-	web.Worker, web.Fronts, web.Links = false, 2, []state.VMLink{{Name: "db", Worker: "shop", Ports: []uint16{3306}}}
+	web.Worker, web.Fronts, web.Links = false, 2, []state.Connection{{Name: "db", Worker: "shop", Ports: []uint16{3306}}}
 	w.Apply(state.Apps.Put("web", web, nil))
-	leadsTo := func(when string, version int, entryHosts ...string) *state.Place {
+	leadsTo := func(when string, version int, entryHosts ...string) *state.Placement {
 		t.Helper()
 		c := state.ReadAll(w.View())
 		replica := assign.WorkerReplica(c, c.Apps["shop"])

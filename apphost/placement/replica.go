@@ -36,8 +36,8 @@ const (
 	lookEvery = 5 * time.Second
 )
 
-// back keeps one app running.
-type back struct {
+// replica keeps one app running.
+type replica struct {
 	dir     string
 	log     *slog.Logger
 	changed func()
@@ -45,7 +45,7 @@ type back struct {
 	lines   lines
 
 	lock    sync.Mutex
-	want    *Back
+	want    *Replica
 	place   hostapi.Place
 	earlier hostapi.Used // what earlier containers of this unit have used
 	now     *container.Container
@@ -54,11 +54,11 @@ type back struct {
 	crashes []time.Time
 }
 
-func newBack(dir string, log *slog.Logger, changed func()) *back {
-	return &back{dir: dir, log: log, changed: changed, wake: make(chan struct{}, 1), place: hostapi.Place{State: hostapi.Starting}}
+func newReplica(dir string, log *slog.Logger, changed func()) *replica {
+	return &replica{dir: dir, log: log, changed: changed, wake: make(chan struct{}, 1), place: hostapi.Place{State: hostapi.Starting}}
 }
 
-func (b *back) set(o Orders) {
+func (b *replica) set(o Orders) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	b.want = o.Back
@@ -66,17 +66,17 @@ func (b *back) set(o Orders) {
 	loop.Wake(b.wake)
 }
 
-func (b *back) wanted() *Back {
+func (b *replica) wanted() *Replica {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	return b.want
 }
 
-func (b *back) report(s hostapi.State, reason string) {
+func (b *replica) report(s hostapi.State, reason string) {
 	b.reportHealth(health{state: s, reason: reason})
 }
 
-func (b *back) reportHealth(h health) {
+func (b *replica) reportHealth(h health) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	if b.sign != nil {
@@ -90,13 +90,13 @@ func (b *back) reportHealth(h health) {
 }
 
 // note adds a line of this program to the app's output.
-func (b *back) note(text string) {
+func (b *replica) note(text string) {
 	b.lines.add(logPrefix + text)
 	b.changed()
 }
 
 // crashed records why the app has ended, or could not start.
-func (b *back) crashed(err error) {
+func (b *replica) crashed(err error) {
 	b.lock.Lock()
 	b.crashes, b.place.Crash = append(b.crashes, time.Now()), hostapi.CleanLine(err.Error())
 	b.lock.Unlock()
@@ -104,7 +104,7 @@ func (b *back) crashed(err error) {
 	b.report(hostapi.Failed, err.Error())
 }
 
-func (b *back) places(after uint64) []hostapi.Place {
+func (b *replica) places(after uint64) []hostapi.Place {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	b.crashes = slices.DeleteFunc(b.crashes, func(at time.Time) bool { return time.Since(at) > crashTime })
@@ -114,7 +114,7 @@ func (b *back) places(after uint64) []hostapi.Place {
 }
 
 // used adds up what all containers of this unit have used. The caller has the lock.
-func (b *back) used() hostapi.Used {
+func (b *replica) used() hostapi.Used {
 	u := b.earlier
 	if b.now != nil {
 		now := b.now.Used()
@@ -128,7 +128,7 @@ func (b *back) used() hostapi.Used {
 	return u
 }
 
-func (b *back) run(ctx context.Context) {
+func (b *replica) run(ctx context.Context) {
 	defer b.unlink()
 	if b.wanted().Once {
 		b.runTask(ctx)
@@ -156,7 +156,7 @@ func (b *back) run(ctx context.Context) {
 }
 
 // unlink closes the tunnel and remembers what went through it.
-func (b *back) unlink() {
+func (b *replica) unlink() {
 	b.lock.Lock()
 	defer b.lock.Unlock()
 	if b.link != nil {
@@ -167,7 +167,7 @@ func (b *back) unlink() {
 	}
 }
 
-func (b *back) box() string { return filepath.Join(b.dir, box) }
+func (b *replica) box() string { return filepath.Join(b.dir, box) }
 
 const box = "box"
 
@@ -183,7 +183,7 @@ func ContainerDir(dir string) string { return filepath.Join(dir, box) }
 func End(ctx context.Context, id, dir string) { container.End(ctx, id, filepath.Join(dir, box)) }
 
 // start runs the app until it ends, which is an error, or until the orders need another container.
-func (b *back) start(ctx context.Context, want *Back) error {
+func (b *replica) start(ctx context.Context, want *Replica) error {
 	b.lock.Lock()
 	if b.place.Version != want.Version { // what is known so far is of another version
 		b.place.Version, b.place.State, b.place.Crash, b.crashes = want.Version, hostapi.Starting, "", nil
@@ -224,7 +224,7 @@ func (b *back) start(ctx context.Context, want *Back) error {
 	})
 }
 
-func (b *back) runContainer(ctx context.Context, want *Back, folders map[string]string) error {
+func (b *replica) runContainer(ctx context.Context, want *Replica, folders map[string]string) error {
 	if err := b.keepDisk(ctx, want); err != nil {
 		return err
 	}
@@ -307,7 +307,7 @@ func ImageOf(dir string) string {
 
 // keepDisk deletes the app's disk unless it was made for the same image and the same size. So the app finds its files again after a
 // restart, but not after an update.
-func (b *back) keepDisk(ctx context.Context, want *Back) error {
+func (b *replica) keepDisk(ctx context.Context, want *Replica) error {
 	file, version := filepath.Join(b.dir, versionFile), fmt.Sprintf("%s %d", want.Image.Digest, want.Limits.Disk)
 	if old, err := os.ReadFile(file); err == nil && string(old) == version {
 		return nil
@@ -319,7 +319,7 @@ func (b *back) keepDisk(ctx context.Context, want *Back) error {
 }
 
 // follow watches a running app and returns when it has ended. The error is nil if ctx has ended or if new orders need another container.
-func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w *ways) error {
+func (b *replica) follow(ctx context.Context, want *Replica, c *container.Container, w *ways) error {
 	checking, stop := context.WithCancel(ctx)
 	results, incurable := make(chan health), make(chan error, 1)
 	var checks sync.WaitGroup
@@ -378,7 +378,7 @@ func (b *back) follow(ctx context.Context, want *Back, c *container.Container, w
 
 // stop asks the app to end, and waits until it has. The tunnel stays open meanwhile. The app is killed at most defaultGrace after ctx
 // has ended, because the fleet may then give its CPU and memory to other apps.
-func (b *back) stop(ctx context.Context, c *container.Container) {
+func (b *replica) stop(ctx context.Context, c *container.Container) {
 	const killed = 128 + 9 // the exit code after SIGKILL
 	grace, began := cmp.Or(time.Duration(b.wanted().StopTimeout)*time.Second, defaultGrace), time.Now()
 	defer context.AfterFunc(ctx, func() {
@@ -395,9 +395,9 @@ func (b *back) stop(ctx context.Context, c *container.Container) {
 }
 
 // sameApp reports whether the container can stay when the orders change from one to the other.
-func sameApp(a, b *Back) bool {
+func sameApp(a, b *Replica) bool {
 	x, y := *a, *b
-	for _, o := range []*Back{&x, &y} {
+	for _, o := range []*Replica{&x, &y} {
 		o.Fronts, o.Names, o.Upload, o.Health, o.Timeout = nil, nil, 0, "", 0
 		o.StopTimeout, o.HealthOrigins, o.SickAlone = 0, nil, false
 		o.Image.Unpacked = 0 // an estimate; the digest identifies the image

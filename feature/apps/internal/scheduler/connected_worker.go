@@ -21,7 +21,7 @@ func clientsByWorker(c *state.Catalog) map[string][]*state.App {
 
 // followClients gives a worker a front on each entry host of the apps that are linked to it, because packets can pass between two
 // tunnels only on a machine that has both. It returns these fronts.
-func (p *plan) followClients(worker *state.App) (needed []*state.Place) {
+func (p *plan) followClients(worker *state.App) (needed []*state.Placement) {
 	var hosts []string
 	for _, client := range p.clients[worker.ID] {
 		for _, place := range p.OfApp[client.ID] {

@@ -8,20 +8,20 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// LinkPolicy is what may pass a link.
-type LinkPolicy struct {
+// ConnectionPolicy is what may pass a link.
+type ConnectionPolicy struct {
 	Ports   []uint16
 	In, Out fsm.Rate // to and from the VM or worker
 }
 
-// NewLinkPolicy returns the policy of a link without blocks.
-func NewLinkPolicy(ports []uint16) LinkPolicy {
+// NewConnectionPolicy returns the policy of a link without blocks.
+func NewConnectionPolicy(ports []uint16) ConnectionPolicy {
 	limit := fsm.Rate{Bits: 100_000_000, Packets: 20_000} // the agent of a VM's node handles every packet
-	return LinkPolicy{Ports: slices.Clone(ports), In: limit, Out: limit}
+	return ConnectionPolicy{Ports: slices.Clone(ports), In: limit, Out: limit}
 }
 
 // Apply restricts the policy by a block on the link's target.
-func (p *LinkPolicy) Apply(b *fsm.Block) {
+func (p *ConnectionPolicy) Apply(b *fsm.Block) {
 	switch {
 	case b.CutsOff(): // TCP needs both directions
 		p.Ports = nil

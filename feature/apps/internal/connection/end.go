@@ -1,4 +1,4 @@
-package vmlink
+package connection
 
 import (
 	"errors"
@@ -15,10 +15,10 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// linkEnd is a link on the node of its VM. Like a back, it calls the app's fronts, so the node needs no open port.
-type linkEnd struct {
+// connectionEnd is a link on the node of its VM. Like a back, it calls the app's fronts, so the node needs no open port.
+type connectionEnd struct {
 	node   *feature.Node
-	spec   linkSpec
+	spec   connectionSpec
 	key    hostapi.Key // public; the private one is only in the tunnel
 	tunnel *tunnel.Tunnel
 	opened time.Time
@@ -26,27 +26,27 @@ type linkEnd struct {
 
 	lock    sync.Mutex
 	view    *fsm.View // the state from which allowed was computed
-	allowed state.LinkPolicy
+	allowed state.ConnectionPolicy
 	until   time.Time
 }
 
-func openLinkEnd(n *feature.Node, spec linkSpec) (*linkEnd, error) {
+func openEnd(n *feature.Node, spec connectionSpec) (*connectionEnd, error) {
 	private, err := hostapi.NewPrivateKey()
 	if err != nil {
 		return nil, err
 	}
-	e := &linkEnd{node: n, spec: spec, key: hostapi.Public(private), opened: time.Now()}
+	e := &connectionEnd{node: n, spec: spec, key: hostapi.Public(private), opened: time.Now()}
 	relay, err := vmport.Open(spec.options, e.policy)
 	if err != nil {
 		return nil, err
 	}
-	e.tunnel, err = tunnel.OpenRelay(tunnel.Options{Name: state.LinkID(spec.app, spec.link), Key: private, Log: n.Log}, relay)
+	e.tunnel, err = tunnel.OpenRelay(tunnel.Options{Name: state.ConnectionID(spec.app, spec.link), Key: private, Log: n.Log}, relay)
 	return e, err
 }
 
 // policy checks the newest state for each packet, so that no packet passes once this node has confirmed a block, or knows that the VM has
 // another owner.
-func (e *linkEnd) policy() vmport.Policy {
+func (e *connectionEnd) policy() vmport.Policy {
 	e.lock.Lock()
 	defer e.lock.Unlock()
 	if v := e.node.View(); v != e.view || !e.until.IsZero() && !e.node.Now().Before(e.until) {
@@ -57,7 +57,7 @@ func (e *linkEnd) policy() vmport.Policy {
 }
 
 // call makes the fronts the peers of the tunnel. It returns an error unless each of them has answered lately.
-func (e *linkEnd) call(fronts []tunnel.Peer) error {
+func (e *connectionEnd) call(fronts []tunnel.Peer) error {
 	const maxHandshakeAge, eagerFor = 200 * time.Second, 5 * time.Second // handshakes are 2 minutes apart
 	states := e.tunnel.Peers()
 	silent := func(f tunnel.Peer) bool { return time.Since(states[f.Key].Handshake) > maxHandshakeAge }

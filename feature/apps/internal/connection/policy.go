@@ -1,4 +1,4 @@
-package vmlink
+package connection
 
 import (
 	"net/netip"
@@ -11,12 +11,12 @@ import (
 
 // Policy returns what may pass a link at the time now, and when a planned block changes that; zero for never. The packets of a link
 // bypass the kernel's rules, so blocks are enforced here. As in the kernel, a planned block starts without waiting for the leader.
-func Policy(v *fsm.View, a *state.App, l state.VMLink, now time.Time) (p state.LinkPolicy, until time.Time) {
+func Policy(v *fsm.View, a *state.App, l state.Connection, now time.Time) (p state.ConnectionPolicy, until time.Time) {
 	vm := state.LinkedVM(v, a, l)
 	if vm == nil {
-		return state.NewLinkPolicy(nil), until
+		return state.NewConnectionPolicy(nil), until
 	}
-	p = state.NewLinkPolicy(l.Ports)
+	p = state.NewConnectionPolicy(l.Ports)
 	if v.WatchOnly() {
 		return p, until
 	}

@@ -18,7 +18,7 @@ func TestAFrontReportsItsFirstBackAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := newFronts(t.TempDir(), slog.Default(), func() { reports++ })
+	f := newProxies(t.TempDir(), slog.Default(), func() { reports++ })
 	ns.IP("link set lo up")
 	ns.IP("link add pub type veth peer name other")
 	ns.IP("link set pub up")
@@ -26,11 +26,11 @@ func TestAFrontReportsItsFirstBackAtOnce(t *testing.T) {
 	order := func(backs ...hostapi.BackPeer) int {
 		t.Helper()
 		reports = 0
-		w := Front{Key: key.Bytes(), Front: hostapi.Front{ID: "f1", App: "shop", Listen: "127.0.0.1:8001", Tunnel: 51820, Backs: backs,
+		w := Proxy{Key: key.Bytes(), Front: hostapi.Front{ID: "f1", App: "shop", Listen: "127.0.0.1:8001", Tunnel: 51820, Backs: backs,
 			Addresses: []netip.Prefix{netip.MustParsePrefix("10.77.1.1/24")},
 			Egress: hostapi.Egress{DNS: netip.MustParseAddr("10.77.0.53"), Resolver: netip.MustParseAddr("192.0.2.53"),
 				Rate: 1 << 20, Open: 100}}}
-		f.set(Orders{Fronts: []Front{w}})
+		f.set(Orders{Fronts: []Proxy{w}})
 		if err := ns.Do(func() error { f.apply(t.Context(), f.want); return nil }); err != nil {
 			t.Fatal(err)
 		}

@@ -20,7 +20,7 @@ import (
 
 // app is a back that counts its requests.
 type app struct {
-	entryhost.Back
+	entryhost.Replica
 	*httptest.Server
 	got atomic.Int64
 }
@@ -41,7 +41,7 @@ func newApp(t *testing.T, id string, h http.HandlerFunc) *app {
 	}
 	a.Start()
 	t.Cleanup(a.Close)
-	a.Back = entryhost.Back{ID: id, Address: netip.MustParseAddrPort(a.Listener.Addr().String())}
+	a.Replica = entryhost.Replica{ID: id, Address: netip.MustParseAddrPort(a.Listener.Addr().String())}
 	return a
 }
 
@@ -59,7 +59,7 @@ func hangUp(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func serve(t *testing.T, backs ...entryhost.Back) (*entryhost.Balancer, *httptest.Server) {
+func serve(t *testing.T, backs ...entryhost.Replica) (*entryhost.Balancer, *httptest.Server) {
 	t.Helper()
 	b := entryhost.New()
 	b.Set(backs)
@@ -89,7 +89,7 @@ func send(t *testing.T, method, url, body string) (int, string) {
 
 func TestBacksGetEqualShares(t *testing.T) {
 	apps := []*app{newApp(t, "a", hello), newApp(t, "b", hello), newApp(t, "c", hello)}
-	b, s := serve(t, apps[0].Back, apps[1].Back, apps[2].Back)
+	b, s := serve(t, apps[0].Replica, apps[1].Replica, apps[2].Replica)
 	for range 30 {
 		if status, body := send(t, "POST", s.URL+"/?a;b", "upload"); status != 200 ||
 			body != "POST "+s.Listener.Addr().String()+" 127.0.0.1 upload?a;b" {
@@ -104,16 +104,16 @@ func TestBacksGetEqualShares(t *testing.T) {
 	if states, requests := b.States(); requests != 30 || len(states) != 3 || !states[0].Up || states[0].Open != 0 {
 		t.Error(states, requests)
 	}
-	drained := apps[0].Back
+	drained := apps[0].Replica
 	drained.Drain = true
-	b.Set([]entryhost.Back{drained, apps[1].Back})
+	b.Set([]entryhost.Replica{drained, apps[1].Replica})
 	for range 4 {
 		send(t, "GET", s.URL, "")
 	}
 	if a, b := apps[0].got.Load(), apps[1].got.Load(); a != 10 || b != 14 {
 		t.Errorf("with the first one drained and the third one removed, they got %d and %d", a, b)
 	}
-	b.Set([]entryhost.Back{drained})
+	b.Set([]entryhost.Replica{drained})
 	b.SetTimeout(time.Millisecond) // for which the request is held
 	if status, _ := send(t, "GET", s.URL, ""); status != http.StatusServiceUnavailable {
 		t.Error("without a back:", status)
@@ -133,7 +133,7 @@ func TestOnlyWhatMayBeRepeatedIsRepeated(t *testing.T) {
 		if c.dead {
 			bad.Close()
 		}
-		b, s := serve(t, bad.Back, good.Back)
+		b, s := serve(t, bad.Replica, good.Replica)
 		if status, body := send(t, c.method, s.URL, c.body); status != c.want || status == 200 && !strings.Contains(body, c.body) {
 			t.Errorf("%+v: %d %s", c, status, body)
 		}
@@ -160,7 +160,7 @@ func TestBacksThatAllFailedAreTriedAgainAtOnce(t *testing.T) {
 			hello(w, r)
 		}
 	}
-	_, s := serve(t, newApp(t, "a", either).Back, newApp(t, "b", either).Back)
+	_, s := serve(t, newApp(t, "a", either).Replica, newApp(t, "b", either).Replica)
 	broken.Store(true)
 	if status, _ := send(t, "GET", s.URL, ""); status != http.StatusBadGateway {
 		t.Fatal(status)
@@ -182,7 +182,7 @@ func TestConnectionsCanBeUpgraded(t *testing.T) {
 		line, _ := rw.ReadString('\n')
 		_, _ = io.WriteString(c, "you said "+line)
 	})
-	b, s := serve(t, echo.Back)
+	b, s := serve(t, echo.Replica)
 	c, err := net.Dial("tcp", s.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -239,7 +239,7 @@ func TestSitesShareAListener(t *testing.T) {
 }
 
 func TestAnswersToVisitorsAreCounted(t *testing.T) {
-	b, site := serve(t, newApp(t, "a", hello).Back)
+	b, site := serve(t, newApp(t, "a", hello).Replica)
 	_, body := send(t, "POST", site.URL, strings.Repeat("x", 3000))
 	if backs, _ := b.States(); int(backs[0].Sent) < len(body) || int(backs[0].Sent) > len(body)+200 {
 		t.Errorf("an answer of %d bytes counts as %d", len(body), backs[0].Sent)

@@ -35,8 +35,8 @@ type Query struct {
 	Apps []string `json:"apps,omitempty"` // empty for all
 }
 
-// Placer puts apps on hosts while this node leads.
-type Placer struct {
+// Scheduler puts apps on hosts while this node leads.
+type Scheduler struct {
 	node     feature.Node
 	limits   Limits
 	changes  <-chan struct{}
@@ -53,13 +53,13 @@ type Placer struct {
 // Limits returns the network of which each app gets a /24, and what the copies of all volumes may take on one node.
 type Limits func() (network netip.Prefix, maxCopyBytes int64)
 
-// NewPlacer returns a placer that is not running yet.
-func NewPlacer(n feature.Node, limits Limits, catalogs *state.Cache, hosts *live.Tracker) *Placer {
-	return &Placer{node: n, limits: limits, changes: catalogs.Subscribe(), contacts: hosts}
+// New returns a scheduler that is not running yet.
+func New(n feature.Node, limits Limits, catalogs *state.Cache, hosts *live.Tracker) *Scheduler {
+	return &Scheduler{node: n, limits: limits, changes: catalogs.Subscribe(), contacts: hosts}
 }
 
 // Answer answers AskReasons.
-func (p *Placer) Answer(_ context.Context, q Query) *map[string]string {
+func (p *Scheduler) Answer(_ context.Context, q Query) *map[string]string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.reasons == nil { // this node does not lead
@@ -78,7 +78,7 @@ func (p *Placer) Answer(_ context.Context, q Query) *map[string]string {
 }
 
 // Problem names an app that runs on fewer app hosts than it should.
-func (p *Placer) Problem() string {
+func (p *Scheduler) Problem() string {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	names := slices.Sorted(maps.Keys(p.reasons))
@@ -91,14 +91,14 @@ func (p *Placer) Problem() string {
 	return fmt.Sprintf("%d apps run on fewer app hosts than they should; %s has %s", len(names), names[0], p.reasons[names[0]])
 }
 
-func (p *Placer) set(reasons map[string]string) {
+func (p *Scheduler) set(reasons map[string]string) {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	p.reasons = reasons
 }
 
 // Run makes plans until ctx ends: whenever apps or hosts change, and at intervals because hosts fall silent.
-func (p *Placer) Run(ctx context.Context) error {
+func (p *Scheduler) Run(ctx context.Context) error {
 	began := p.node.Now()
 	p.downSince = nil
 	defer p.set(nil)
@@ -110,7 +110,7 @@ func (p *Placer) Run(ctx context.Context) error {
 }
 
 // Plan makes one plan and writes it. It returns when the next one is due. began is when this node became the leader.
-func (p *Placer) Plan(ctx context.Context, began time.Time) (time.Duration, error) {
+func (p *Scheduler) Plan(ctx context.Context, began time.Time) (time.Duration, error) {
 	heard := p.contacts.Reported(ctx)
 	if ctx.Err() != nil {
 		return reconcile.Idle, ctx.Err() // this node has stopped leading, so reports may be missing
