@@ -58,9 +58,6 @@ func (t Texts) Count() (loaded, inEnglish int) {
 	return loaded, inEnglish
 }
 
-// CheckFormat refuses to store texts while nodes of an older release would ignore them.
-func CheckFormat(view *fsm.View) *fsm.Error { return kindText.CheckFormat(view, &storedText{}) }
-
 // Load returns the ops that store the texts of a file; other texts stay. A text that is empty or equals its default is not stored, so it
 // gets the corrections of later releases.
 func Load(view *fsm.View, tag, file string) ([]fsm.Op, error) {

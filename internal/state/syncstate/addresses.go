@@ -14,9 +14,6 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// AddressesFormat is the first data format in which services have addresses, and a billing system's names can be trusted.
-const AddressesFormat = 17
-
 // MaxAddresses is the number of addresses and prefixes that count for one service.
 const MaxAddresses = 64
 

@@ -10,9 +10,6 @@ import (
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
-// AssignmentsFormat is the first data format with addresses from platforms.
-const AssignmentsFormat = 10
-
 // AccountAddress is an address that an account holds without a VM: that of a router with NAT, or a floating address that is not in use.
 type AccountAddress struct {
 	Prefix     netip.Prefix `json:"prefix"`
