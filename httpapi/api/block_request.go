@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/ipproto"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -151,7 +152,7 @@ func ParseDuration(location, text string) (time.Duration, *wire.Problem) {
 
 // ParsePort converts a port or a range of a request.
 func ParsePort(p wire.Port) (fsm.PortRange, error) {
-	number, ok := ProtocolNames()[p.Protocol]
+	number, ok := ipproto.Number(p.Protocol)
 	if !ok {
 		n, err := strconv.ParseUint(p.Protocol, 10, 8)
 		if err != nil || n == 0 {

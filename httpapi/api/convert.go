@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/pki"
 	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/util/ipproto"
 )
 
 // Each converts all elements of a list.
@@ -304,13 +305,7 @@ func WireSession(s *fsm.Session, now time.Time) wire.Session {
 }
 
 func wirePort(r fsm.PortRange) wire.Port {
-	p := wire.Port{Protocol: strconv.Itoa(int(r.Protocol)), From: int(r.First), To: int(r.Last)}
-	for name, number := range ProtocolNames() {
-		if number == r.Protocol {
-			p.Protocol = name
-		}
-	}
-	return p
+	return wire.Port{Protocol: cmp.Or(ipproto.Name(r.Protocol), strconv.Itoa(int(r.Protocol))), From: int(r.First), To: int(r.Last)}
 }
 
 // WireJoinToken converts a join token for the API, without its hash.
@@ -399,11 +394,6 @@ func wireHolder(h *fsm.Holder) *wire.Target {
 		return nil
 	}
 	return &wire.Target{Account: h.Account, VM: h.VM}
-}
-
-// ProtocolNames are the IP protocols that a Port can name.
-func ProtocolNames() map[string]uint8 {
-	return map[string]uint8{"icmp": 1, "tcp": 6, "udp": 17, "gre": 47, "esp": 50, "icmpv6": 58, "sctp": 132}
 }
 
 func onOff(on bool) string {

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/ipproto"
 )
 
 // ExplainInput is the request of GET /v1/explain.
@@ -77,7 +78,7 @@ func (in *ExplainInput) packet() (fsm.Packet, error) {
 	if protocol == "" {
 		return p, nil
 	}
-	number, known := api.ProtocolNames()[protocol]
+	number, known := ipproto.Number(protocol)
 	if !known {
 		n, err := strconv.ParseUint(protocol, 10, 8)
 		if err != nil {

@@ -2,6 +2,7 @@ package harm
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,11 +10,15 @@ import (
 	"al.essio.dev/pkg/shellescape"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/util/ipproto"
 )
 
-// addBlock returns the command line that adds a block like b. All commands here quote their values, because ids come from hypervisors and
-// billing systems, and root pastes the command.
+// addBlock returns the command line that adds a block like b, "" if "block add" can't. All commands here quote their values, because ids
+// come from hypervisors and billing systems, and root pastes the command.
 func addBlock(b *fsm.Block, start, end time.Time) string {
+	if hasUnnamedProtocol(b.Ports) {
+		return ""
+	}
 	line := "palisade block add " + TargetArguments(b.Target) + " --reason " + shellescape.Quote(b.Reason)
 	if b.Kind != fsm.Drop {
 		line += " --kind " + string(b.Kind)
@@ -58,6 +63,8 @@ func causeFlags(c *fsm.Cause) string {
 	switch {
 	case c.Rate > 0, c.Remote.IsValid(): // the flag --incident would exempt from more
 		return ""
+	case hasUnnamedProtocol(c.Ports):
+		return ""
 	case c.Incident != "":
 		return " --incident " + shellescape.Quote(c.Incident)
 	case c.On.List != "":
@@ -85,11 +92,15 @@ func TargetArguments(t fsm.Target) string {
 	return "--prefix " + t.String()
 }
 
+// hasUnnamedProtocol reports whether a protocol has only a number. The flag --port would take that number for a TCP port.
+func hasUnnamedProtocol(ports []fsm.PortRange) bool {
+	return slices.ContainsFunc(ports, func(p fsm.PortRange) bool { return ipproto.Name(p.Protocol) == "" })
+}
+
 func portFlags(ports []fsm.PortRange) string {
 	var flags strings.Builder
-	names := map[uint8]string{1: "icmp", 6: "tcp", 17: "udp", 47: "gre", 50: "esp", 58: "icmpv6", 132: "sctp"}
 	for _, p := range ports {
-		port := names[p.Protocol]
+		port := ipproto.Name(p.Protocol)
 		if p.First > 0 {
 			port += "/" + strconv.Itoa(int(p.First))
 		}

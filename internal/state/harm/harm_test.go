@@ -190,3 +190,17 @@ func TestCommandsRepeatWhatIsMissing(t *testing.T) {
 		}
 	}
 }
+
+// TestNoCommandForAProtocolWithoutAName: "--port 89" would mean TCP port 89, and not OSPF.
+func TestNoCommandForAProtocolWithoutAName(t *testing.T) {
+	view, vm := apitest.New(t).View(), fsm.Target{VM: "v"}
+	ports := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 89}}
+	b := fsm.Block{Target: vm, Reason: "r", Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: ports}}
+	if got := harm.MissingBlock(view, &b, time.Now(), "").Command; got != "" {
+		t.Errorf("the command for a block is %q", got)
+	}
+	e := fsm.Exemption{Subject: vm, From: fsm.Cause{Ports: ports, Direction: fsm.Out}}
+	if got := harm.MissingExemption(view, &e, "")[0].Command; got != "" {
+		t.Errorf("the command for an exemption is %q", got)
+	}
+}
