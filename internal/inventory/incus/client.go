@@ -91,7 +91,6 @@ func follow(ctx context.Context, socket string, changed func()) error {
 	}
 	events, _, err := websocket.Dial(ctx, "ws://incus"+eventsPath, &websocket.DialOptions{ //nolint:bodyclose // Dial owns the body
 		HTTPClient: &http.Client{Transport: transportTo(socket), Timeout: timeout}, // for the handshake only
-		HTTPHeader: http.Header{"Origin": {"http://incus"}},                        // a relay of release 0.5 requires it
 	})
 	if err != nil {
 		return err
