@@ -14,11 +14,8 @@ import (
 // Somebody who has stolen a token of the scope billing could cut off every customer. So there is a limit for the number of accounts that a
 // caller with that scope can block within an hour.
 
-// ObjectBilling is the kind of the object with the limit that an administrator has set. Its id is BillingLimit, and its data a BillingRate.
-const (
-	ObjectBilling = shared.BillingRateName
-	BillingLimit  = "limit"
-)
+// BillingLimit is the id of the object in shared.BillingRates that has the limit which an administrator has set.
+const BillingLimit = "limit"
 
 // BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate struct {

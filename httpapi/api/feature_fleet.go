@@ -81,12 +81,6 @@ func AskOneFor[Q, A any](ctx context.Context, f Fleet, limit time.Duration, ques
 	return question.Answer(&replies[0].Report), nil
 }
 
-// Answered is the answer of one node.
-type Answered[A any] struct {
-	Node   string
-	Answer *A
-}
-
 // Reports sends a query to all nodes, and returns their reports by node id. It waits for limit or AskTimeout, whichever is longer.
 func (f Fleet) Reports(ctx context.Context, q fsm.Query, limit time.Duration) (reports map[string]*fsm.Report, silent []wire.SilentNode) {
 	reports = map[string]*fsm.Report{}

@@ -64,14 +64,6 @@ func (x *Index) IDs(view *fsm.View, key string) iter.Seq[string] {
 	return pairedWith(x.at(view).byKey, key)
 }
 
-// Has reports whether any object has a key.
-func (x *Index) Has(view *fsm.View, key string) bool {
-	for range x.IDs(view, key) {
-		return true
-	}
-	return false
-}
-
 // at returns the version of the index for a view.
 func (x *Index) at(view *fsm.View) *indexVersion {
 	x.mu.Lock()

@@ -6,11 +6,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
-// The names of Upgrades and BillingRates, for the constants that package httpapi exports.
-const (
-	UpgradeName     = "upgrade"
-	BillingRateName = "billing"
-)
+// UpgradeName is the name of Upgrades.
+const UpgradeName = "upgrade"
 
 // Upgrade has the fields of three objects. Each of them uses only its own.
 type Upgrade struct {
@@ -32,4 +29,4 @@ type BillingRate struct {
 }
 
 // BillingRates has at most one object. feature/billing writes it.
-var BillingRates = objects.Declare(objects.Spec[BillingRate]{Name: BillingRateName})
+var BillingRates = objects.Declare(objects.Spec[BillingRate]{Name: "billing"})

@@ -100,7 +100,7 @@ type Response struct {
 	} `json:"in_force,omitempty"`
 }
 
-// ResponseName is the name of Answers, for the constant that package feature exports.
+// ResponseName is the name of Responses.
 const ResponseName = "answer"
 
 // Responses have the ids of their incidents. feature/response writes them.

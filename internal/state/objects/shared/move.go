@@ -21,7 +21,7 @@ type LinkEnd struct {
 	Node string `json:"node"`
 }
 
-// LinkName is the name of Links, for the constant that package feature exports.
+// LinkName is the name of Links.
 const LinkName = "link"
 
 // Links have their VXLAN network identifiers as ids. feature/move writes them.

@@ -25,7 +25,7 @@ const (
 	Declined  = "declined"
 )
 
-// SuccessionName is the name of Successions, for the constant that package feature exports.
+// SuccessionName is the name of Successions.
 const SuccessionName = "successor"
 
 // MaxSuccessions is the limit of Successions.
