@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // Object is the kind of the objects that hold incidents. Their ids begin with the time, so they are walked from the oldest to the newest.
@@ -63,20 +62,6 @@ func (i *Incident) Whom() string {
 		return cmp.Or(i.Network, "account "+i.Owner)
 	}
 	return cmp.Or(i.Name, i.VM)
-}
-
-// Complete fills in the name and the owner that the VM had when the incident began, if they are missing: nodes of older builds do not write
-// them.
-func (i *Incident) Complete(view *fsm.View, past *tenancy.Reader) {
-	if i.Name != "" || i.Owner != "" || i.VM == "" {
-		return
-	}
-	history := past.Read(view)
-	if then, known := history.Then(i.VM, i.Began); known {
-		i.Name, i.Owner = then.Name, then.Owner
-	} else if vm, there := view.VM(i.VM); there && len(history.Periods(i.VM)) == 0 {
-		i.SetVM(vm)
-	}
 }
 
 // Share is the percentage of packets that have an address, or a protocol and port, in common.

@@ -10,12 +10,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-const (
-	// keyPrefix begins the idempotency keys of a sync's writes.
-	keyPrefix = "auto-sync-"
-	// plainKeyPrefix begins the keys that a node makes for a request without one. Syncs of release 0.3 have such keys.
-	plainKeyPrefix = "auto-"
-)
+// keyPrefix begins the idempotency keys of a sync's writes.
+const keyPrefix = "auto-sync-"
 
 // NewKey returns the idempotency key for a write of a sync.
 func NewKey() string { return keyPrefix + rand.Text() }
@@ -49,9 +45,8 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 		if past.byHand[b.ID] {
 			return true
 		}
-		// The request that made the block is forgotten. A sync of release 0.3 lifted all blocks of its caller that were not on its
-		// list, so a block that is older than such a sync was on the list. A newer block counts only if this is the first run and its list
-		// names the target.
+		// The request that made the block is forgotten. A block from before lastOldSync was on that sync's list. A newer block counts only
+		// if this is the first run and its list names the target.
 		return b.CreatedAt.After(past.lastOldSync) && (s.Parts > 0 || !listed(b.Target))
 	})
 }
@@ -59,19 +54,14 @@ func (s *State) Own(listed func(fsm.Target) bool) (own []*fsm.Block) {
 // requests is what the stored results of the caller's requests say about the origin of blocks.
 type requests struct {
 	bySync, byHand map[string]bool // by the ids of blocks
-	lastOldSync    time.Time       // when a sync of release 0.3 last added a block
+	lastOldSync    time.Time       // when an old sync last added a block; see isOldSync
 }
 
-// requests finds the blocks of syncs that are not in Lines: a release without Lines has made them, or the sync ended before it had written
-// Lines.
+// requests finds the blocks of syncs that are not in Lines: those of old syncs, and of syncs that ended before they wrote Lines.
 func (s *State) requests() requests {
 	r := requests{bySync: map[string]bool{}, byHand: map[string]bool{}}
 	for key, result := range s.view.RememberedUnder(s.Actor, "") {
-		// Apart from bulk requests, whose keys end with the number of a chunk, only a sync of release 0.3 sends a batch that does
-		// nothing but add blocks.
-		present := strings.HasPrefix(key, keyPrefix)
-		old := !present && strings.HasPrefix(key, plainKeyPrefix) && !strings.Contains(key, "#") && len(result.Items) > 0 &&
-			!slices.ContainsFunc(result.Items, func(item fsm.Result) bool { return item.Block == nil && item.Err == nil })
+		present, old := strings.HasPrefix(key, keyPrefix), isOldSync(key, &result)
 		for _, item := range append([]fsm.Result{result}, result.Items...) {
 			b := item.Block
 			switch {

@@ -78,9 +78,8 @@ func nodeChains() []chain {
 		list = append(list, c)
 	}
 	rejects := func(s setList) bool { return s.has(fsm.Reject, enforce.Page) }
-	never := func(setList) bool { return false }
 	pages := func(s setList) bool { return s.has(enforce.Page) }
-	return append(list,
+	list = append(list,
 		chain{family: ruleset.ARP, name: "input", sort: "filter", hook: ruleset.HookARPIn, priority: ruleset.PriorityFirst,
 			matches: []nftrule.Match{nftrule.InTap}, list: chain.links},
 		chain{family: ruleset.ARP, name: "output", sort: "filter", hook: ruleset.HookARPOut, priority: ruleset.PriorityFirst,
@@ -97,14 +96,10 @@ func nodeChains() []chain {
 		chain{family: ruleset.Bridge, name: "page_reply", list: chain.pageReply, needed: pages},
 		chain{family: ruleset.Bridge, name: "hand_up", list: chain.handUp, needed: setList.answers},
 		chain{family: ruleset.Inet, name: "page_reply", list: chain.pageReply, needed: pages},
-		// This chain refers to no set, so an earlier release can delete all sets although it leaves the chain alone.
 		chain{family: ruleset.Inet, name: "page_reroute", sort: "route", hook: unix.NF_INET_LOCAL_OUT, priority: ruleset.PriorityReroute,
 			list: chain.pageReroute, needed: pages},
-		// Earlier releases have these. They are listed so that they are deleted.
-		chain{family: ruleset.Inet, name: "reject", needed: never}, // nft can't parse a keyword as a name
-		chain{family: ruleset.Inet, name: "page_nat", needed: never},
-		chain{family: ruleset.Inet, name: "page_nat_own", needed: never},
 	)
+	return append(list, retiredChains()...)
 }
 
 // namedSet is a set with the treatment of its elements.
