@@ -21,14 +21,14 @@ import (
 	"github.com/palisade/palisade/feature/upstream"
 )
 
-// TestEarlierReleasesReadTheConfigOfThePackage: a node that returns to an earlier release keeps its config file. So in the file of the
-// Debian package, keys that the first release does not know must be commented out.
-func TestEarlierReleasesReadTheConfigOfThePackage(t *testing.T) {
+// TestTheLastReleaseReadsTheConfigOfThePackage: a node that returns to the last release keeps its config file. So in the file of the
+// Debian package, new keys must be commented out.
+func TestTheLastReleaseReadsTheConfigOfThePackage(t *testing.T) {
 	b, err := os.ReadFile("../deploy/debian/palisade.toml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := []string{
+	known := []string{
 		"[node]", "id", "[cluster]", "listen", "gossip", "[api]", "listen", "[inventory]", "driver", "[inventory.libvirt]", "socket",
 		"[inventory.openvz]", "[inventory.proxmox]", "[inventory.exec]", "[inventory.static]", "[audit]", "[redirect]",
 		"[lists]", "[log]", "[canary]",
@@ -39,8 +39,8 @@ func TestEarlierReleasesReadTheConfigOfThePackage(t *testing.T) {
 			active = append(active, name[0])
 		}
 	}
-	if !slices.Equal(active, first) {
-		t.Errorf("not commented out are %q, the first release knows %q", active, first)
+	if !slices.Equal(active, known) {
+		t.Errorf("not commented out are %q, want %q", active, known)
 	}
 }
 

@@ -137,7 +137,7 @@ func (m *unblockModel) check(vm int) {
 //test:norace it would take too long with the race detector
 func TestUnblockingAgainstModel(t *testing.T) { checkUnblocking(t, fsm.Format) }
 
-// A fleet uses the exceptions of 0.6 until its upgrade is final.
+// The kernel must also be right for a state from before exemptions, whose format can't be raised yet.
 //
 //test:norace it would take too long with the race detector
 func TestUnblockingWithoutExemptionsAgainstModel(t *testing.T) {

@@ -102,7 +102,7 @@ func (c *Lists) Empty() bool { return len(c.held) == 0 }
 // Hash returns a hash that is equal for equal contents. Its cost depends on the number of lists and protected prefixes only.
 func (c *Lists) Hash() [sha256.Size]byte {
 	h := sha256.New()                 // its Write never fails
-	h.Write([]byte("even lengths\n")) // earlier builds also had prefixes of odd length: their content must have another hash
+	h.Write([]byte("even lengths\n")) // content with prefixes of odd length, which a kernel may still have, must hash differently
 	for _, l := range c.held {
 		h.Write([]byte(string(l.direction) + " " + l.set.Hash() + "\n"))
 	}

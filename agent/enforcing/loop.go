@@ -67,7 +67,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	})
 	cancel()
 	wg.Wait()
-	e.times.save(e.timesToSave(true)) // as one document, which earlier releases can read
+	e.times.save(e.timesToSave(true)) // as one document
 	return nil
 }
 

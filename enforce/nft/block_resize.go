@@ -49,7 +49,7 @@ func (k *Kernel) growEarly(ctx context.Context) error {
 	need := make(map[nftset.ID]int)
 	for id, s := range k.sets {
 		nearlyFull := s.Count > int(s.Size)/4*3
-		if nearlyFull || s.Size < k.sizeFor(id.Base, s.Count) { // a repair or an earlier release may have made it smaller
+		if nearlyFull || s.Size < k.sizeFor(id.Base, s.Count) { // a repair may have made it smaller
 			need[id] = int(s.Size) + 1
 		}
 	}

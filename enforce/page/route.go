@@ -41,8 +41,8 @@ func markRule(family, priority int, mark uint32) *netlink.Rule {
 	return rule
 }
 
-// deleteRules deletes the page's routing rules, including any that a killed agent of an earlier release has left behind. Those also match
-// a port, but the kernel compares only the fields that a deletion specifies.
+// deleteRules deletes the page's routing rules, including any that a killed agent has left behind. The kernel compares only the
+// fields that a deletion specifies.
 func deleteRules(h *netlink.Handle, family int) {
 	for _, rule := range slices.Backward(rules(family)) {
 		for err := error(nil); err == nil; {

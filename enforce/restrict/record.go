@@ -36,7 +36,7 @@ const (
 	unread  origin = iota
 	ours           // from the record, with the names of interfaces
 	booted         // from the record, by Boot
-	foreign        // from something else, such as an earlier release. So the record may be outdated
+	foreign        // from something else, such as another program or release. So the record may be outdated
 )
 
 // markerSet has one element, which says from which record the tables were written, and whether by Boot.

@@ -20,14 +20,14 @@ type VMDetail struct {
 }
 
 // Detail returns a VMDetail whose document comes from describe, which returns nil if the feature has nothing to say about a VM. The
-// functions in legacy copy the document into fields that the answer had before it had details.
-func Detail[T any](describe func(ctx context.Context, f Fleet, vm *fsm.VM) *T, legacy ...func(out *wire.VM, document *T)) *VMDetail {
+// functions in copies put parts of the document into top-level fields of the answer, which the API documents too.
+func Detail[T any](describe func(ctx context.Context, f Fleet, vm *fsm.VM) *T, copies ...func(out *wire.VM, document *T)) *VMDetail {
 	return &VMDetail{reflect.TypeFor[T](), func(ctx context.Context, f Fleet, vm *fsm.VM, out *wire.VM) any {
 		document := describe(ctx, f, vm)
 		if document == nil {
 			return nil
 		}
-		for _, put := range legacy {
+		for _, put := range copies {
 			put(out, document)
 		}
 		return document

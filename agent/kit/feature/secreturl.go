@@ -75,7 +75,7 @@ func sealURL(
 		if err != nil || show(old) != whole {
 			return SecretURL{}, "has " + Hidden + " in place of its secret: give the whole URL", nil //nolint:nilerr // the reason why is the same
 		}
-		whole, u = before, old // an earlier version may have stored more of the URL unencrypted
+		whole, u = before, old // the stored URL may show more than it should
 	}
 	if show(u) == u.String() {
 		return SecretURL{Shown: whole}, "", nil

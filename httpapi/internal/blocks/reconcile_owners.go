@@ -118,7 +118,7 @@ func (r *reconcileRun) askPlatforms() bool {
 			if reports[nodes[i]] == nil {
 				continue
 			}
-			if owned := syncstate.AskPlatformOwners.Answer(reports[nodes[i]]); owned != nil { // an older node does not know the question
+			if owned := syncstate.AskPlatformOwners.Answer(reports[nodes[i]]); owned != nil {
 				r.platformOwns[id] = slices.Contains(*owned, id)
 			}
 		}

@@ -48,7 +48,7 @@ func (m *syncMatch) known(text string) bool {
 var (
 	// accountID matches what can be the id of an account that has no VM yet.
 	accountID = regexp.MustCompile(`^[\pL\pN][\pL\pN._@+:-]*$`)
-	// domainName matches the domain names that older billing modules send for web hosting. Such lines never make a list count as broken.
+	// domainName matches the domain names that billing systems send for web hosting. Such lines never make a list count as broken.
 	domainName = regexp.MustCompile(`^([\pL\pN-]+\.)+\pL[\pL\pN-]+$`)
 )
 

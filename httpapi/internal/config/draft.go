@@ -86,7 +86,7 @@ func (d *draft) seal(ctx context.Context, c *fsm.Command) (*fleetconfig.Sealed, 
 		d.unavailable = api.Refuse(wire.CodeNoQuorum, "the leader, which compares secrets, %s; nothing was changed", err)
 	case answer == nil:
 		d.unavailable = api.Refuse(wire.CodeUpgrade,
-			"the leader can't compare secrets: it has an older version, or lacks the seal key; nothing was changed")
+			"the leader can't compare secrets: it lacks the seal key; nothing was changed")
 	default:
 		if answer.Refused == nil {
 			*c, err = fsm.UnmarshalCommand(answer.Command)

@@ -152,7 +152,7 @@ func inherited(b *fsm.Block, vm *fsm.VM) bool {
 	return vm.Predecessor != nil && number <= vm.Predecessor.LastBlock || vm.Sale != nil && number <= vm.Sale.LastBlock
 }
 
-// liftUnclaimed lifts blocks that belong to no known service, such as those of an older module. Many of them suggest a wrong query.
+// liftUnclaimed lifts blocks that belong to no known service, such as those of a plain sync. Many of them suggest a wrong query.
 func (p *planner) liftUnclaimed(blocks []*fsm.Block) {
 	few := 2*len(blocks) <= len(p.Blocks) && p.report.Table == nil // a table can be cut off anywhere
 	if few || len(blocks) <= p.report.AllowLifting {

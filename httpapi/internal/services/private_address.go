@@ -13,7 +13,7 @@ func (p *planner) needsOwner(s *service, name string, vm *fsm.VM) bool {
 	if !p.IsPrivateAddress(name) || ownedBy(vm, s.Client) {
 		return false
 	}
-	// An older module may have blocked the VM for this address. The service must take that block over, or its payment would not lift it.
+	// A plain sync may have blocked the VM for this address. The service must take that block over, or its payment would not lift it.
 	for b := range p.View.OpenOn(fsm.Target{VM: vm.ID}) {
 		line := p.State.Lines[b.ID]
 		if (line == "" || line == syncstate.Digest(name)) && slices.Contains(p.Blocks, b) {

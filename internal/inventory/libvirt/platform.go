@@ -112,7 +112,7 @@ func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 
 // addHints adds the fixed addresses of Nova's ports. They are only hints, because a tenant may give a subnet any range, even a public one.
 func (e *metadataEntry) addHints(vm *inventory.VM) (problems []string) {
-	if !vm.Here() { // before format 10, the registry can't mark a stopped VM's addresses as hints, and a block would drop them
+	if !vm.Here() {
 		return nil
 	}
 	for _, ip := range e.IPs {

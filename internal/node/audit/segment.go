@@ -42,7 +42,7 @@ func segmentPath(dir string, first uint64) string {
 	return filepath.Join(dir, fmt.Sprintf("%020d%s", first, segmentSuffix))
 }
 
-// shortenedPath returns the path of a shortened file. Earlier versions ignore files with such names.
+// shortenedPath returns the path of a shortened file.
 func shortenedPath(dir string, s *segment) string {
 	return filepath.Join(dir, fmt.Sprintf("%020d-%020d%s", s.first, s.last, suffixes()[s.level]))
 }

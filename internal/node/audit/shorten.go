@@ -65,7 +65,7 @@ func (l *Log) hasBans(s *segment) bool {
 func (l *Log) shorten(i int, to level) error {
 	all, _ := l.snapshot()
 	from := all[i : i+1]
-	stored := max(to, brief) // 0.7 would ignore a file with a new kind of name, and with it the records of staff
+	stored := max(to, brief) // withoutBans has no kind of file name of its own
 	if before := all[max(0, i-1)]; i > 0 && before.level == stored && before.last+1 == all[i].first &&
 		before.size < l.opts.FileBytes/2 && !before.damaged {
 		from = all[i-1 : i+1]

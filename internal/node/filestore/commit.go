@@ -58,7 +58,7 @@ func (d *Dir) commit(f File, data []byte) error {
 	}
 	f.Size = int64(len(data))
 	d.setEntry(f)
-	err = errors.Join(err, d.addRecord(f), os.Chtimes(path, time.Time{}, f.Time())) // earlier releases take the time for the version
+	err = errors.Join(err, d.addRecord(f), os.Chtimes(path, time.Time{}, f.Time())) // without a record, the time is the version
 	if newRecord {
 		err = errors.Join(err, d.removeRecord(old))
 	}

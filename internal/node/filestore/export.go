@@ -136,7 +136,7 @@ func (e *exporter) writeShard(ctx context.Context, offers []offer) error {
 		case c == nil:
 			e.missing = append(e.missing, lacking+"no node could send it")
 			continue
-		case c.Version == versionOfDamaged: // Inspect names it, as it does in archives of earlier releases
+		case c.Version == versionOfDamaged: // Inspect names it
 		case !c.intact():
 			e.missing = append(e.missing, lacking+name+" was damaged in transit")
 			continue

@@ -18,7 +18,7 @@ type File struct {
 	Version int64  `json:"version"`           // a sequence number, see nextVersion; the highest one wins
 	Deleted bool   `json:"deleted,omitempty"` // a tombstone, which keeps copies from bringing the file back
 	Size    int64  `json:"-"`
-	Sum     string `json:"sum,omitempty"` // SHA-256 of the content, in a Store; a file of an earlier release gets it when it is first read
+	Sum     string `json:"sum,omitempty"` // SHA-256 of the content, in a Store; a file without a record gets it when it is first read
 	// Lost is a later version that was damaged before another node had it, or 0. The content lacks the changes up to that version.
 	Lost int64 `json:"lost,omitempty"`
 
@@ -55,7 +55,7 @@ func (f File) advertised() File {
 	return File{Name: f.Name, Version: versionOfDamaged, Lost: f.Lost}
 }
 
-// hash leaves out the checksum, so that digests equal those of earlier releases.
+// hash leaves out the checksum, which a file may not have yet. Nodes compare digests, so the input must not change.
 func (f File) hash() uint64 {
 	id := f.advertised().versioned()
 	if f.Lost != 0 && !f.damaged {

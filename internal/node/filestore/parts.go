@@ -13,7 +13,7 @@ const partBytes = 1 << 20
 // maxPreallocated limits the memory that is reserved only because another node has announced a size.
 const maxPreallocated = 64 << 20
 
-// readRequest asks for a file. Earlier releases ignore InParts, and answer with the whole file.
+// readRequest asks for a file. Without InParts, the answer has the whole file.
 type readRequest struct {
 	fileName
 	InParts bool  `json:"in_parts,omitempty"`

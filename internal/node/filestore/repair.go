@@ -33,7 +33,7 @@ func (d *Dir) verify(f File) (File, []byte, error) {
 	}
 	checked := f
 	checked.damaged = err != nil || !f.matches(data)
-	if !checked.damaged && f.Sum == "" { // from an earlier release or a backup
+	if !checked.damaged && f.Sum == "" { // it has no record yet, as after a restore
 		checked.Sum = checksum(data)
 		_ = d.addRecord(checked) // a full disk must not keep the file from being read
 	}
@@ -55,8 +55,8 @@ func isDataLoss(err error) bool {
 	return slices.ContainsFunc(losses, func(loss error) bool { return errors.Is(err, loss) })
 }
 
-// content returns a file as other nodes and backups get it. A damaged file has the lowest version and is not valid JSON, so that earlier
-// releases see the damage too. Its bytes are kept for a repair by hand.
+// content returns a file as other nodes and backups get it. A damaged file has the lowest version and is not valid JSON, so that a
+// reader without its checksum sees the damage too. Its bytes are kept for a repair by hand.
 func (d *Dir) content(name string) (*content, error) {
 	f, data, err := d.read(name)
 	if err != nil && !f.Deleted && !errors.Is(err, ErrDamaged) {

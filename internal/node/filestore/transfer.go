@@ -98,7 +98,7 @@ func ask[Q, A any](ctx context.Context, r *Replicator, node string, question fsm
 	if a := question.Answer(&report); a != nil {
 		return a, nil
 	}
-	return nil, fmt.Errorf("%s has an older version, or can't read its files", node)
+	return nil, fmt.Errorf("%s can't read its files", node)
 }
 
 func (r *Replicator) offerTo(ctx context.Context, node string, o offer) error {

@@ -54,13 +54,13 @@ func OriginOf(view *fsm.View, b *fsm.Block) Origin {
 }
 
 func (o *Origin) addIncident(view *fsm.View, b *fsm.Block) {
-	answers := shared.Responses.OfVM(view, b.Target.VM)
+	responses := shared.Responses.OfVM(view, b.Target.VM)
 	if b.Target.VM == "" {
-		answers = shared.Responses.OfAccount(view, b.Target.Account)
+		responses = shared.Responses.OfAccount(view, b.Target.Account)
 	}
-	// An answer lists a block only a moment after the block is made. Until then, the note links them.
+	// A response lists a block only a moment after the block is made. Until then, the note links them.
 	noted, _ := ReadPolicyNote(b.Note)
-	for stored, a := range shared.Responses.Each(answers) {
+	for stored, a := range shared.Responses.Each(responses) {
 		if stored.ID != noted && !slices.Contains(a.Blocks, b.ID) {
 			continue
 		}
@@ -77,7 +77,7 @@ func IsOfQuota(b *fsm.Block) bool {
 	return b.Actor == QuotaActor || b.Reason == QuotaReason && strings.HasPrefix(b.Note, QuotaNote) && !b.EndsAt.IsZero()
 }
 
-// namesInNotes maps the names of incident kinds to those in the notes of blocks, where they differ. Notes are stored, and older agents
+// namesInNotes maps the names of incident kinds to those in the notes of blocks, where they differ. Notes are stored, and agents
 // recognize the kind by them.
 func namesInNotes() map[string]string {
 	return map[string]string{

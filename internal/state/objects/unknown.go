@@ -24,7 +24,7 @@ func keepUnknown(stored, known, updated string) string {
 	return updated
 }
 
-// mergeObjects puts unknown fields last, because older releases find some fields by searching the text.
+// mergeObjects puts unknown fields last, because some readers find fields by searching the text.
 func mergeObjects(stored, known, updated []member) string {
 	for _, m := range stored {
 		k, u := find(known, m.name), find(updated, m.name)

@@ -120,11 +120,11 @@ func relative(form string, length time.Duration, now time.Time, direction Direct
 	return Result{}, false
 }
 
-// portableDuration is the syntax that agents of all releases read.
+// portableDuration is the syntax in which durations are stored.
 var portableDuration = regexp.MustCompile(`^(\d{1,6}[dy])?([\d.]+(h|m|s|ms))*$`)
 
-// Canonical rewrites a duration such as "1 week" as "7d". Use it before a duration is stored or sent as text, because an agent of an older
-// release may have to read it. A text that is not a duration is returned unchanged.
+// Canonical rewrites a duration such as "1 week" as "7d". Use it before a duration is stored or sent as text.
+// A text that is not a duration is returned unchanged.
 func Canonical(text string) string {
 	if portableDuration.MatchString(text) {
 		return text

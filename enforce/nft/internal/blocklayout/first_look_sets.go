@@ -94,7 +94,7 @@ func (c AnyCounts) Add(differences AnyCounts) {
 }
 
 // inspectAny returns the keys that the sets for the first look must have, given the keys of all other sets.
-// A set with other keys is replaced: an earlier release, which copies other keys or none, may have run meanwhile.
+// A set with other keys is replaced: another release, which may copy other keys, may have run meanwhile.
 func (in *Inspection) inspectAny(candidates map[nftset.ID]candidate,
 	present map[nftset.Base]map[nfnetlink.Key]presence) map[nftset.Base]map[nfnetlink.Key]presence {
 	in.Any = AnyCounts{}

@@ -160,7 +160,7 @@ func Declare(families ruleset.Families, sets []Set, coarse ...CoarseSet) ruleset
 		t := r[c.Family]
 		spec := &ruleset.Chain{Rules: ruleset.MarshalRules(c.Family, append(c.firstLook(sets, coarse), c.rules(sets)...))}
 		if len(spec.Rules) == 0 && (c.hooked() || c.replies) {
-			continue // even an empty hook costs each packet time, and earlier releases do not know the chains of replies
+			continue // even an empty hook costs each packet time
 		}
 		if c.hooked() {
 			spec.Type, spec.Hook, spec.Priority, spec.Policy = "filter", c.hook, c.priority, ruleset.PolicyAccept
