@@ -100,7 +100,7 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 		return c.Reset(v, l)
 	}
 	moved := changedVMs(events, c.local.NICs, l.NICs)
-	if c.touchesGuards(v, events, moved) && !newProtectedSet(v, l).equal(c.guards) {
+	if c.touchesProtected(v, events, moved) && !newProtectedSet(v, l).equal(c.guards) {
 		return c.Reset(v, l)
 	}
 	here := make(map[part]struct{}) // changed guests and bridge ports, which the node may have to know to answer packets
@@ -200,8 +200,8 @@ func changedVMs(events []*fsm.Event, from, to Map[[]fsm.NIC]) map[string]struct{
 	return vms
 }
 
-// touchesGuards reports whether protected prefixes or VMs may have changed. If not, the caller need not compare all of them.
-func (c *Compiler) touchesGuards(v *fsm.View, events []*fsm.Event, vms map[string]struct{}) bool {
+// touchesProtected reports whether protected prefixes or VMs may have changed. If not, the caller need not compare all of them.
+func (c *Compiler) touchesProtected(v *fsm.View, events []*fsm.Event, vms map[string]struct{}) bool {
 	for vm := range vms {
 		if _, guarded := v.ProtectedVMs()[vm]; guarded {
 			return true

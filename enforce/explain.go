@@ -133,7 +133,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	guarded := e.guards.addresses.Contains(addr)
 	e.guarded = guarded
 	if guarded {
-		e.sayGuards(addr)
+		e.sayProtected(addr)
 	}
 	e.sayExemptions(single, d)
 	for vm := range e.vmsAt(single) {
@@ -393,7 +393,7 @@ func (e *explainer) say(guard string) {
 	}
 }
 
-func (e *explainer) sayGuards(addr netip.Addr) {
+func (e *explainer) sayProtected(addr netip.Addr) {
 	before := len(e.exempt)
 	for _, g := range e.view.ProtectedPrefixes() {
 		if plain(g.Prefix).Contains(addr) {

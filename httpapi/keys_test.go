@@ -98,7 +98,7 @@ func TestReplayOfAForgottenBlock(t *testing.T) {
 }
 
 // The retry of a request that protected a prefix says whether the prefix is still protected.
-func TestReplayOfAGuardThatWasRemoved(t *testing.T) {
+func TestReplayOfAProtectedPrefixThatWasRemoved(t *testing.T) {
 	s := newServer(t, newFleet(t))
 	add := request{method: "POST", path: "/v1/guards", body: `{"prefix":"203.0.113.7","note":"shop"}`,
 		header: map[string]string{"Idempotency-Key": "guard-1"}}

@@ -103,7 +103,7 @@ func TestSettings(t *testing.T) {
 	refused(t, s, request{method: "POST", path: "/v1/blocks", body: `{"target":{"prefix":"198.51.0.0/16"}}`}, 409, wire.CodeTooMany)
 }
 
-func TestVMGuards(t *testing.T) {
+func TestProtectedVMs(t *testing.T) {
 	f := newFleet(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	s := newServer(t, f)

@@ -175,7 +175,7 @@ func TestPutVM(t *testing.T) {
 	}
 }
 
-func TestGuards(t *testing.T) {
+func TestProtectedPrefixes(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Name: "one", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}})
 	s := newServer(t, f)
@@ -397,7 +397,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestSourceGuardIsForAdmins(t *testing.T) {
+func TestAntiSpoofingIsForAdmins(t *testing.T) {
 	f := newFleet(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	s := newServer(t, f)

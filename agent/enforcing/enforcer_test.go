@@ -430,7 +430,7 @@ func TestALiftIsConfirmedOnceItsTapIsFree(t *testing.T) {
 	}
 }
 
-func TestAGuardOfThisNodeIsFreedBeforeCatchingUp(t *testing.T) {
+func TestAProtectedPrefixOfThisNodeIsFreedBeforeCatchingUp(t *testing.T) {
 	// The kernel still drops a prefix that contains a peer's address now. The node may need this peer to catch up, so it must unblock the
 	// address before.
 	b := newBench(t, 0, "198.51.100.0/24")

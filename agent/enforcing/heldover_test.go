@@ -64,9 +64,9 @@ func TestARecoveredFleetUnblocksNothing(t *testing.T) {
 	}
 }
 
-// TestAGuardFromBeforeTheStartFreesWhatIsHeldOver: a prefix that was already protected when the agent started is unblocked as soon as the
-// node has caught up.
-func TestAGuardFromBeforeTheStartFreesWhatIsHeldOver(t *testing.T) {
+// TestAProtectedPrefixFromBeforeTheStartFreesWhatIsHeldOver: a prefix that was already protected when the agent started is unblocked as
+// soon as the node has caught up.
+func TestAProtectedPrefixFromBeforeTheStartFreesWhatIsHeldOver(t *testing.T) {
 	b := newBench(t, 900, "203.0.113.0/24")
 	b.formed()
 	b.index = 1_000_000
@@ -143,9 +143,9 @@ func TestAKernelOfThisEpochIsNotHeldOver(t *testing.T) {
 	}
 }
 
-// TestAGuardFreesWhatIsHeldOver: a prefix that is protected after a recovery is unblocked at once. The addresses around it stay blocked
-// until the epoch is settled, or longer if the state blocks them, too.
-func TestAGuardFreesWhatIsHeldOver(t *testing.T) {
+// TestAProtectedPrefixFreesWhatIsHeldOver: a prefix that is protected after a recovery is unblocked at once. The addresses around it stay
+// blocked until the epoch is settled, or longer if the state blocks them, too.
+func TestAProtectedPrefixFreesWhatIsHeldOver(t *testing.T) {
 	b := newBench(t, 900, "203.0.113.0/24", "203.0.113.0/25")
 	b.formed()
 	b.index = 1_000_000

@@ -29,7 +29,7 @@ func (b *listBench) restart(dir string, intact bool) (stop func()) {
 	b.enforcer = New(o)
 	b.enforcer.Begin()
 	b.enforcer.SetLocal(func(l *enforce.Local) { l.Reported = true })
-	b.guard()
+	b.protect()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 2)
 	go func() { done <- b.enforcer.Run(ctx) }()

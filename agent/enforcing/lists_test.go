@@ -161,7 +161,7 @@ func (b *listBench) run() {
 	})
 }
 
-func (b *listBench) guard(list ...string) {
+func (b *listBench) protect(list ...string) {
 	guards := []netip.Prefix{}
 	for _, s := range list {
 		guards = append(guards, netip.MustParsePrefix(s))
@@ -202,7 +202,7 @@ func TestAListThatWasStartedAloneStaysOverARestart(t *testing.T) {
 	b := newListBench(t, 0)
 	b.put("feed", "198.51.100.0/24")
 	due := b.apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, StartsAt: time.Unix(1_000, 0)}).Block
-	b.guard("192.0.2.1/32")
+	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	b.run()
 	b.enforced(b.index)
@@ -337,7 +337,7 @@ func TestListsOnlyGrowBeforeCatchingUp(t *testing.T) {
 	b.put("feed", "198.51.100.0/24") // takes 3 log entries
 	b.run()
 	b.hold("feed")
-	b.guard("192.0.2.1/32")
+	b.protect("192.0.2.1/32")
 	b.eventually("guards are looked for in what an earlier life left", func() bool {
 		b.kernel.mu.Lock()
 		defer b.kernel.mu.Unlock()
@@ -373,7 +373,7 @@ func recovered(t *testing.T) (*listBench, *fsm.Block) {
 	hold := b.hold("feed")
 	b.index = 1_000_000
 	b.apply(fsm.BeginEpoch{Fleet: "f1", Epoch: 2, How: fsm.EpochRecovered, Node: "n1"})
-	b.guard("192.0.2.1/32")
+	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	return b, hold
 }
@@ -439,7 +439,7 @@ func TestListsOfALaterLogIndex(t *testing.T) {
 	b := newListBench(t, 500)
 	b.block("203.0.113.9/32")
 	b.run()
-	b.guard("192.0.2.1/32")
+	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	b.enforced(b.index)
 	if _, problem := b.lists.Standing(); !strings.Contains(problem, "log index 500") {
@@ -458,7 +458,7 @@ func TestListsOfALaterLogIndex(t *testing.T) {
 func TestANoteDoesNotChangeSinceWhenAListIsInForce(t *testing.T) {
 	b := newListBench(t, 0)
 	b.run()
-	b.guard("192.0.2.1/32")
+	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	b.put("feed", "198.51.100.0/24")
 	hold := b.hold("feed")
@@ -490,7 +490,7 @@ func TestListsStayUntilTheNodeKnowsItself(t *testing.T) {
 	}
 	close(b.caughtUp)
 	b.run()
-	b.guard()
+	b.protect()
 	b.enforced(b.index)
 }
 
@@ -499,7 +499,7 @@ func TestListsAreTriedAgainAndRepaired(t *testing.T) {
 	b.kernel.fail = errors.New("no memory")
 	close(b.caughtUp)
 	b.run()
-	b.guard()
+	b.protect()
 	b.put("feed", "198.51.100.0/24")
 	b.hold("feed")
 	b.eventually("the failure is reported", func() bool { _, p := b.lists.Standing(); return p == "no memory" })
@@ -537,7 +537,7 @@ func TestWhatListsDropIsCounted(t *testing.T) {
 	close(b.caughtUp)
 	b.lists.interval, b.lists.counting = time.Hour, time.Hour
 	b.run()
-	b.guard()
+	b.protect()
 	b.put("one", "192.0.2.0/24")
 	b.put("two", "192.0.2.7/32", "2001:db8::/32")
 	out := b.apply(fsm.AddBlock{Target: fsm.Target{List: "one"}, Terms: fsm.Terms{Direction: fsm.Out}}).Block
@@ -582,7 +582,7 @@ func TestListsYieldToOthers(t *testing.T) {
 	}
 	close(b.caughtUp)
 	b.run()
-	b.guard()
+	b.protect()
 	b.put("drop", "192.0.2.0/24")
 	b.hold("drop")
 	b.enforced(b.index)

@@ -17,7 +17,7 @@ func TestAReportCoversLists(t *testing.T) {
 	gate := make(chan struct{})
 	b.bench.run()
 	b.run()
-	b.guard()
+	b.protect()
 	b.put("drop", "192.0.2.0/24")
 	before := b.index
 	b.enforced(before)

@@ -11,7 +11,7 @@ import (
 
 // A node that has not caught up with the log may need to reach protected addresses that an earlier process has blocked. Release unblocks
 // them.
-func TestListsReleaseGuards(t *testing.T) {
+func TestListsReleaseProtectedPrefixes(t *testing.T) {
 	n := newNetNS(t)
 	s := newListState(t)
 	p := netip.MustParsePrefix

@@ -10,9 +10,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
-// TestGuard blocks prefixes around the node's address before the node is registered. Once it is, the node must be reachable again, and
-// nothing else in the prefixes.
-func TestGuard(t *testing.T) {
+// TestProtectedPrefixes blocks prefixes around the node's address before the node is registered. Once it is, the node must be reachable
+// again, and nothing else in the prefixes.
+func TestProtectedPrefixes(t *testing.T) {
 	b := newTestbed(t)
 	k := adopted(t, b.Host.NS)
 	store, compiler := fsm.NewStore(), enforce.NewCompiler()

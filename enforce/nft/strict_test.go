@@ -335,9 +335,9 @@ func TestElsewhere(t *testing.T) {
 	h.lift(held)
 }
 
-// TestGuardedVM: a protected VM loses no packets because of blocks on its account or on the network around it, or because another VM uses
+// TestProtectedVM: a protected VM loses no packets because of blocks on its account or on the network around it, or because another VM uses
 // its hardware address.
-func TestGuardedVM(t *testing.T) {
+func TestProtectedVM(t *testing.T) {
 	h := newHolds(t)
 	h.commit(fsm.DeclareVM{ID: h.Innocent.Name, Owner: "acct-" + h.Blocked.Name})
 	for _, kind := range []fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect} {

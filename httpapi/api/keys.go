@@ -116,7 +116,7 @@ func PresentResult(v *fsm.View, r fsm.Result) fsm.Result {
 		r.Account = a
 	}
 	if r.Guard != nil {
-		r.Guard = presentGuard(v, r.Guard)
+		r.Guard = presentProtected(v, r.Guard)
 	}
 	if r.Settings != nil {
 		r.Settings = new(v.Settings())
@@ -132,8 +132,8 @@ func PresentResult(v *fsm.View, r fsm.Result) fsm.Result {
 	return r
 }
 
-// presentGuard returns the present state of a guard. A removed guard has no revision.
-func presentGuard(v *fsm.View, g *fsm.Protected) *fsm.Protected {
+// presentProtected returns the present state of a guard. A removed guard has no revision.
+func presentProtected(v *fsm.View, g *fsm.Protected) *fsm.Protected {
 	for now := range v.Guards() {
 		if now.Prefix == g.Prefix && now.VM == g.VM {
 			return now

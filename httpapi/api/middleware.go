@@ -73,8 +73,8 @@ func (r *recorder) Write(b []byte) (int, error) {
 // Unwrap lets http.ResponseController reach the connection.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// guarded returns a handler that only accepts authorized callers, counts requests, and answers after a panic.
-func (s *Shared) guarded(rt *Route, rm *routeMetrics, next http.HandlerFunc) http.HandlerFunc {
+// authorized returns a handler that only accepts authorized callers, counts requests, and answers after a panic.
+func (s *Shared) authorized(rt *Route, rm *routeMetrics, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
 		rec := &recorder{ResponseWriter: w}
@@ -137,7 +137,7 @@ func (s *Shared) finish(rec *recorder, r *http.Request, rm *routeMetrics, start 
 
 // plain wraps handlers of requests for which there is no route. They reveal nothing, so anyone may call them.
 func (s *Shared) plain(next http.HandlerFunc) http.HandlerFunc {
-	return s.guarded(&Route{o: Operation{Scope: ScopeOpen}}, s.Metrics.route("none", "any", true), next)
+	return s.authorized(&Route{o: Operation{Scope: ScopeOpen}}, s.Metrics.route("none", "any", true), next)
 }
 
 func (s *Shared) notFound(w http.ResponseWriter, r *http.Request) {

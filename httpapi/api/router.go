@@ -89,7 +89,7 @@ func (m *mounter) mount(rt Route, op operation) {
 	if op.Method == http.MethodGet && !rt.stream {
 		next = m.compress(http.HandlerFunc(next))
 	}
-	handler := m.s.guarded(&rt, rm, next)
+	handler := m.s.authorized(&rt, rm, next)
 	m.s.mux.MethodFunc(op.Method, path, handler)
 	if alias := pathAlias(path); alias != "" {
 		m.s.mux.MethodFunc(op.Method, alias, handler)
@@ -100,7 +100,7 @@ func (m *mounter) mount(rt Route, op operation) {
 	if rt.o.Customers && m.customers != nil {
 		theirs := rt
 		theirs.keyed = m.customers
-		m.customers.mux.MethodFunc(op.Method, path, m.s.guarded(&theirs, rm, next))
+		m.customers.mux.MethodFunc(op.Method, path, m.s.authorized(&theirs, rm, next))
 	}
 }
 

@@ -64,7 +64,7 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 		return p
 	}
 	if _, guarded := v.ProtectedVMs()[op.ID]; guarded && !op.KeepAddresses {
-		return mayGuard(c, vm.Declared, op.Addresses)
+		return mayChangeProtectedAddresses(c, vm.Declared, op.Addresses)
 	}
 	return nil
 }
@@ -102,9 +102,9 @@ func mayOwn(c *api.Caller, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 	return nil
 }
 
-// mayGuard refuses a change of a protected VM's addresses by a caller who may not set guards, because the new addresses could not be
-// blocked any more.
-func mayGuard(c *api.Caller, before, after []netip.Prefix) *wire.Problem {
+// mayChangeProtectedAddresses refuses a change of a protected VM's addresses by a caller who may not set guards, because the new addresses
+// could not be blocked any more.
+func mayChangeProtectedAddresses(c *api.Caller, before, after []netip.Prefix) *wire.Problem {
 	if api.Allows(c.Scope, api.ScopeAdmin) || sameAddresses(before, after) {
 		return nil
 	}
