@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -62,7 +63,7 @@ func Run(ctx context.Context, o Options) {
 			return // ctx has ended
 		}
 		view, changed = next, err != nil || slices.ContainsFunc(events, func(e *fsm.Event) bool {
-			return e.VM != nil || e.Object != nil && e.Object.Kind == feature.ObjectLink
+			return e.VM != nil || e.Object != nil && e.Object.Kind == shared.LinkName
 		})
 	}
 }

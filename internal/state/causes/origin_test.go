@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -16,7 +16,7 @@ func TestWhatEndsABlock(t *testing.T) {
 	fleet.Form()
 	for block, state := range map[string]string{"b1": "acting", "b2": "over"} {
 		answer := map[string]any{"vm": "web", "state": state, "blocks": []string{block}, "until": end}
-		fleet.Apply(fsmtest.PutObject(feature.ObjectResponse, state, answer, 0))
+		fleet.Apply(fsmtest.PutObject(shared.ResponseName, state, answer, 0))
 	}
 	for name, c := range map[string]struct {
 		block          fsm.Block
