@@ -92,7 +92,7 @@ func TestAFeatureAddsAStep(t *testing.T) {
 		if code := f.call("staff", http.MethodPost, "/v1/answers/i3/decline", "", nil); code != http.StatusOK || len(inForce()) != 1 {
 			t.Errorf("after a decline (%d): %v", code, inForce())
 		}
-		want(t, "why it was left out", answers(f.View())["i2"].Why, "no carry: it is too heavy")
+		want(t, "why it was left out", responses(f.View())["i2"].Why, "no carry: it is too heavy")
 		time.Sleep(time.Hour)
 		want(t, "the next step", f.blocks("vm-1")+f.blocks("vm-2"), "drop active 10mdrop active 10m")
 		f.incident("i1", "vm-1", "scan", true)

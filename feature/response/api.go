@@ -47,7 +47,7 @@ func routes(steps func() []feature.Step) []api.Route {
 				now.AddDate(0, 0, -in.Days), now)}, nil
 		}),
 		api.Get("/v1/answers", "list-answers", "List what policies did or propose to do about incidents, the newest first",
-			api.ScopeViewer, listAnswers),
+			api.ScopeViewer, listResponses),
 		settleRoute("accept", "Accept what a policy proposes: its blocks are put on the VM"),
 		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves"),
 	}, startRoutes()...)
@@ -137,7 +137,7 @@ type previewInput struct {
 	Body PolicyRequest
 }
 
-type answersInput struct {
+type responsesInput struct {
 	State string `query:"state" enum:"proposed,acting,over,stopped,refused,outdated" doc:"Only responses in this state"`
 	VM    string `query:"vm" maxLength:"255" doc:"Only responses about this VM: its id, or a unique name"`
 }
@@ -147,10 +147,10 @@ type Answers struct {
 	Items []ListedAnswer `json:"items" nullable:"false"`
 }
 
-// ListedAnswer is an answer together with its incident.
+// ListedAnswer is a response together with its incident.
 type ListedAnswer struct {
 	Incident string `json:"incident" doc:"Id of the incident"`
-	Answer
+	Response
 	Name   string        `json:"name" doc:"Name of the VM when the incident began"`
 	Owner  string        `json:"owner,omitempty" doc:"Owner of the VM when the incident began"`
 	GoesOn bool          `json:"goes_on" doc:"The incident has not ended"`
@@ -162,13 +162,13 @@ func (l *ListedAnswer) whom() string {
 	return (&incident.Incident{VM: l.VM, Name: l.Name, Owner: l.Account}).Whom()
 }
 
-func listAnswers(_ context.Context, f api.Fleet, in *answersInput) (*feature.Output[Answers], error) {
+func listResponses(_ context.Context, f api.Fleet, in *responsesInput) (*feature.Output[Answers], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
 	}
 	view, past, out := f.View(), new(tenancy.Reader), Answers{Items: []ListedAnswer{}}
-	for id, a := range answers(view) {
+	for id, a := range responses(view) {
 		if (in.State == "" || a.State == in.State) && (vm == "" || a.VM == vm) {
 			out.Items = append(out.Items, listed(view, id, a, past))
 		}
@@ -177,8 +177,8 @@ func listAnswers(_ context.Context, f api.Fleet, in *answersInput) (*feature.Out
 	return &feature.Output[Answers]{Body: out}, nil
 }
 
-func listed(view *fsm.View, id string, a Answer, past *tenancy.Reader) ListedAnswer {
-	l := ListedAnswer{Incident: id, Answer: a, Steps: []StepRequest{}}
+func listed(view *fsm.View, id string, a Response, past *tenancy.Reader) ListedAnswer {
+	l := ListedAnswer{Incident: id, Response: a, Steps: []StepRequest{}}
 	if vm, known := view.VM(a.VM); known {
 		l.Name, l.Owner = vm.Name, vm.Owner
 	}
@@ -193,7 +193,7 @@ func listed(view *fsm.View, id string, a Answer, past *tenancy.Reader) ListedAns
 	return l
 }
 
-type answerInput struct {
+type responseInput struct {
 	api.WriteInput
 	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
 }
@@ -203,12 +203,12 @@ func settleRoute(verb, summary string) api.Route {
 	return api.Handle(api.Operation{
 		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: api.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
-	}, func(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
-		o, known := kindAnswer.Object(f.View(), in.ID)
+	}, func(ctx context.Context, f api.Fleet, in *responseInput) (*feature.Output[ListedAnswer], error) {
+		o, known := kindResponse.Object(f.View(), in.ID)
 		if !known {
 			return nil, api.Refuse(wire.CodeNotFound, "no policy has a response to incident %v", api.Echo(in.ID))
 		}
-		a, ok := kindAnswer.Decode(o)
+		a, ok := kindResponse.Decode(o)
 		by := f.Caller(ctx)
 		switch {
 		case !ok:
@@ -227,7 +227,7 @@ func settleRoute(verb, summary string) api.Route {
 			a.State = stateStopped
 			a.end()
 		}
-		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, o), api.Fields{}); err != nil {
+		if _, err := f.Propose(ctx, in.WriteInput, kindResponse.Put(in.ID, a, o), api.Fields{}); err != nil {
 			return nil, err
 		}
 		return &feature.Output[ListedAnswer]{Body: listed(f.View(), in.ID, a, new(tenancy.Reader))}, nil

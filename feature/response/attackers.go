@@ -25,7 +25,7 @@ func newAttackers() attackers {
 	return attackers{restrict.New(restrict.Definition[netip.Prefix]{
 		Names:  restrict.Names{Table: "attackers", Label: "attackers", Title: "sources of attacks"},
 		Decide: decideAttackers, Render: renderAttackers,
-		Reads: func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == kindAnswer.Name() },
+		Reads: func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == kindResponse.Name() },
 	})}
 }
 

@@ -36,7 +36,7 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 		}
 		data := `{"vm":"` + vm + `","state":"acting","in_force":[{"kind":"sources","parameter":"` + v4 +
 			`"},{"kind":"sources","parameter":"` + v6 + `"}]}`
-		f.Apply(fsm.PutObject{Kind: kindAnswer.Name(), ID: "i1", Data: data})
+		f.Apply(fsm.PutObject{Kind: kindResponse.Name(), ID: "i1", Data: data})
 		reconcile()
 		const packets = 20
 		var lost []*testnet.Flow
@@ -57,7 +57,7 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 			t.Errorf("discarded: %+v, %v", d, err)
 		}
 	}
-	f.Apply(fsm.DeleteObject{Kind: kindAnswer.Name(), ID: "i1"})
+	f.Apply(fsm.DeleteObject{Kind: kindResponse.Name(), ID: "i1"})
 	reconcile()
 	b.Check(t, "after the end")
 	if sets, err := kernel.Elements(t.Context()); err != nil || len(sets) != 0 || a.Status().Active {
@@ -68,7 +68,7 @@ func TestSourcesAreDroppedForTheAttackedVMAlone(t *testing.T) {
 // TestWhereAttackersPass: a node names the VMs whose attackers it can't drop.
 func TestWhereAttackersPass(t *testing.T) {
 	f := newFleet(t)
-	f.Apply(fsm.PutObject{Kind: kindAnswer.Name(), ID: "i1", Data: `{"vm":"vm-1","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
+	f.Apply(fsm.PutObject{Kind: kindResponse.Name(), ID: "i1", Data: `{"vm":"vm-1","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
 	tables, a := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(t).FD}), newAttackers()
 	t.Cleanup(func() { _ = tables.Close() })
 	featuretest.Open(t, a, restrict.Options{Kernel: tables.Open("attackers")})

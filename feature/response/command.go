@@ -18,8 +18,8 @@ import (
 )
 
 type commands struct {
-	Policy   policyCmd `cmd:"" help:"Set the response to incidents: nothing, a proposal, or automatic blocks."`
-	Response answerCmd `cmd:"" help:"Show what policies did about incidents, and accept or decline what they propose."`
+	Policy   policyCmd   `cmd:"" help:"Set the response to incidents: nothing, a proposal, or automatic blocks."`
+	Response responseCmd `cmd:"" help:"Show what policies did about incidents, and accept or decline what they propose."`
 }
 
 type policyCmd struct {
@@ -179,7 +179,7 @@ func (c *policyRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, "/v1/policies/"+url.PathEscape(c.Name), nil, nil)
 }
 
-type answerCmd struct {
+type responseCmd struct {
 	Ls      lsCmd      `cmd:"" aliases:"list" list:"since,until" help:"List what policies did or propose to do, the newest first."`
 	Accept  acceptCmd  `cmd:"" several:"" help:"Put the proposed blocks on the VM."`
 	Start   startCmd   `cmd:"" several:"" help:"Respond to an incident now, with the steps of your policy, or else of the recommended one."`

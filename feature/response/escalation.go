@@ -21,7 +21,7 @@ const (
 // limitsToExceed returns the limits of which one must have dropped packets before the next step is taken: traffic that fits into a limit is
 // what the policy's author has allowed. It returns none if the step does not depend on that.
 func (s *situation) limitsToExceed() (blocks []string) {
-	a := s.answer
+	a := s.response
 	// These kinds are not about volume. A SYN flood or a scan does its harm within any limit of bandwidth.
 	connections := []string{"syn_flood", "syn_flood_out", "scan", "mail", "guessing"}
 	if mustBeNamed(a.Kind) || slices.Contains(connections, a.Kind) {
@@ -44,7 +44,7 @@ func (s *situation) limitsToExceed() (blocks []string) {
 	return blocks
 }
 
-// escalate takes the step that is due, unless a limit holds it back. renew is when the answer's blocks must be extended.
+// escalate takes the step that is due, unless a limit holds it back. renew is when the response's blocks must be extended.
 func (s *situation) escalate(renew time.Time) decision {
 	limits := s.limitsToExceed()
 	if len(limits) == 0 {
@@ -53,17 +53,17 @@ func (s *situation) escalate(renew time.Time) decision {
 	switch why := s.heldBack(limits); why {
 	case "":
 		return decision{take: true}
-	case s.answer.Why:
+	case s.response.Why:
 		return decision{at: s.now.Add(min(askLimitsEvery, renew.Sub(s.now)))}
 	default:
-		a := *s.answer
+		a := *s.response
 		a.Why = why
-		return decision{answer: &a}
+		return decision{response: &a}
 	}
 }
 
 // stopWaiting removes the note that a step waits.
-func (a *Answer) stopWaiting() {
+func (a *Response) stopWaiting() {
 	if a.Why == whyLimitIdle || a.Why == whyLimitUnknown {
 		a.Why = ""
 	}

@@ -50,12 +50,12 @@ func mostlyWith(o *fsm.Object, kind string, remote netip.Prefix) bool {
 	return percent >= 100-incident.MainShare
 }
 
-// withdrawn reports whether the answer turned out to be about acceptable traffic.
-func (a *Answer) withdrawn() bool { return a.Why == whyExpected || a.Why == whyBelowThreshold }
+// withdrawn reports whether the response turned out to be about acceptable traffic.
+func (a *Response) withdrawn() bool { return a.Why == whyExpected || a.Why == whyBelowThreshold }
 
-// withdraw ends an answer to acceptable traffic at once. A block whose end a person has changed is that person's, and stays.
+// withdraw ends a response to acceptable traffic at once. A block whose end a person has changed is that person's, and stays.
 func (s *situation) withdraw() decision {
-	a := *s.answer
+	a := *s.response
 	var ops []fsm.Op
 	for _, id := range a.Blocks {
 		if b, known := s.block(id); known && !b.State.Over() && b.EndsAt.Equal(a.Until) {
@@ -70,5 +70,5 @@ func (s *situation) withdraw() decision {
 		a.Why = whyBelowThreshold
 	}
 	a.end()
-	return decision{answer: &a, ops: ops}
+	return decision{response: &a, ops: ops}
 }

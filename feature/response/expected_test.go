@@ -41,12 +41,12 @@ func TestAnExemptionLiftsTheBlocksOfEarlierIncidentsThatItCovers(t *testing.T) {
 }
 
 func TestAnExpectedIncidentEndsStepsThatAreNotBlocks(t *testing.T) {
-	a := Answer{State: stateActing, SynProxy: (&StepRequest{Kind: kindSynProxy}).attacked(incident.Summary{
+	a := Response{State: stateActing, SynProxy: (&StepRequest{Kind: kindSynProxy}).attacked(incident.Summary{
 		ToPorts: []incident.Share{{Of: "TCP 443", Percent: 100}},
 	})}
-	s := situation{incident: &incident.Incident{Expected: &incident.ExpectedTraffic{}}, answer: &a, expected: true}
-	s.answer = decide(&s).answer
-	if !a.lasts() || s.answer.lasts() || s.answer.State != stateOver || decide(&s).answer != nil {
-		t.Errorf("the answer is %+v", s.answer)
+	s := situation{incident: &incident.Incident{Expected: &incident.ExpectedTraffic{}}, response: &a, expected: true}
+	s.response = decide(&s).response
+	if !a.lasts() || s.response.lasts() || s.response.State != stateOver || decide(&s).response != nil {
+		t.Errorf("the answer is %+v", s.response)
 	}
 }

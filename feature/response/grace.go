@@ -10,7 +10,7 @@ import (
 const waitsForExemption = "waits for the end of exemption "
 
 // gracePeriod returns until when a response must take no step, and the id of the exemption that says so. The time is zero if there is none.
-func gracePeriod(view *fsm.View, a *Answer) (until time.Time, exemption string) {
+func gracePeriod(view *fsm.View, a *Response) (until time.Time, exemption string) {
 	b := &fsm.Block{Target: fsm.Target{VM: a.VM, Account: a.Account}, Actor: byPolicy + a.Policy, Reason: reasonFor(a.Kind), Incident: a.Kind}
 	switch e := view.Exempting(b); {
 	case e == nil:
@@ -23,7 +23,7 @@ func gracePeriod(view *fsm.View, a *Answer) (until time.Time, exemption string) 
 }
 
 // explainWait makes a response say that it waits for an exemption, for as long as it does. It reports whether the response has changed.
-func (s *situation) explainWait(a *Answer) bool {
+func (s *situation) explainWait(a *Response) bool {
 	before := a.Why
 	if s.exemption != "" && s.now.Before(s.grace) {
 		a.Why = waitsForExemption + s.exemption

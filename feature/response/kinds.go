@@ -6,6 +6,6 @@ import (
 )
 
 var (
-	kindPolicy = objects.Extend[Policy](shared.Policies)
-	kindAnswer = objects.Extend[Answer](shared.Responses)
+	kindPolicy   = objects.Extend[Policy](shared.Policies)
+	kindResponse = objects.Extend[Response](shared.Responses)
 )

@@ -25,9 +25,9 @@ func machineOf(view *fsm.View, found *incident.Incident) (id string, sold bool) 
 	return vm.ID, false
 }
 
-// followMachine moves an answer to the new id of its VM, so that deadlines and accepted proposals do not start over. The succession has
-// copied the blocks already. The answer takes these copies over, and lifts the originals.
-func followMachine(view *fsm.View, a Answer, vm string) decision {
+// followMachine moves a response to the new id of its VM, so that deadlines and accepted proposals do not start over. The succession has
+// copied the blocks already. The response takes these copies over, and lifts the originals.
+func followMachine(view *fsm.View, a Response, vm string) decision {
 	var ops []fsm.Op
 	there := slices.Collect(view.OpenOn(fsm.Target{VM: vm}))
 	blocks := a.Blocks
@@ -42,7 +42,7 @@ func followMachine(view *fsm.View, a Answer, vm string) decision {
 		i := slices.IndexFunc(there, func(c *fsm.Block) bool { return c.Original == cmp.Or(b.Original, b.ID) })
 		if i < 0 {
 			if a.State == stateActing {
-				a.State = stateOver // worker.round begins a new answer
+				a.State = stateOver // worker.round begins a new response
 			}
 			continue
 		}
@@ -51,5 +51,5 @@ func followMachine(view *fsm.View, a Answer, vm string) decision {
 			ops = append(ops, fsm.PatchBlock{ID: there[i].ID, EndsAt: new(b.EndsAt), IfRevision: there[i].Revision})
 		}
 	}
-	return decision{answer: &a, ops: ops}
+	return decision{response: &a, ops: ops}
 }

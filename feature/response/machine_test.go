@@ -39,7 +39,7 @@ func TestAResponseFollowsOnlyAnOpenCaseToANewID(t *testing.T) {
 				_, stop = f.lead()
 				defer stop()
 				synctest.Wait()
-				want(t, "the response's VM", answers(f.View())["c1"].VM, c.wantVM)
+				want(t, "the response's VM", responses(f.View())["c1"].VM, c.wantVM)
 			})
 		})
 	}

@@ -17,7 +17,7 @@ func TestAPolicyForAllKindsOnlyProposesForLaterOnes(t *testing.T) {
 		for kind, want := range map[string]string{"volume_in": want, "scan": stateActing} {
 			found := incident.Incident{VM: "vm-1", Kind: kind}
 			s := situation{incident: &found, policy: choose(policies(f.View()), f.View(), &found), now: time.Now()}
-			if got := s.begin().answer.State; got != want {
+			if got := s.begin().response.State; got != want {
 				t.Errorf("with %s and %s, the answer is %s", data, kind, got)
 			}
 		}

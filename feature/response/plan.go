@@ -12,7 +12,7 @@ import (
 const (
 	// countedFor is how far back max_vms counts the VMs on which a policy acted.
 	countedFor = time.Hour
-	// rememberedFor is how far back earlier answers count. Each one makes the blocks last longer when the incident comes back.
+	// rememberedFor is how far back earlier responses count. Each one makes the blocks last longer when the incident comes back.
 	rememberedFor = 24 * time.Hour
 	// packetsWait is how long a step waits at most until the packets of an attack have been analysed. The VM's node needs about five
 	// seconds for that.
@@ -23,10 +23,10 @@ const (
 type situation struct {
 	id        string
 	incident  *incident.Incident
-	policy    *NamedPolicy // the policy of the answer, or without an answer the policy that applies now; nil: none
-	answer    *Answer
-	stored    *fsm.Object       // the stored answer; nil if there is none
-	answers   map[string]Answer // of all incidents, by the incident's id
+	policy    *NamedPolicy // the policy of the response, or without a response the policy that applies now; nil: none
+	response  *Response
+	stored    *fsm.Object         // the stored response; nil if there is none
+	responses map[string]Response // of all incidents, by the incident's id
 	block     func(id string) (*fsm.Block, bool)
 	policies  []NamedPolicy
 	ownerOf   func(incident string) string
@@ -43,25 +43,25 @@ type situation struct {
 	heldBack func(limits []string) string
 }
 
-// decision says what has to happen next for an incident: either take is set, or ops and answer are to be written.
+// decision says what has to happen next for an incident: either take is set, or ops and response are to be written.
 type decision struct {
-	take   bool // the policy's next step is due
-	ops    []fsm.Op
-	answer *Answer   // to be written, together with ops
-	at     time.Time // when to decide again if nothing changes before; zero: never
+	take     bool // the policy's next step is due
+	ops      []fsm.Op
+	response *Response // to be written, together with ops
+	at       time.Time // when to decide again if nothing changes before; zero: never
 }
 
 // decide returns what has to happen next for an incident. It is a pure function, so that a new leader comes to the same decisions as the
 // one before.
 func decide(s *situation) decision {
-	if s.answer == nil {
+	if s.response == nil {
 		return s.begin()
 	}
-	if s.sold && (s.answer.open() || len(s.answer.Blocks) > 0 && s.answer.State == stateOver) { // the new owner is not to blame
-		a := *s.answer
+	if s.sold && (s.response.open() || len(s.response.Blocks) > 0 && s.response.State == stateOver) { // the new owner is not to blame
+		a := *s.response
 		ops := s.lift(&a)
 		a.State, a.Deadline = stateOver, time.Time{}
-		return decision{answer: &a, ops: ops}
+		return decision{response: &a, ops: ops}
 	}
 	if s.expected {
 		return s.withdraw()
@@ -73,22 +73,22 @@ func decide(s *situation) decision {
 		return d
 	}
 	switch {
-	case s.answer.State == stateProposed && s.incident.Ended != nil:
-		a := *s.answer
+	case s.response.State == stateProposed && s.incident.Ended != nil:
+		a := *s.response
 		a.State = stateOutdated
-		return decision{answer: &a}
-	case s.answer.State == stateActing:
+		return decision{response: &a}
+	case s.response.State == stateActing:
 		return s.goOn()
 	case s.stopUndone():
-		a := *s.answer
+		a := *s.response
 		a.State, a.By = stateActing, ""
-		return decision{answer: &a}
-	case s.answer.lasts() && s.now.Before(s.answer.Until):
-		return decision{at: s.answer.Until}
-	case s.answer.lasts():
-		a := *s.answer
+		return decision{response: &a}
+	case s.response.lasts() && s.now.Before(s.response.Until):
+		return decision{at: s.response.Until}
+	case s.response.lasts():
+		a := *s.response
 		a.end()
-		return decision{answer: &a}
+		return decision{response: &a}
 	}
 	return decision{}
 }
@@ -100,25 +100,25 @@ func (s *situation) begin() decision {
 	if s.expected || time.Duration(s.incident.Sustained)*time.Second < s.policy.minDuration() {
 		return decision{} // the VM's node writes the incident again when it reaches the duration
 	}
-	a := Answer{VM: s.incident.VM, Kind: s.incident.Kind, Policy: s.policy.Name, State: stateProposed, Since: s.now.UTC()}
+	a := Response{VM: s.incident.VM, Kind: s.incident.Kind, Policy: s.policy.Name, State: stateProposed, Since: s.now.UTC()}
 	if a.VM == "" {
 		a.Account = s.incident.Owner
 	}
 	if s.policy.Mode == modeAct && s.policy.knows(a.Kind) {
-		on := actedOn(s.answers, s.policy.Name, s.now.Add(-countedFor))
+		on := actedOn(s.responses, s.policy.Name, s.now.Add(-countedFor))
 		if len(on) >= s.policy.MaxVMs && !slices.Contains(on, a.target()) {
 			a.Why = fmt.Sprintf("the policy has acted on %d VMs within an hour, its max_vms", len(on))
 		} else {
 			a.State, a.Until = stateActing, endOf(s.now.Add(s.ahead(&a)))
 		}
 	}
-	return decision{answer: &a}
+	return decision{response: &a}
 }
 
-// lasts returns how long the blocks of an answer stay after the incident.
-func (s *situation) lasts(a *Answer) time.Duration {
+// lasts returns how long the blocks of a response stay after the incident.
+func (s *situation) lasts(a *Response) time.Duration {
 	before := 0
-	for id, other := range s.answers {
+	for id, other := range s.responses {
 		if id != s.id && other.Policy == a.Policy && other.target() == a.target() && other.Taken > 0 && !other.withdrawn() &&
 			!other.Since.Before(a.Since.Add(-rememberedFor)) {
 			before++
@@ -129,41 +129,41 @@ func (s *situation) lasts(a *Answer) time.Duration {
 
 // ahead returns how far in the future the blocks end while the incident goes on. Their end is moved whenever half of that time has passed.
 // An incident about a traffic quota can go on for a month, so it gets the longest time, to write less to the log.
-func (s *situation) ahead(a *Answer) time.Duration {
+func (s *situation) ahead(a *Response) time.Duration {
 	if incident.IsQuota(a.Kind) {
 		return longestLasts
 	}
 	return s.lasts(a)
 }
 
-// goOn continues an answer that acts: it takes the steps that are due, and moves the end of its blocks while the incident goes on.
+// goOn continues a response that acts: it takes the steps that are due, and moves the end of its blocks while the incident goes on.
 func (s *situation) goOn() decision {
-	a := *s.answer
+	a := *s.response
 	a.Blocks = slices.Clone(a.Blocks)
 	if s.incident.Ended == nil && s.anyEnded() {
-		a.State = stateOver // worker.round begins a new answer
-		return decision{answer: &a}
+		a.State = stateOver // worker.round begins a new response
+		return decision{response: &a}
 	}
 	if by, changed := s.changedByOthers(); changed {
 		a.State, a.By = stateStopped, by
-		return decision{answer: &a}
+		return decision{response: &a}
 	}
 	if s.policy == nil || s.policy.Mode == modeTell { // the policy was removed or changed since; the blocks end by themselves
 		a.State = stateOver
-		return decision{answer: &a}
+		return decision{response: &a}
 	}
 	if s.incident.Ended != nil {
 		a.State, a.Deadline = stateOver, time.Time{}
 		a.stopWaiting()
-		return decision{answer: &a, ops: s.moveEnd(&a, s.incident.Ended.Add(s.lasts(&a)))}
+		return decision{response: &a, ops: s.moveEnd(&a, s.incident.Ended.Add(s.lasts(&a)))}
 	}
 	ahead := s.ahead(&a)
 	renew := a.Until.Add(-ahead / 2)
 	if !s.now.Before(renew) {
-		return decision{answer: &a, ops: s.moveEnd(&a, s.now.Add(ahead))}
+		return decision{response: &a, ops: s.moveEnd(&a, s.now.Add(ahead))}
 	}
 	if s.setTimes(&a) || s.explainWait(&a) {
-		return decision{answer: &a}
+		return decision{response: &a}
 	}
 	out := decision{at: renew}
 	if a.OnTrial {
@@ -191,9 +191,9 @@ func (s *situation) goOn() decision {
 	return out
 }
 
-// setTimes sets the times that the customer's page shows for an acting answer: the deadline, and the earliest start of a trial. It reports
-// whether either has changed.
-func (s *situation) setTimes(a *Answer) (changed bool) {
+// setTimes sets the times that the customer's page shows for an acting response: the deadline, and the earliest start of a trial. It
+// reports whether either has changed.
+func (s *situation) setTimes(a *Response) (changed bool) {
 	deadline, trialFrom := time.Time{}, a.TrialFrom
 	if len(s.policy.Steps) > 0 && a.Taken == 0 && !a.OnTrial {
 		if after, _ := s.policy.Steps[0].after(); s.now.Before(a.Since.Add(after)) {
@@ -208,12 +208,12 @@ func (s *situation) setTimes(a *Answer) (changed bool) {
 	return changed
 }
 
-// anyEnded reports whether a block of the answer has ended at the time that the policy had set, because no leader moved its end,
+// anyEnded reports whether a block of the response has ended at the time that the policy had set, because no leader moved its end,
 // or was lifted only for a grace period.
 func (s *situation) anyEnded() bool {
-	return slices.ContainsFunc(s.answer.Blocks, func(id string) bool {
+	return slices.ContainsFunc(s.response.Blocks, func(id string) bool {
 		b, known := s.block(id)
-		return known && (b.State == fsm.BlockEnded && b.EndsAt.Equal(s.answer.Until) || liftedForGrace(b))
+		return known && (b.State == fsm.BlockEnded && b.EndsAt.Equal(s.response.Until) || liftedForGrace(b))
 	})
 }
 
@@ -222,37 +222,37 @@ func liftedForGrace(b *fsm.Block) bool {
 	return b.State == fsm.BlockLifted && !b.GraceUntil().IsZero() && !b.GraceUntil().Before(b.EndsAt)
 }
 
-// stopUndone reports whether the unblock that has stopped the answer was undone, or replaced by a grace period.
+// stopUndone reports whether the unblock that has stopped the response was undone, or replaced by a grace period.
 func (s *situation) stopUndone() bool {
-	if s.answer.State != stateStopped || s.incident.Ended != nil {
+	if s.response.State != stateStopped || s.incident.Ended != nil {
 		return false
 	}
 	_, changed := s.changedByOthers()
-	return slices.ContainsFunc(s.answer.Blocks, func(id string) bool {
+	return slices.ContainsFunc(s.response.Blocks, func(id string) bool {
 		b, known := s.block(id)
 		return known && b.Override != nil && (!changed || liftedForGrace(b))
 	})
 }
 
-// changedByOthers reports whether somebody lifted a block of the answer or changed its end. The policy then stops, because a person's
+// changedByOthers reports whether somebody lifted a block of the response or changed its end. The policy then stops, because a person's
 // decision takes precedence.
 func (s *situation) changedByOthers() (by string, changed bool) {
-	for _, id := range s.answer.Blocks {
+	for _, id := range s.response.Blocks {
 		b, known := s.block(id)
 		switch {
 		case !known:
 			return "", true
 		case b.State == fsm.BlockLifted:
 			return b.LiftedBy, true
-		case !b.EndsAt.Equal(s.answer.Until):
+		case !b.EndsAt.Equal(s.response.Until):
 			return "", true
 		}
 	}
 	return "", false
 }
 
-// lift ends all steps of an answer, and returns the ops that lift its blocks.
-func (s *situation) lift(a *Answer) (ops []fsm.Op) {
+// lift ends all steps of a response, and returns the ops that lift its blocks.
+func (s *situation) lift(a *Response) (ops []fsm.Op) {
 	for _, id := range a.Blocks {
 		if b, known := s.block(id); known && !b.State.Over() {
 			ops = append(ops, fsm.LiftBlock{ID: id, IfRevision: b.Revision})
@@ -263,11 +263,11 @@ func (s *situation) lift(a *Answer) (ops []fsm.Op) {
 	return ops
 }
 
-// endOf returns a time as blocks and answers store it.
+// endOf returns a time as blocks and responses store it.
 func endOf(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
-// moveEnd returns the ops that let the answer's blocks end at a time.
-func (s *situation) moveEnd(a *Answer, to time.Time) (ops []fsm.Op) {
+// moveEnd returns the ops that let the response's blocks end at a time.
+func (s *situation) moveEnd(a *Response, to time.Time) (ops []fsm.Op) {
 	a.Until = endOf(to)
 	for _, id := range a.Blocks {
 		switch b, known := s.block(id); {

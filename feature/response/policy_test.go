@@ -38,20 +38,20 @@ func TestTheMostSpecialPolicyCounts(t *testing.T) {
 func TestWhichResponsesCountForMaxVMs(t *testing.T) {
 	now := time.Now()
 	since := now.Add(-countedFor)
-	first := Answer{VM: "vm-1", Policy: "p", State: stateActing, Since: now}
+	first := Response{VM: "vm-1", Policy: "p", State: stateActing, Since: now}
 	for name, c := range map[string]struct {
-		second Answer
+		second Response
 		counts bool
 	}{
-		"one whose first step waits": {Answer{VM: "vm-2", Policy: "p", State: stateActing, Since: now}, true},
-		"one that is over":           {Answer{VM: "vm-2", Policy: "p", State: stateOver, Taken: 1, Since: since}, true},
-		"a proposal":                 {Answer{VM: "vm-2", Policy: "p", State: stateProposed, Since: now}, false},
-		"one that a person accepted": {Answer{VM: "vm-2", Policy: "p", State: stateActing, By: "user:ann", Since: now}, false},
-		"one of another policy":      {Answer{VM: "vm-2", Policy: "q", State: stateActing, Since: now}, false},
-		"an old one":                 {Answer{VM: "vm-2", Policy: "p", State: stateActing, Since: since.Add(-time.Second)}, false},
+		"one whose first step waits": {Response{VM: "vm-2", Policy: "p", State: stateActing, Since: now}, true},
+		"one that is over":           {Response{VM: "vm-2", Policy: "p", State: stateOver, Taken: 1, Since: since}, true},
+		"a proposal":                 {Response{VM: "vm-2", Policy: "p", State: stateProposed, Since: now}, false},
+		"one that a person accepted": {Response{VM: "vm-2", Policy: "p", State: stateActing, By: "user:ann", Since: now}, false},
+		"one of another policy":      {Response{VM: "vm-2", Policy: "q", State: stateActing, Since: now}, false},
+		"an old one":                 {Response{VM: "vm-2", Policy: "p", State: stateActing, Since: since.Add(-time.Second)}, false},
 		"another one on the same VM": {first, false},
 	} {
-		if on := actedOn(map[string]Answer{"i1": first, "i2": c.second}, "p", since); (len(on) == 2) != c.counts {
+		if on := actedOn(map[string]Response{"i1": first, "i2": c.second}, "p", since); (len(on) == 2) != c.counts {
 			t.Errorf("%s: the policy has acted on %v", name, on)
 		}
 	}

@@ -43,7 +43,7 @@ func preview(view *fsm.View, p NamedPolicy, since, now time.Time) PolicyPreview 
 	all := slices.DeleteFunc(policies(view), func(other NamedPolicy) bool { return other.Name == p.Name })
 	all = append(all, p)
 	slices.SortFunc(all, func(a, b NamedPolicy) int { return strings.Compare(a.Name, b.Name) }) // the order in which they are stored
-	out, past := PolicyPreview{Incidents: []Would{}}, map[string]Answer{}
+	out, past := PolicyPreview{Incidents: []Would{}}, map[string]Response{}
 	for o, found := range shared.Incidents.All(view) {
 		if found.Ended != nil && found.Ended.Before(since) {
 			continue
@@ -59,18 +59,18 @@ func preview(view *fsm.View, p NamedPolicy, since, now time.Time) PolicyPreview 
 			w.Account = found.Owner
 		}
 		began := situation{id: o.ID, incident: &incident.Incident{VM: found.VM, Owner: found.Owner, Kind: found.Kind}, policy: &p,
-			answers: past, now: found.Began}
+			responses: past, now: found.Began}
 		began.incident.Sustained, began.expected = sustained(&found, now), isExpected(view, o, &found)
 		began.seen, began.looked = incident.Packets(o)
-		if d := began.begin(); d.answer != nil {
-			w.Proposed = d.answer.Why
-			if d.answer.State == stateProposed && w.Proposed == "" {
+		if d := began.begin(); d.response != nil {
+			w.Proposed = d.response.Why
+			if d.response.State == stateProposed && w.Proposed == "" {
 				w.Proposed = "the mode is " + modePropose
 			}
-			w.takeSteps(view, &began, d.answer, now)
-			if d.answer.State == stateActing && len(w.Blocks) > 0 {
-				d.answer.Taken = len(w.Blocks) // counts for max_vms
-				past[o.ID] = *d.answer
+			w.takeSteps(view, &began, d.response, now)
+			if d.response.State == stateActing && len(w.Blocks) > 0 {
+				d.response.Taken = len(w.Blocks) // counts for max_vms
+				past[o.ID] = *d.response
 			}
 		}
 		out.Incidents = append(out.Incidents, w)
@@ -94,7 +94,7 @@ func (w *Would) whom() string {
 	return (&incident.Incident{VM: w.VM, Name: w.Name, Owner: w.Account}).Whom()
 }
 
-func (w *Would) takeSteps(view *fsm.View, s *situation, a *Answer, now time.Time) {
+func (w *Would) takeSteps(view *fsm.View, s *situation, a *Response, now time.Time) {
 	end := now
 	if w.Ended != nil {
 		end = *w.Ended

@@ -35,7 +35,7 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 		if len(blocks) != 1 || blocks[0].Target.Account != "alice" || blocks[0].Reason != "traffic" {
 			t.Fatalf("the blocks are %+v", blocks)
 		}
-		if why := answers(f.View())["i1"].Why; why != "no synproxy: it is for single VMs" {
+		if why := responses(f.View())["i1"].Why; why != "no synproxy: it is for single VMs" {
 			t.Errorf("a step for single VMs: %q", why)
 		}
 		const steps = `{"on":["traffic_month"],"mode":"act","steps":[{"kind":"limit","rate":{"bits_per_second":10000000}},{"kind":"synproxy","ports":["tcp/80"]}]}`

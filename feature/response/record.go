@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// States of an answer.
+// States of a response.
 const (
 	stateProposed = "proposed" // somebody has to accept it
 	stateActing   = "acting"
@@ -19,8 +19,8 @@ const (
 	stateOutdated = "outdated" // the incident ended before anybody accepted the proposal
 )
 
-// Answer records what a policy did, or proposes to do, about one incident.
-type Answer struct {
+// Response records what a policy did, or proposes to do, about one incident.
+type Response struct {
 	VM string `json:"vm"`
 	// Account is set if the incident is about all VMs of an account together.
 	Account string    `json:"account,omitempty" doc:"Account, if the incident is about all VMs of an account together"`
@@ -45,38 +45,38 @@ type Answer struct {
 	Recommended bool `json:"recommended,omitempty" doc:"The policy is that of the recommended configuration, and not one of the fleet's"`
 }
 
-// policyIn returns the answer's policy, or nil if that was removed. own are the fleet's policies.
-func (a *Answer) policyIn(own []NamedPolicy) *NamedPolicy {
+// policyIn returns the response's policy, or nil if that was removed. own are the fleet's policies.
+func (a *Response) policyIn(own []NamedPolicy) *NamedPolicy {
 	if a.Recommended {
 		return find(recommendedPolicies(), a.Policy)
 	}
 	return find(own, a.Policy)
 }
 
-// lasts reports whether the answer has effects that, unlike blocks, do not end by themselves.
-func (a *Answer) lasts() bool { return len(a.SynProxy)+len(a.InForce) > 0 }
+// lasts reports whether the response has effects that, unlike blocks, do not end by themselves.
+func (a *Response) lasts() bool { return len(a.SynProxy)+len(a.InForce) > 0 }
 
 // end clears the effects that do not end by themselves.
-func (a *Answer) end() { a.SynProxy, a.InForce = nil, nil }
+func (a *Response) end() { a.SynProxy, a.InForce = nil, nil }
 
-// target returns the VM or account that the answer blocks.
-func (a *Answer) target() wire.Target { return wire.Target{VM: a.VM, Account: a.Account} }
+// target returns the VM or account that the response blocks.
+func (a *Response) target() wire.Target { return wire.Target{VM: a.VM, Account: a.Account} }
 
-// open reports whether the answer waits for a decision, or still follows its incident.
-func (a *Answer) open() bool { return a.State == stateProposed || a.State == stateActing }
+// open reports whether the response waits for a decision, or still follows its incident.
+func (a *Response) open() bool { return a.State == stateProposed || a.State == stateActing }
 
-// answers returns all answers of a state by the ids of their incidents.
-func answers(view *fsm.View) map[string]Answer {
-	out := map[string]Answer{}
-	for o, a := range kindAnswer.All(view) {
+// responses returns all responses of a state by the ids of their incidents.
+func responses(view *fsm.View) map[string]Response {
+	out := map[string]Response{}
+	for o, a := range kindResponse.All(view) {
 		out[o.ID] = a
 	}
 	return out
 }
 
-// actedOn returns the VMs and accounts on which a policy has acted by itself since a time. An answer counts from the time at which it
+// actedOn returns the VMs and accounts on which a policy has acted by itself since a time. A response counts from the time at which it
 // begins to act, although its first step may still wait for the packets of the attack.
-func actedOn(all map[string]Answer, policy string, since time.Time) (on []wire.Target) {
+func actedOn(all map[string]Response, policy string, since time.Time) (on []wire.Target) {
 	for _, a := range all {
 		acts := a.Taken > 0 || a.State == stateActing
 		if acts && a.Policy == policy && a.By == "" && !a.Since.Before(since) && !slices.Contains(on, a.target()) {

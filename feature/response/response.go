@@ -1,5 +1,5 @@
 // Package response carries out policies. A policy says which steps, mostly ordinary blocks, follow an incident: abuse by a VM, or an attack
-// on one. Only the leader carries out policies, so that an incident has one answer. See DESIGN.md.
+// on one. Only the leader carries out policies, so that an incident has one response. See DESIGN.md.
 package response
 
 import (

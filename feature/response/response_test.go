@@ -131,7 +131,7 @@ func (f *fleet) blocks(vm string) string {
 
 func (f *fleet) state(id string) string {
 	synctest.Wait()
-	return answers(f.View())[id].State
+	return responses(f.View())[id].State
 }
 
 func want(t *testing.T, what, got, want string) {
@@ -230,7 +230,7 @@ func TestPeopleKnowBetter(t *testing.T) {
 	}
 }
 
-// TestADeclineIsNotUndone: a leader that has read the answer before the decline must not overwrite it.
+// TestADeclineIsNotUndone: a leader that has read the response before the decline must not overwrite it.
 func TestADeclineIsNotUndone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
@@ -239,12 +239,12 @@ func TestADeclineIsNotUndone(t *testing.T) {
 		f.incident("i1", "vm-1", "mail", false)
 		want(t, "at once", f.state("i1"), stateActing)
 		stop()
-		stale, _ := f.View().Object(kindAnswer.Name(), "i1")
-		read := answers(f.View())["i1"]
+		stale, _ := f.View().Object(kindResponse.Name(), "i1")
+		read := responses(f.View())["i1"]
 		if code := f.call("root", http.MethodPost, "/v1/answers/i1/decline", "", nil); code != http.StatusOK {
 			t.Fatal(code)
 		}
-		if _, err := w.write(t.Context(), &situation{id: "i1", stored: stale}, &decision{answer: &read}); err == nil {
+		if _, err := w.write(t.Context(), &situation{id: "i1", stored: stale}, &decision{response: &read}); err == nil {
 			t.Error("it was written over the decline")
 		}
 		want(t, "then", f.state("i1"), stateStopped)
@@ -301,8 +301,8 @@ func TestAPolicyGoneWildStopsAtItsLimit(t *testing.T) {
 	})
 }
 
-// TestAnswersThatWaitCountToo: an answer counts for max_vms while its first step still waits for the packets of the attack, because it will
-// block soon.
+// TestAnswersThatWaitCountToo: a response counts for max_vms while its first step still waits for the packets of the attack, because it
+// will block soon.
 func TestAnswersThatWaitCountToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
@@ -348,7 +348,7 @@ func TestAnAnswerSurvivesItsLeader(t *testing.T) {
 				defer stop()
 				time.Sleep(2 * time.Second)
 				want(t, fmt.Sprintf("write %d, after %v", dies, after), f.blocks("vm-1"), "ports active 10m")
-				if a := answers(f.View())["i1"]; len(a.Blocks) != 1 {
+				if a := responses(f.View())["i1"]; len(a.Blocks) != 1 {
 					t.Errorf("write %d, after %v: %+v", dies, after, a)
 				}
 			})
@@ -366,7 +366,7 @@ func TestWhatIsProtectedIsNotBlocked(t *testing.T) {
 		defer stop()
 		f.incident("i1", "vm-1", "mail", false)
 		want(t, "a protected VM", f.state("i1")+f.blocks("vm-1"), stateRefused)
-		if why := answers(f.View())["i1"].Why; !strings.Contains(why, "the shop") {
+		if why := responses(f.View())["i1"].Why; !strings.Contains(why, "the shop") {
 			t.Errorf("the reason is %q", why)
 		}
 		f.incident("i2", "vm-2", "mail", false)
@@ -414,7 +414,7 @@ func TestPoliciesLeaveToPeopleWhatIsTheirs(t *testing.T) {
 				state, blocks = stateActing, "drop active 10m"
 			}
 			want(t, vm, f.state(id)+" "+f.blocks(vm), state+" "+blocks)
-			if a := answers(f.View())[id]; !strings.Contains(a.Why, why) {
+			if a := responses(f.View())[id]; !strings.Contains(a.Why, why) {
 				t.Errorf("%s: the reason is %q, want %q", vm, a.Why, why)
 			}
 		}
@@ -462,7 +462,7 @@ func TestOnlySourcesThatAreNotForgedAreDropped(t *testing.T) {
 			if got := strings.Join(dropped, " "); found && got != "203.0.113.1 2001:db8::5" || !found && got != "" {
 				t.Errorf("dropped are %q", got)
 			}
-			if why := answers(f.View())["i1"].Why; strings.HasPrefix(why, "no sources: ") == found {
+			if why := responses(f.View())["i1"].Why; strings.HasPrefix(why, "no sources: ") == found {
 				t.Errorf("with sources: %v, why: %q", found, why)
 			}
 			if _, more := f.View().Block("b2"); more {
@@ -493,6 +493,6 @@ func TestAnUpgradeThatIsNotFinished(t *testing.T) {
 		defer stop()
 		f.incident("i1", "vm-1", "syn_flood", false)
 		want(t, "the blocks", f.blocks("vm-1"), "limit active 10m")
-		want(t, "why", answers(f.View())["i1"].Why, "no gate: not yet")
+		want(t, "why", responses(f.View())["i1"].Why, "no gate: not yet")
 	})
 }

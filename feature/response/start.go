@@ -32,7 +32,7 @@ func startRoutes() []api.Route {
 			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: api.ScopeOperator,
 			Summary: "Respond to an incident now, with the steps of the fleet's policy, or else of the recommended one",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
-		}, startAnswer),
+		}, startResponse),
 	}
 }
 
@@ -40,7 +40,7 @@ type suggestionInput struct {
 	ID string `path:"id" maxLength:"255" doc:"Id of the incident"`
 }
 
-func startAnswer(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Output[ListedAnswer], error) {
+func startResponse(ctx context.Context, f api.Fleet, in *responseInput) (*feature.Output[ListedAnswer], error) {
 	view := f.View()
 	a, err := suggest(view, in.ID)
 	if err != nil {
@@ -48,8 +48,8 @@ func startAnswer(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Ou
 	}
 	if a.State != stateActing {
 		a.State, a.By = stateActing, f.Caller(ctx) // the leader sets Until
-		old, _ := kindAnswer.Object(view, in.ID)
-		if _, err := f.Propose(ctx, in.WriteInput, kindAnswer.Put(in.ID, a, old), api.Fields{}); err != nil {
+		old, _ := kindResponse.Object(view, in.ID)
+		if _, err := f.Propose(ctx, in.WriteInput, kindResponse.Put(in.ID, a, old), api.Fields{}); err != nil {
 			return nil, err
 		}
 	}
@@ -59,22 +59,22 @@ func startAnswer(ctx context.Context, f api.Fleet, in *answerInput) (*feature.Ou
 // suggest returns the response that is in force for an incident. If there is none, it returns a proposal without storing it: the one that
 // awaits approval, or else one from the fleet's policy, or else one from the recommended policy. It ignores a policy's mode and
 // min_duration, which apply only to automatic responses.
-func suggest(view *fsm.View, id string) (Answer, error) {
+func suggest(view *fsm.View, id string) (Response, error) {
 	found, known := shared.Incidents.Get(view, id)
 	if !known {
-		return Answer{}, api.Refuse(wire.CodeNotFound, "there is no incident %v", api.Echo(id))
+		return Response{}, api.Refuse(wire.CodeNotFound, "there is no incident %v", api.Echo(id))
 	}
 	if found.Ended != nil {
-		return Answer{}, api.Refuse(wire.CodeConflict, "the incident is over")
+		return Response{}, api.Refuse(wire.CodeConflict, "the incident is over")
 	}
-	stored, _ := kindAnswer.Get(view, id)
+	stored, _ := kindResponse.Get(view, id)
 	if stored.State == stateActing {
 		return stored, nil
 	}
 	all := policies(view)
 	a, p := stored, stored.policyIn(all)
 	if a.State != stateProposed || !p.hasSteps() {
-		a = Answer{VM: found.VM, Kind: found.Kind, State: stateProposed}
+		a = Response{VM: found.VM, Kind: found.Kind, State: stateProposed}
 		if a.VM == "" {
 			a.Account = found.Owner
 		}
@@ -83,12 +83,12 @@ func suggest(view *fsm.View, id string) (Answer, error) {
 		}
 	}
 	if p == nil {
-		return Answer{}, api.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
+		return Response{}, api.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
 	}
 	a.Policy, a.Since = p.Name, time.Now().UTC()
 	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil {
 		if refused := refusal(view, op); refused != nil && refused.Code == fsm.CodeGuardConflict {
-			return Answer{}, api.Refuse(wire.CodeConflict, "%s", refused.Detail)
+			return Response{}, api.Refuse(wire.CodeConflict, "%s", refused.Detail)
 		}
 	}
 	return a, nil

@@ -23,7 +23,7 @@ type SynProxy struct {
 // askSynProxy asks a node whether it can answer connection requests for a VM, by the id of the VM.
 const askSynProxy fsm.Question[string, SynProxy] = "syn_proxy"
 
-// proxy makes the kernel of this node answer connection requests for the VMs here, as the policies' answers (Answer.SynProxy) in the
+// proxy makes the kernel of this node answer connection requests for the VMs here, as the policies' responses (Response.SynProxy) in the
 // replicated state say.
 type proxy struct {
 	node  feature.Node
@@ -79,7 +79,7 @@ func (p *proxy) Reconcile(ctx context.Context, s feature.State) error {
 	p.noteMoves(s.Local.NICs)
 	p.nics = s.Local.NICs
 	p.dirty = p.dirty || s.Reset || slices.ContainsFunc(s.Events, func(e *fsm.Event) bool {
-		return e.Object != nil && e.Object.Kind == kindAnswer.Name() || e.VM != nil && len(p.services) > 0
+		return e.Object != nil && e.Object.Kind == kindResponse.Name() || e.VM != nil && len(p.services) > 0
 	})
 	if !p.dirty || !s.Local.Reported || !s.CaughtUp {
 		return nil
@@ -97,7 +97,7 @@ func (p *proxy) Reconcile(ctx context.Context, s feature.State) error {
 
 // wanted returns the services for which this node should answer now.
 func (p *proxy) wanted(ctx context.Context, view *fsm.View) (services []service, unable []string) {
-	for _, a := range answers(view) {
+	for _, a := range responses(view) {
 		nics, here := p.nics.Lookup(a.VM)
 		vm, known := view.VM(a.VM)
 		if len(a.SynProxy) == 0 || !here || !known {
@@ -146,7 +146,7 @@ type VMAnswers struct {
 // detail says whether the node of a VM answers connection requests for it. It returns nil if no policy wants that.
 func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMAnswers {
 	var ports []wire.Port
-	for _, a := range answers(f.View()) {
+	for _, a := range responses(f.View()) {
 		if a.VM == vm.ID {
 			ports = append(ports, a.SynProxy...)
 		}

@@ -112,7 +112,7 @@ func (n *proxyNode) answers() string {
 
 const attackedPorts = `{"vm":%q,"kind":"syn_flood","seen":{"sources":[],"to_ports":[{"of":"TCP 443","percent":90},{"of":"TCP 22","percent":5},{"of":"UDP 53","percent":10}]}}`
 
-// TestSynProxyFromItsBeginningToItsEnd: the node of the VM answers for the ports that are attacked until the blocks of the answer would
+// TestSynProxyFromItsBeginningToItsEnd: the node of the VM answers for the ports that are attacked until the blocks of the response would
 // end.
 func TestSynProxyFromItsBeginningToItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestANodeThatCantAnswerSaysSo(t *testing.T) {
 			defer stop()
 			f.incident("i1", vm, "syn_flood", false)
 			want(t, vm, f.blocks(vm)+n.answers(), "limit active 10m")
-			if a := answers(f.View())["i1"]; !strings.Contains(a.Why, why) || a.State != stateActing {
+			if a := responses(f.View())["i1"]; !strings.Contains(a.Why, why) || a.State != stateActing {
 				t.Errorf("the answer about %s is %+v", vm, a)
 			}
 		})

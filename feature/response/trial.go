@@ -19,19 +19,19 @@ const (
 
 // trialFrom returns the earliest time at which the customer can start a trial. It returns the zero time if the policy allows no trials, or
 // if Palisade could not measure whether the abuse returns.
-func (s *situation) trialFrom(a *Answer) time.Time {
+func (s *situation) trialFrom(a *Response) time.Time {
 	if s.policy == nil || !s.policy.Trial || !s.watched() {
 		return time.Time{}
 	}
 	trials := slices.Clone(a.Trials)
-	for id, other := range s.answers {
+	for id, other := range s.responses {
 		if id != s.id && other.target() == a.target() {
 			trials = append(trials, other.Trials...)
 		}
 	}
 	trials = slices.DeleteFunc(trials, func(t time.Time) bool { return s.now.Sub(t) > rememberedFor })
 	slices.SortFunc(trials, time.Time.Compare)
-	trials = slices.CompactFunc(trials, time.Time.Equal) // one click is one trial, however many answers it concerns
+	trials = slices.CompactFunc(trials, time.Time.Equal) // one click is one trial, however many responses it concerns
 	if len(trials) == 0 {
 		return a.Since
 	}
@@ -46,13 +46,13 @@ func (s *situation) watched() bool {
 // trial begins a trial, which lifts the blocks, when the customer reports a fix, and ends the trial when the abuse returns. ok is false if
 // neither is due.
 func (s *situation) trial() (d decision, ok bool) {
-	a := *s.answer
+	a := *s.response
 	switch {
 	case a.State != stateActing && a.State != stateOver:
 		return d, false
 	case a.OnTrial && a.State == stateActing && s.returned():
 		a.OnTrial, a.Taken = false, 0 // all steps that are due are taken again
-		return decision{answer: &a}, true
+		return decision{response: &a}, true
 	case a.OnTrial || a.TrialFrom.IsZero() || s.fixed.Before(a.TrialFrom) || s.policy == nil:
 		return d, false
 	}
@@ -62,15 +62,15 @@ func (s *situation) trial() (d decision, ok bool) {
 	d.ops = s.lift(&a)
 	a.OnTrial, a.Trials = true, append(slices.Clone(a.Trials[max(0, len(a.Trials)-maxTrials+1):]), s.fixed)
 	a.TrialFrom = s.trialFrom(&a)
-	d.answer = &a
+	d.response = &a
 	return d, true
 }
 
-// maxTrials is the number of trials that an answer remembers. Because of their pauses, fewer than that fit into rememberedFor.
+// maxTrials is the number of trials that a response remembers. Because of their pauses, fewer than that fit into rememberedFor.
 const maxTrials = 8
 
 // trialBegan returns when the last trial began.
-func (a *Answer) trialBegan() time.Time {
+func (a *Response) trialBegan() time.Time {
 	if len(a.Trials) == 0 {
 		return time.Time{}
 	}
@@ -79,7 +79,7 @@ func (a *Answer) trialBegan() time.Time {
 
 // returned reports whether the abuse was seen during the trial.
 func (s *situation) returned() bool {
-	began := s.answer.trialBegan()
+	began := s.response.trialBegan()
 	if s.incident.Case != nil {
 		return s.incident.Ended == nil && s.incident.Case.Returned.After(began)
 	}

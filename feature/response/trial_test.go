@@ -45,7 +45,7 @@ func TestAReportAloneNeverBlocks(t *testing.T) {
 			want(t, string(check), f.state("c1")+f.blocks("vm-1"), "")
 		}
 		f.report(incident.Case{Check: incident.NotMeasurable, ConfirmedBy: "user:ann"})
-		if a := answers(f.View())["c1"]; time.Until(a.Deadline) != 2*time.Hour || !a.TrialFrom.IsZero() {
+		if a := responses(f.View())["c1"]; time.Until(a.Deadline) != 2*time.Hour || !a.TrialFrom.IsZero() {
 			t.Errorf("want a deadline, and no trial that nobody could watch: %+v", a)
 		}
 		want(t, "before the deadline", f.blocks("vm-1"), "")
@@ -103,7 +103,7 @@ func TestTheBlockReturnsWithTheAbuse(t *testing.T) {
 		want(t, "the next trial has to wait", f.blocks("vm-1"), "ports lifted 1260m, ports active 1260m")
 		f.fixed("c1")
 		want(t, "an hour later", f.blocks("vm-1"), "ports lifted 1260m, ports lifted 1260m")
-		if wait := time.Until(answers(f.View())["c1"].TrialFrom).Round(time.Minute); wait != 2*time.Hour {
+		if wait := time.Until(responses(f.View())["c1"].TrialFrom).Round(time.Minute); wait != 2*time.Hour {
 			t.Errorf("the third trial has to wait %v", wait)
 		}
 		for _, id := range others {
@@ -159,7 +159,7 @@ func TestOneTrialForOneCause(t *testing.T) {
 				f.report(incident.Case{Check: incident.Confirmed})
 				f.fixed("i1") // too early to count
 				time.Sleep(3 * time.Hour)
-				if a := answers(f.View())["i1"]; a.TrialFrom.IsZero() == c.shared || len(a.Trials) > 0 {
+				if a := responses(f.View())["i1"]; a.TrialFrom.IsZero() == c.shared || len(a.Trials) > 0 {
 					t.Errorf("before the click: %+v", a)
 				}
 				stop()
@@ -196,7 +196,7 @@ func TestOnlyACaseWithATrialOnTheSameVMSharesIt(t *testing.T) {
 			time.Sleep(3 * time.Hour)
 			f.fixed("i1")
 			blocks := f.blocks("vm-1") + f.blocks("vm-2")
-			if a := answers(f.View())["i1"]; strings.Count(blocks, "active") != 2 || !a.TrialFrom.IsZero() {
+			if a := responses(f.View())["i1"]; strings.Count(blocks, "active") != 2 || !a.TrialFrom.IsZero() {
 				t.Errorf("%s: the blocks are %s, and the response is %+v", name, blocks, a)
 			}
 		})

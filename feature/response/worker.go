@@ -37,7 +37,7 @@ type worker struct {
 	limits  limitReader
 }
 
-// Run answers incidents until ctx ends.
+// Run responds to incidents until ctx ends.
 func (w *worker) Run(ctx context.Context) error {
 	defer w.waiting.Store(0)
 	defer w.older.Store("")
@@ -53,7 +53,7 @@ func (w *worker) Run(ctx context.Context) error {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		watched := []string{incident.Object, kindPolicy.Name(), kindAnswer.Name(), customers.KindFixed.Name(), shared.SuccessionName}
+		watched := []string{incident.Object, kindPolicy.Name(), kindResponse.Name(), customers.KindFixed.Name(), shared.SuccessionName}
 		return slices.Contains(watched, e.Object.Kind)
 	}
 	return e.Exemption != nil || e.Block != nil && strings.HasPrefix(e.Block.Actor, byPolicy)
@@ -62,8 +62,8 @@ func concerns(e *fsm.Event) bool {
 // round makes all writes that are due, and returns when the next one is due if nothing changes before.
 func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err error) {
 	view := w.node.View()
-	all, known := policies(view), answers(view)
-	orphans := maps.Clone(known) // answers whose incidents were deleted
+	all, known := policies(view), responses(view)
+	orphans := maps.Clone(known) // responses whose incidents were deleted
 	waiting := int64(0)
 	ownerOf := func(id string) string {
 		found, _ := shared.Incidents.Get(view, id)
@@ -71,7 +71,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 	}
 	for o, found := range shared.Incidents.All(view) {
 		id := o.ID
-		s := situation{id: id, incident: &found, policy: choose(all, view, &found), answers: known, now: now}
+		s := situation{id: id, incident: &found, policy: choose(all, view, &found), responses: known, now: now}
 		s.block = w.node.View().Block // known has the writes of this round, so the blocks must have them too
 		s.policies, s.ownerOf = all, ownerOf
 		if a := known[id]; a.open() || a.Until.After(now) {
@@ -80,17 +80,17 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 		s.heldBack = func(limits []string) string { return w.limits.heldBack(ctx, &w.node, found.VM, limits) }
 		delete(orphans, id)
 		if known[id].State == stateOver && found.Ended == nil && s.policy != nil && s.policy.Mode != modeTell {
-			delete(known, id) // begin a new answer: the policy was deleted and created again, or the incident outlasted the old answer
+			delete(known, id) // begin a new response: the policy was deleted and created again, or the incident outlasted the old response
 		}
 		var machine string
 		if a, answered := known[id]; answered {
-			s.answer, s.policy = &a, a.policyIn(all)
+			s.response, s.policy = &a, a.policyIn(all)
 			if machine, s.sold = machineOf(view, &found); s.sold {
 				s.policy = nil
 			}
 			fixed, _ := customers.KindFixed.Get(view, id)
 			s.fixed = fixed.At
-			s.stored, _ = kindAnswer.Object(view, id)
+			s.stored, _ = kindResponse.Object(view, id)
 		} else if found.Ended != nil {
 			continue
 		}
@@ -98,12 +98,12 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			s.seen, s.looked = incident.Packets(o)
 		}
 		for { // until nothing is due
-			if s.answer != nil {
-				s.grace, s.exemption = gracePeriod(w.node.View(), s.answer)
+			if s.response != nil {
+				s.grace, s.exemption = gracePeriod(w.node.View(), s.response)
 			}
 			d := decide(&s)
-			if machine != "" && machine != s.answer.VM && found.Ended == nil && !s.sold {
-				d = followMachine(w.node.View(), *s.answer, machine)
+			if machine != "" && machine != s.response.VM && found.Ended == nil && !s.sold {
+				d = followMachine(w.node.View(), *s.response, machine)
 			}
 			if !d.at.IsZero() && (next.IsZero() || d.at.Before(next)) {
 				next = d.at
@@ -116,9 +116,9 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			if a == nil {
 				break
 			}
-			known[id], s.answer, s.block = *a, a, w.node.View().Block
+			known[id], s.response, s.block = *a, a, w.node.View().Block
 		}
-		if s.answer != nil && s.answer.State == stateProposed && s.answer.Why != "" {
+		if s.response != nil && s.response.State == stateProposed && s.response.Why != "" {
 			waiting++
 		}
 	}
@@ -135,33 +135,33 @@ func (w *worker) problem(time.Time) string {
 	return ""
 }
 
-// write carries out a decision, and returns the answer as it is then; nil if there was nothing to do.
-func (w *worker) write(ctx context.Context, s *situation, d *decision) (*Answer, error) {
+// write carries out a decision, and returns the response as it is then; nil if there was nothing to do.
+func (w *worker) write(ctx context.Context, s *situation, d *decision) (*Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if d.take {
 		return w.take(ctx, s)
 	}
-	if d.answer == nil {
+	if d.response == nil {
 		return nil, nil
 	}
-	// Blocks and answer are written in one commit, because changedByOthers compares their ends. The commit names the answer's revision,
-	// because somebody may have declined the answer since it was read.
-	ops := append(slices.Clone(d.ops), kindAnswer.Put(s.id, *d.answer, s.stored))
-	res, err := w.node.Commit(ctx, byPolicy+d.answer.Policy, ops...)
+	// Blocks and response are written in one commit, because changedByOthers compares their ends. The commit names the response's revision,
+	// because somebody may have declined the response since it was read.
+	ops := append(slices.Clone(d.ops), kindResponse.Put(s.id, *d.response, s.stored))
+	res, err := w.node.Commit(ctx, byPolicy+d.response.Policy, ops...)
 	if err != nil {
 		return nil, err
 	}
 	if o := res.Items[len(ops)-1].Object; o != nil {
 		s.stored = o
 	}
-	return d.answer, nil
+	return d.response, nil
 }
 
 // take takes the policy's next step. Each block has an idempotency key, so it is created only once, even if the leader changes before the
-// answer has the block's id.
-func (w *worker) take(ctx context.Context, s *situation) (*Answer, error) {
-	a := *s.answer
+// response has the block's id.
+func (w *worker) take(ctx context.Context, s *situation) (*Response, error) {
+	a := *s.response
 	a.Blocks = slices.Clone(a.Blocks)
 	step := a.Taken
 	a.Taken++
@@ -186,16 +186,16 @@ func (w *worker) take(ctx context.Context, s *situation) (*Answer, error) {
 	default:
 		w.takeAdded(ctx, s.id, &a, request)
 	}
-	return w.write(ctx, s, &decision{answer: &a})
+	return w.write(ctx, s, &decision{response: &a})
 }
 
-// block makes the block of a step and adds its id to an answer. If the block is not possible, the answer gets the reason. block returns an
-// error if the outcome is not known.
-func (w *worker) block(ctx context.Context, id string, step int, request *StepRequest, a *Answer) error {
+// block makes the block of a step and adds its id to a response. If the block is not possible, the response gets the reason. block returns
+// an error if the outcome is not known.
+func (w *worker) block(ctx context.Context, id string, step int, request *StepRequest, a *Response) error {
 	op, invalid := request.block(a.target(), a.Kind)
 	if invalid != nil { // a newer build wrote the policy
 		a.State, a.Why = stateRefused, invalid.Detail
-		return nil //nolint:nilerr // the answer has the reason
+		return nil //nolint:nilerr // the response has the reason
 	}
 	kind := incident.KindOf(a.Kind)
 	op.Reason, op.Incident = reasonFor(a.Kind), a.Kind
@@ -243,8 +243,8 @@ func reasonFor(kind string) string {
 	return fsm.ReasonAttack
 }
 
-// dropSources adds to an answer the sources whose packets to the VM are dropped. If there are none, the answer gets the reason.
-func (w *worker) dropSources(id string, a *Answer, sources []netip.Prefix) {
+// dropSources adds to a response the sources whose packets to the VM are dropped. If there are none, the response gets the reason.
+func (w *worker) dropSources(id string, a *Response, sources []netip.Prefix) {
 	if len(sources) == 0 {
 		a.Why = "no sources: the addresses of all main sources may be forged, or can't be blocked"
 		return
@@ -264,9 +264,9 @@ func leftToPeople(view *fsm.View, op fsm.AddBlock) *fsm.Error {
 	return nil
 }
 
-// proxy adds to an answer the ports at which the VM's node answers connection requests. If the node can't do that, the answer gets the
+// proxy adds to a response the ports at which the VM's node answers connection requests. If the node can't do that, the response gets the
 // reason.
-func (w *worker) proxy(ctx context.Context, a *Answer, ports []wire.Port) {
+func (w *worker) proxy(ctx context.Context, a *Response, ports []wire.Port) {
 	why := "the attacked TCP ports are not known"
 	if len(ports) > 0 {
 		why = canProxy(ctx, w.node, a.VM)
@@ -280,8 +280,8 @@ func (w *worker) proxy(ctx context.Context, a *Answer, ports []wire.Port) {
 	a.SynProxy = append(slices.Clone(a.SynProxy), ports...)
 }
 
-// takeAdded takes a step of a feature, or adds to the answer why it is not possible.
-func (w *worker) takeAdded(ctx context.Context, incident string, a *Answer, request *StepRequest) {
+// takeAdded takes a step of a feature, or adds to the response why it is not possible.
+func (w *worker) takeAdded(ctx context.Context, incident string, a *Response, request *StepRequest) {
 	err := errors.New("the version of the leader does not have it")
 	if step := stepOf(feature.Find[feature.Responding](w.node.Extras).Steps(), request.Kind); step != nil {
 		err = step.Take(ctx, incident, a.VM, request.Parameter)
@@ -295,11 +295,11 @@ func (w *worker) takeAdded(ctx context.Context, incident string, a *Answer, requ
 	a.InForce = append(slices.Clone(a.InForce), feature.StepInForce{Kind: request.Kind, Parameter: request.Parameter})
 }
 
-// forget deletes answers whose incidents no longer exist.
-func (w *worker) forget(ctx context.Context, old map[string]Answer) error {
+// forget deletes responses whose incidents no longer exist.
+func (w *worker) forget(ctx context.Context, old map[string]Response) error {
 	var ops []fsm.Op
 	for id := range old {
-		ops = append(ops, kindAnswer.Delete(id, 0))
+		ops = append(ops, kindResponse.Delete(id, 0))
 	}
 	return reconcile.WriteEach(ctx, &w.node, ops)
 }
