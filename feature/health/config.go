@@ -16,52 +16,52 @@ type Config struct {
 	// disks.
 	Disks []string `toml:"disks"`
 	// Services are the systemd services that must run, without ".service". nil: the usual ones, as far as this machine uses them.
-	Services []string `toml:"services"`
-	Norms    Norms    `toml:"norms"`
+	Services   []string   `toml:"services"`
+	Thresholds Thresholds `toml:"norms"`
 }
 
-// Norms has a norm for each problem, under the problem's code.
-type Norms struct {
-	CPUBusy        Norm `toml:"cpu_busy"`
-	CPUPressure    Norm `toml:"cpu_pressure"`
-	SoftIRQBusy    Norm `toml:"softirq_busy"`
-	MemoryLow      Norm `toml:"memory_low"`
-	MemoryPressure Norm `toml:"memory_pressure"`
-	IOPressure     Norm `toml:"io_pressure"`
-	DiskFull       Norm `toml:"disk_full"`
-	DiskSlow       Norm `toml:"disk_slow"`
-	BacklogDrops   Norm `toml:"backlog_drops"`
-	NICLoss        Norm `toml:"nic_loss"`
-	ConntrackFull  Norm `toml:"conntrack_full"`
-	ServiceDown    Norm `toml:"service_down"`
+// Thresholds has a threshold for each problem, under the problem's code.
+type Thresholds struct {
+	CPUBusy        Threshold `toml:"cpu_busy"`
+	CPUPressure    Threshold `toml:"cpu_pressure"`
+	SoftIRQBusy    Threshold `toml:"softirq_busy"`
+	MemoryLow      Threshold `toml:"memory_low"`
+	MemoryPressure Threshold `toml:"memory_pressure"`
+	IOPressure     Threshold `toml:"io_pressure"`
+	DiskFull       Threshold `toml:"disk_full"`
+	DiskSlow       Threshold `toml:"disk_slow"`
+	BacklogDrops   Threshold `toml:"backlog_drops"`
+	NICLoss        Threshold `toml:"nic_loss"`
+	ConntrackFull  Threshold `toml:"conntrack_full"`
+	ServiceDown    Threshold `toml:"service_down"`
 }
 
-// Norm says when a value is a problem.
-type Norm struct {
+// Threshold says when a value is a problem.
+type Threshold struct {
 	Limit float64 `toml:"limit"` // this value and worse ones are a problem; 0: none is
 	// Recover ends the problem once the value is better than this. 0: a fifth better than the limit.
 	Recover float64             `toml:"recover"`
 	For     configtype.Duration `toml:"for"` // how long the value must have been beyond the limit
 }
 
-// defaults returns norms that a busy host meets as long as it has no fault. docs/monitoring.md has them, too.
+// defaults returns thresholds that a busy host meets as long as it has no fault. docs/monitoring.md has them, too.
 func defaults() *Config {
-	norm := func(limit float64, lasting time.Duration) Norm {
-		return Norm{Limit: limit, For: configtype.Duration{Duration: lasting}}
+	threshold := func(limit float64, lasting time.Duration) Threshold {
+		return Threshold{Limit: limit, For: configtype.Duration{Duration: lasting}}
 	}
-	return &Config{Norms: Norms{
-		CPUBusy:        norm(0, 10*time.Minute), // VMs may use all cores
-		CPUPressure:    norm(90, 10*time.Minute),
-		SoftIRQBusy:    norm(90, 2*time.Minute),
-		MemoryLow:      norm(3, 5*time.Minute),
-		MemoryPressure: norm(10, 2*time.Minute),
-		IOPressure:     norm(0, 10*time.Minute), // one backup on an idle host is enough for 100 %
-		DiskFull:       norm(5, time.Minute),
-		DiskSlow:       norm(500, 2*time.Minute),
-		BacklogDrops:   norm(100, 2*time.Minute),
-		NICLoss:        norm(1, 2*time.Minute),
-		ConntrackFull:  norm(90, time.Minute),
-		ServiceDown:    norm(1, time.Minute),
+	return &Config{Thresholds: Thresholds{
+		CPUBusy:        threshold(0, 10*time.Minute), // VMs may use all cores
+		CPUPressure:    threshold(90, 10*time.Minute),
+		SoftIRQBusy:    threshold(90, 2*time.Minute),
+		MemoryLow:      threshold(3, 5*time.Minute),
+		MemoryPressure: threshold(10, 2*time.Minute),
+		IOPressure:     threshold(0, 10*time.Minute), // one backup on an idle host is enough for 100 %
+		DiskFull:       threshold(5, time.Minute),
+		DiskSlow:       threshold(500, 2*time.Minute),
+		BacklogDrops:   threshold(100, 2*time.Minute),
+		NICLoss:        threshold(1, 2*time.Minute),
+		ConntrackFull:  threshold(90, time.Minute),
+		ServiceDown:    threshold(1, time.Minute),
 	}}
 }
 
@@ -91,15 +91,15 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("services: %q is not the name of a service: write it as in \"libvirtd\"", s)
 		}
 	}
-	for _, r := range rules(&c.Norms) {
-		if err := r.norm.validate(r.low); err != nil {
+	for _, r := range rules(&c.Thresholds) {
+		if err := r.threshold.validate(r.low); err != nil {
 			return fmt.Errorf("norms.%s: %w", r.code, err)
 		}
 	}
 	return nil
 }
 
-func (n Norm) validate(low bool) error {
+func (n Threshold) validate(low bool) error {
 	switch {
 	case n.Limit < 0 || n.Recover < 0 || n.For.Duration < 0:
 		return errors.New("want no negative values")

@@ -1,5 +1,5 @@
 // Package health measures the node itself: cores, memory, disks, network cards and services. It reports a problem when a reading stays
-// beyond its norm. Readings are kept on the node that took them, and GET /v1/health collects them from all nodes.
+// beyond its threshold. Readings are kept on the node that took them, and GET /v1/health collects them from all nodes.
 package health
 
 import (
@@ -30,7 +30,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Loops:    loops,
 			Answers:  map[string]fsm.Answerer{topic: answer},
-			Problems: problems(&cfg.Norms, s.Now),
+			Problems: problems(&cfg.Thresholds, s.Now),
 			Routes: []api.Route{api.Get("/v1/health", "health", "Show the load and health of nodes", api.ScopeViewer,
 				health, wire.CodeNotFound)},
 		}

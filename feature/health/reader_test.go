@@ -90,7 +90,7 @@ func TestWhatIsMissingIsUnknown(t *testing.T) {
 	if len(f.Unknown) != 8 || f.Unknown[0] != (Unknown{"cpu", "there is no " + dir + "/stat"}) {
 		t.Errorf("%d unknown: %+v", len(f.Unknown), f.Unknown)
 	}
-	for _, r := range rules(&defaults().Norms) {
+	for _, r := range rules(&defaults().Thresholds) {
 		if v, text := r.worst(f); text != "" && v > 0 {
 			t.Errorf("%s judges what is unknown: %g, %s", r.code, v, text)
 		}

@@ -11,17 +11,17 @@ import (
 
 // rule finds one kind of problem.
 type rule struct {
-	code   string
-	figure string // name of its value for other features, see docs/monitoring.md; "" if they do not get it
-	norm   Norm
-	low    bool // small values are bad
-	advice string
-	// worst returns the value that is compared with the norm, and a text that describes it. The text is empty if the value is unknown.
+	code      string
+	figure    string // name of its value for other features, see docs/monitoring.md; "" if they do not get it
+	threshold Threshold
+	low       bool // small values are bad
+	advice    string
+	// worst returns the value that is compared with the threshold, and a text that describes it. The text is empty if the value is unknown.
 	worst func(f *Figures) (value float64, text string)
 }
 
-// rules returns a rule for each norm. docs/problems.md has their problems and advice.
-func rules(n *Norms) []rule {
+// rules returns a rule for each threshold. docs/problems.md has their problems and advice.
+func rules(n *Thresholds) []rule {
 	return []rule{
 		{"cpu_busy", "cpu_busy", n.CPUBusy, false, "Move VMs to other nodes, or limit the CPU time of those that use most.", cpuBusy},
 		{"cpu_pressure", "cpu_wait", n.CPUPressure, false,
@@ -156,24 +156,24 @@ func serviceDown(f *Figures) (float64, string) {
 	return float64(len(down)), strings.Join(down, ", ")
 }
 
-// judge compares a value with its norm. A problem begins when the value has been beyond the limit for the time of the norm, and ends when
-// the value is better than Recover, so that a value near the limit does not begin and end it again and again.
+// judge compares a value with its threshold. A problem begins when the value has been beyond the limit for the time of the threshold, and
+// ends when the value is better than Recover, so that a value near the limit does not begin and end it again and again.
 type judge struct {
 	rule
 	since   time.Time // since when the value has been beyond the limit; zero if it is not
-	lasting bool      // it has been beyond the limit for the time of the norm
+	lasting bool      // it has been beyond the limit for the time of the threshold
 }
 
-// problems returns a problem for each norm. now returns the present figures.
-func problems(n *Norms, now func() *Figures) []feature.Problem {
+// problems returns a problem for each threshold. now returns the present figures.
+func problems(n *Thresholds, now func() *Figures) []feature.Problem {
 	var out []feature.Problem
 	for _, r := range rules(n) {
-		if r.norm.Limit == 0 {
+		if r.threshold.Limit == 0 {
 			continue
 		}
 		j := &judge{rule: r}
 		out = append(out, feature.Problem{
-			Code: r.code, Severity: fsm.Warning, After: r.norm.For.Duration, Advice: r.advice,
+			Code: r.code, Severity: fsm.Warning, After: r.threshold.For.Duration, Advice: r.advice,
 			Look: func(at time.Time) string { return j.look(at, now()) },
 		})
 	}
@@ -188,11 +188,11 @@ func (j *judge) look(at time.Time, f *Figures) string {
 		value, text = j.worst(f)
 	}
 	switch {
-	case text != "" && j.beyond(value, j.norm.Limit):
+	case text != "" && j.beyond(value, j.threshold.Limit):
 		if j.since.IsZero() {
 			j.since = at
 		}
-		j.lasting = j.lasting || at.Sub(j.since) >= j.norm.For.Duration
+		j.lasting = j.lasting || at.Sub(j.since) >= j.threshold.For.Duration
 		return text
 	case text != "" && j.lasting && j.beyond(value, j.recover()):
 		return text
@@ -212,10 +212,10 @@ func (j *judge) beyond(value, limit float64) bool {
 func (j *judge) recover() float64 {
 	const fifth = 0.2
 	switch {
-	case j.norm.Recover != 0:
-		return j.norm.Recover
+	case j.threshold.Recover != 0:
+		return j.threshold.Recover
 	case j.low:
-		return j.norm.Limit * (1 + fifth)
+		return j.threshold.Limit * (1 + fifth)
 	}
-	return j.norm.Limit * (1 - fifth)
+	return j.threshold.Limit * (1 - fifth)
 }

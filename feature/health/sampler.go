@@ -132,7 +132,7 @@ func (s *sampler) publish(ctx context.Context, n feature.Node) error {
 // one.
 func samples(node string, begin time.Time, f *Figures) *feature.Samples {
 	out := &feature.Samples{Kind: "health", Begin: begin, Length: time.Minute, Rows: []feature.Sample{{ID: node}}}
-	for _, r := range rules(&Norms{}) {
+	for _, r := range rules(&Thresholds{}) {
 		if r.figure == "" {
 			continue
 		}

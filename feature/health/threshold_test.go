@@ -13,22 +13,22 @@ import (
 )
 
 // TestAProblemBeginsAndEndsOnce judges a value each second. judge returns a problem at once, and the agent reports it only after it has
-// lasted for Norm.For.
+// lasted for Threshold.For.
 func TestAProblemBeginsAndEndsOnce(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		norm   Norm
-		low    bool
-		values []float64
-		want   string // one character for each value, x if it is a problem
+		name      string
+		threshold Threshold
+		low       bool
+		values    []float64
+		want      string // one character for each value, x if it is a problem
 	}{
-		{"at its limit again and again", Norm{Limit: 90}, false, []float64{50, 89, 90, 89, 90, 73, 72, 71, 89, 90}, "..xxxxx..x"},
-		{"a low value, with an end of its own", Norm{Limit: 5, Recover: 8}, true, []float64{9, 6, 5, 7, 8, 9, 7}, "..xxx.."},
-		{"too short to count, so there is nothing to recover from", Norm{Limit: 90, For: configtype.Duration{Duration: 2 * time.Second}}, false,
+		{"at its limit again and again", Threshold{Limit: 90}, false, []float64{50, 89, 90, 89, 90, 73, 72, 71, 89, 90}, "..xxxxx..x"},
+		{"a low value, with an end of its own", Threshold{Limit: 5, Recover: 8}, true, []float64{9, 6, 5, 7, 8, 9, 7}, "..xxx.."},
+		{"too short to count, so there is nothing to recover from", Threshold{Limit: 90, For: configtype.Duration{Duration: 2 * time.Second}}, false,
 			[]float64{95, 95, 85, 95, 95, 95, 85, 10}, "xx.xxxx."},
 	} {
 		value := 0.0
-		j := &judge{rule: rule{norm: c.norm, low: c.low, worst: func(*Figures) (float64, string) { return value, "wrong" }}}
+		j := &judge{rule: rule{threshold: c.threshold, low: c.low, worst: func(*Figures) (float64, string) { return value, "wrong" }}}
 		got := []byte(strings.Repeat(".", len(c.values)))
 		for i, v := range c.values {
 			if value = v; j.look(time.Unix(int64(i), 0), &Figures{}) != "" {
@@ -61,7 +61,7 @@ func figures() *Figures {
 	}
 }
 
-// TestEveryProblem gives a busy host one problem after the other, and checks that the docs have the problem, its advice and its norm.
+// TestEveryProblem gives a busy host one problem after the other, and checks that the docs have the problem, its advice and its threshold.
 func TestEveryProblem(t *testing.T) {
 	ill := map[string]struct {
 		how  func(f *Figures)
@@ -81,24 +81,24 @@ func TestEveryProblem(t *testing.T) {
 		"service_down":    {func(f *Figures) { f.Services[0] = Service{Name: "libvirtd", State: "failed", Down: true} }, "libvirtd is failed"},
 	}
 	problemsMD, healthMD := read(t, "../../docs/problems.md"), read(t, "../../docs/monitoring.md")
-	norms := defaults().Norms
+	thresholds := defaults().Thresholds
 	f := figures()
 	byDefault := map[string]bool{}
-	for _, p := range problems(&norms, func() *Figures { return f }) {
+	for _, p := range problems(&thresholds, func() *Figures { return f }) {
 		byDefault[p.Code] = true
 		if wrong := p.Look(time.Now()); wrong != "" {
 			t.Errorf("a busy host without a fault has %s: %s", p.Code, wrong)
 		}
 	}
-	for _, r := range rules(&norms) {
-		limit := fmt.Sprintf("%g", r.norm.Limit)
+	for _, r := range rules(&thresholds) {
+		limit := fmt.Sprintf("%g", r.threshold.Limit)
 		if !byDefault[r.code] {
 			limit = "off"
 		}
 		if line := fmt.Sprintf("| `%s` | %s", r.code, limit); !strings.Contains(healthMD, line) {
 			t.Errorf("docs/monitoring.md does not say %q", line)
 		}
-		if lasting := " | " + strings.TrimSuffix(r.norm.For.String(), "0s") + " |"; !strings.Contains(healthMD, lasting) {
+		if lasting := " | " + strings.TrimSuffix(r.threshold.For.String(), "0s") + " |"; !strings.Contains(healthMD, lasting) {
 			t.Errorf("docs/monitoring.md does not say %q", lasting)
 		}
 		if !strings.Contains(problemsMD, "\n| `"+r.code+"` | warning | ") || !strings.Contains(problemsMD, "| "+r.advice+" |\n") {
@@ -111,8 +111,8 @@ func TestEveryProblem(t *testing.T) {
 		}
 		f = figures()
 		i.how(f)
-		if r.norm.Limit == 0 {
-			r.norm.Limit = 98 // rules that are off by default compare percentages
+		if r.threshold.Limit == 0 {
+			r.threshold.Limit = 98 // rules that are off by default compare percentages
 		}
 		if got := (&judge{rule: r}).look(time.Now(), f); !strings.Contains(got, i.says) {
 			t.Errorf("%s: %q does not say %q", r.code, got, i.says)
@@ -155,7 +155,7 @@ func TestConfig(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
-		if n := c.Norms.DiskFull; n.For.Duration != time.Minute {
+		if n := c.Thresholds.DiskFull; n.For.Duration != time.Minute {
 			t.Errorf("%s: the time of a norm is lost: %+v", text, n)
 		}
 	}

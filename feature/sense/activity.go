@@ -18,15 +18,15 @@ type activity struct {
 // Answer answers usage.AskActivity.
 func (a *activity) Answer(_ context.Context, spans []usage.Span) *[]usage.Activity {
 	view, behind := a.view(), time.Until(a.now()).Round(time.Second) // the steps are by this node's clock, which may be wrong
-	sets, all := ceilingSetsOf(view), make([]usage.Activity, len(spans))
+	sets, all := thresholdSetsOf(view), make([]usage.Activity, len(spans))
 	for i, span := range spans {
 		c, counted := map[string]column{"guessing": loginsOut, "mail": mailOut, "scan": scannedOut}[span.Kind]
 		vm, known := view.VM(span.VM)
 		if !counted || !known {
 			continue
 		}
-		ceilings, _ := sets.of(vm)
-		if all[i].Ceiling = ceilings[span.Kind]; c != scannedOut { // the ceilings of guessing and mail are per minute
+		thresholds, _ := sets.of(vm)
+		if all[i].Ceiling = thresholds[span.Kind]; c != scannedOut { // the thresholds of guessing and mail are per minute
 			all[i].Ceiling /= time.Minute.Seconds()
 		}
 		all[i].Steps = a.past.steps(&span, c, behind)

@@ -9,7 +9,7 @@ import (
 
 var (
 	_ = objects.Configure(objects.Section{
-		Name: "thresholds", Order: 50, Kind: &kindCeilings.Info, Put: "put-ceilings", Delete: objects.DeleteDirectly, Merges: true,
+		Name: "thresholds", Order: 50, Kind: &kindThresholds.Info, Put: "put-ceilings", Delete: objects.DeleteDirectly, Merges: true,
 		Canonical: objects.PrefixAfter(ofPrefix),
 	})
 	_ = objects.Configure(objects.Section{

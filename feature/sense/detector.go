@@ -28,20 +28,20 @@ type detector struct {
 	logs  *logReader    // nil: incidents get no lines of logs
 	gates follow.Blocks // only for the loop readDiscarded
 
-	mu       sync.Mutex
-	last     time.Time // when look was called last
-	steps    int
-	passed   float64                  // steps since the first call of look
-	ceilings map[string][]float64     // by VM, in the order of the rules, for VMs with ceilings of their own; under "" those of the fleet
-	feed     follow.Feed              // tells when ceilings and profiles must be read again
-	least    uint64                   // packets a second; with fewer, only ceilings for a whole minute can be reached
-	habits   map[string]*detect.Habit // by VM
-	left     map[string]*detect.Habit // of VMs that have moved to other nodes, until takeLeft
-	open     map[[2]string]*open      // by VM and kind
-	budget   budget
+	mu         sync.Mutex
+	last       time.Time // when look was called last
+	steps      int
+	passed     float64                  // steps since the first call of look
+	thresholds map[string][]float64     // by VM, in the order of the rules, for VMs with thresholds of their own; under "" those of the fleet
+	feed       follow.Feed              // tells when thresholds and profiles must be read again
+	least      uint64                   // packets a second; with fewer, only thresholds for a whole minute can be reached
+	habits     map[string]*detect.Habit // by VM
+	left       map[string]*detect.Habit // of VMs that have moved to other nodes, until takeLeft
+	open       map[[2]string]*open      // by VM and kind
+	budget     budget
 	// discarded has, for each VM that is attacked or has a gate, the packets to it that were discarded by blocks in the last second.
 	discarded map[string]discarded
-	// small has the floods of the last second that are below their ceilings.
+	// small has the floods of the last second that are below their thresholds.
 	small []smallFlood
 	peaks recentPeaks
 
@@ -75,11 +75,11 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	view := d.node.View()
-	if d.ceilings == nil || stepped {
+	if d.thresholds == nil || stepped {
 		var changed bool
 		view, changed = d.feed.Changed(d.node.View, d.node.Watch, mayChangeProfiles)
 		if changed || d.lacksProfile(traffic) {
-			d.readCeilings(view, d.judgedVMs(view, traffic))
+			d.readThresholds(view, d.judgedVMs(view, traffic))
 		}
 	}
 	if stepped {
@@ -105,7 +105,7 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 		}
 		h.Rest(min(1, d.passed-passed-h.At))
 		h.At, h.Clock = d.passed, float64(now.UnixMilli())/1000-passed
-		for _, f := range detect.Judge(d.rulesOf(vm), d.ceilingsOf(vm), h, &m, passed) {
+		for _, f := range detect.Judge(d.rulesOf(vm), d.thresholdsOf(vm), h, &m, passed) {
 			if !d.causedByBlocks(view, vm, f, &m) {
 				d.track(now, view, vm, f, &m, adopt)
 			}
@@ -147,36 +147,36 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 	return d.least
 }
 
-func (d *detector) ceilingsOf(vm string) []float64 {
-	if own, found := d.ceilings[vm]; found {
+func (d *detector) thresholdsOf(vm string) []float64 {
+	if own, found := d.thresholds[vm]; found {
 		return own
 	}
-	return d.ceilings[""]
+	return d.thresholds[""]
 }
 
-func (d *detector) readCeilings(view *fsm.View, vms map[string]*fsm.VM) {
-	sets := ceilingSetsOf(view)
+func (d *detector) readThresholds(view *fsm.View, vms map[string]*fsm.VM) {
+	sets := thresholdSetsOf(view)
 	d.readProfiles(view, sets, vms)
 	d.durations = minDurations(view)
-	d.ceilings = map[string][]float64{"": sets.fleet.byRule(d.rules)}
+	d.thresholds = map[string][]float64{"": sets.fleet.byRule(d.rules)}
 	if len(sets.accounts)+len(sets.prefixes)+len(sets.vms) > 0 {
 		for _, vm := range vms {
 			if all, own := sets.of(vm); own {
-				d.ceilings[vm.ID] = all.byRule(d.rules)
+				d.thresholds[vm.ID] = all.byRule(d.rules)
 			}
 		}
 	}
 	least := math.Inf(1)
-	for _, ceilings := range d.ceilings {
+	for _, thresholds := range d.thresholds {
 		for i, r := range d.rules {
-			if ceilings[i] == 0 || r.Minute {
+			if thresholds[i] == 0 || r.Minute {
 				continue
 			}
 			if r.Mbit { // as a number of packets of the greatest usual length
-				least = min(least, ceilings[i]*1e6/8/1514)
+				least = min(least, thresholds[i]*1e6/8/1514)
 				continue
 			}
-			least = min(least, ceilings[i])
+			least = min(least, thresholds[i])
 			if r.Sudden > 0 {
 				least = min(least, r.Sudden)
 			}
@@ -238,7 +238,7 @@ func (d *detector) lookAt(o *open, r *detect.Rule, m *detect.Moment) {
 		rate = total(&m.Second.Out).packets
 	}
 	select {
-	case d.looks <- look{id: o.id, kind: r.ID, at: m.At, out: r.FromVM, rate: rate, ceiling: o.record.Ceiling,
+	case d.looks <- look{id: o.id, kind: r.ID, at: m.At, out: r.FromVM, rate: rate, threshold: o.record.Ceiling,
 		expected: r.ExpectedRemotes(m)}:
 	default:
 		o.record.Seen = &Seen{At: d.last.UTC(), Node: d.node.ID, Problem: "the node looked at the packets of other incidents"}
@@ -287,8 +287,8 @@ func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *detect.Mome
 }
 
 // rename changes the kind of an incident that began less than two seconds ago to the more specific kind in f, and returns the incident; nil
-// if there is none to rename. While a flood grows, it can reach the ceiling of a general kind, such as "scan", before the ceiling of its
-// own kind.
+// if there is none to rename. While a flood grows, it can reach the threshold of a general kind, such as "scan", before the threshold of
+// its own kind.
 func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 	specific := &d.rules[f.Rule]
 	for i := f.Rule + 1; i < len(d.rules); i++ {

@@ -66,8 +66,8 @@ func TestFastTCPIsNoIncident(t *testing.T) {
 			t.Fatalf("the %s was not counted", name)
 		}
 		for _, r := range detect.Rules() {
-			if value := r.Measure(&detect.Moment{Whole: true, Second: passed.Counts}); value > r.Ceiling/2 {
-				t.Errorf("the %s measures %.0f as %s, whose threshold is %.0f", name, value, r.ID, r.Ceiling)
+			if value := r.Measure(&detect.Moment{Whole: true, Second: passed.Counts}); value > r.Threshold/2 {
+				t.Errorf("the %s measures %.0f as %s, whose threshold is %.0f", name, value, r.ID, r.Threshold)
 			}
 		}
 		if a := detect.SplitAttack(&passed.In, &passed.Out); a.TCP > size/20 {

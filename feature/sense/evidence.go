@@ -39,11 +39,11 @@ const (
 
 // look is a request to look at the packets of an incident.
 type look struct {
-	id, kind string
-	at       detect.Spot
-	out      bool
-	rate     float64 // all packets of the VM in that direction, a second
-	ceiling  float64 // the least value that counts as an incident
+	id, kind  string
+	at        detect.Spot
+	out       bool
+	rate      float64 // all packets of the VM in that direction, a second
+	threshold float64 // the least value that counts as an incident
 
 	expected []netip.Prefix // traffic with these has not counted towards the incident
 }
@@ -177,7 +177,7 @@ func (e *evidence) prove(ctx context.Context, l *look, of *incident.Summary) {
 	if len(main) == 0 {
 		return
 	}
-	proven, err := capture.ProveSources(ctx, l.at.On, main, l.ceiling)
+	proven, err := capture.ProveSources(ctx, l.at.On, main, l.threshold)
 	if err != nil {
 		e.node.Log.Warn("it is not known whether the sources of an attack are forged", "incident", l.id, "err", err)
 		return

@@ -162,7 +162,7 @@ func TestAFloodIsNamed(t *testing.T) {
 	received := receiver(t)
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "10.0.0.2")
-	fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: ofFleet, Data: `{"udp_flood": 500, "reflection": 500}`})
+	fleet.Apply(fsm.PutObject{Kind: kindThresholds.Name(), ID: ofFleet, Data: `{"udp_flood": 500, "reflection": 500}`})
 	parts := start(t, fleet, map[string][]fsm.NIC{"vm-1": {{Tap: "tap0"}}})
 	var sent int64
 	// The reflection comes first. If it followed the UDP flood at once, the detector would change the kind of the flood's incident instead of
@@ -254,7 +254,7 @@ func TestAFloodOfAContainer(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("ct-2", "flooded", "n1", "10.0.0.2")
 	fleet.RunVM("ct-3", "other", "n1", "10.0.0.3")
-	fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: ofFleet, Data: `{"reflection": 500}`})
+	fleet.Apply(fsm.PutObject{Kind: kindThresholds.Name(), ID: ofFleet, Data: `{"reflection": 500}`})
 	parts := start(t, fleet, map[string][]fsm.NIC{"ct-2": {{Addresses: []netip.Addr{netip.MustParseAddr("10.0.0.2")}}},
 		"ct-3": {{Addresses: []netip.Addr{netip.MustParseAddr("10.0.0.3")}}}})
 	other, err := net.Dial("udp4", "10.0.0.3:9000")

@@ -37,7 +37,7 @@ func gatedOn(view *fsm.View, gates []*fsm.Block, node string) (ids []string) {
 
 // behindGate returns the rule that applies to a VM if the packets that its gate discards are counted, too. The gate lets the flood through
 // up to its rate, so those packets show its kind. If they show none, it is a flood of any packets.
-func behindGate(all []detect.Rule, ceilings []float64, m *detect.Moment, s *discarded, rate uint64) (f detect.Finding, applies bool) {
+func behindGate(all []detect.Rule, thresholds []float64, m *detect.Moment, s *discarded, rate uint64) (f detect.Finding, applies bool) {
 	f.Rule = slices.IndexFunc(all, func(r detect.Rule) bool { return !r.FromVM && !r.Whole })
 	most := min(fewPackets, float64(rate)/2)
 	for i := range all {
@@ -48,7 +48,7 @@ func behindGate(all []detect.Rule, ceilings []float64, m *detect.Moment, s *disc
 	if s.synFlood.packets > s.gated.packets/2 { // the connections of a busy server hide the few forged ones that pass
 		f.Rule = slices.IndexFunc(all, func(r detect.Rule) bool { return r.ID == kindSYNFlood })
 	}
-	f.Value, f.Limit = s.passed(&all[f.Rule], m)+s.gatedAttack(&all[f.Rule]).packets, ceilings[f.Rule]
+	f.Value, f.Limit = s.passed(&all[f.Rule], m)+s.gatedAttack(&all[f.Rule]).packets, thresholds[f.Rule]
 	return f, f.Limit > 0 && f.Value >= f.Limit
 }
 
@@ -60,7 +60,7 @@ func (d *detector) trackGated(now time.Time, view *fsm.View, traffic map[string]
 		if !here || !known || s.gated.packets == 0 || d.underAttack(id) {
 			continue
 		}
-		if f, applies := behindGate(d.rules, d.ceilingsOf(id), &m, &s, gateRate(view, vm)); applies {
+		if f, applies := behindGate(d.rules, d.thresholdsOf(id), &m, &s, gateRate(view, vm)); applies {
 			if adopt(); !d.underAttack(id) { // it may have begun on another node, as another kind
 				d.track(now, view, id, f, &m, adopt)
 			}

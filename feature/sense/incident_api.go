@@ -121,24 +121,24 @@ func incidentPackets(ctx context.Context, f api.Fleet, in *incidentInput) (*pack
 	return &packetsOutput{"application/vnd.tcpdump.pcap", *data}, nil
 }
 
-type ceilingsInput struct {
+type thresholdsInput struct {
 	VM      string `query:"vm" maxLength:"255" doc:"Show the thresholds that apply to this VM. Without a parameter, those for VMs without thresholds of their own"`
 	Account string `query:"account" maxLength:"255" doc:"Show those for VMs of this account without thresholds of their own"`
 	Prefix  string `query:"prefix" maxLength:"64" doc:"Show those for VMs with an address in this prefix, without thresholds of their own" example:"192.0.2.0/24"`
 	Sudden  bool   `query:"sudden" doc:"Show instead the lower values from which a sudden change is an incident. A kind whose threshold was set has none"`
 }
 
-func ceilings(_ context.Context, f api.Fleet, in *ceilingsInput) (*feature.Output[Ceilings], error) {
+func thresholds(_ context.Context, f api.Fleet, in *thresholdsInput) (*feature.Output[Thresholds], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
 	}
-	sets := ceilingSetsOf(f.View())
+	sets := thresholdSetsOf(f.View())
 	if known, ok := f.View().VM(vm); ok && in.Sudden {
-		return &feature.Output[Ceilings]{Body: sets.sudden(sets.specific(vm, known.Owner, known.OwnAddresses))}, nil
+		return &feature.Output[Thresholds]{Body: sets.sudden(sets.specific(vm, known.Owner, known.OwnAddresses))}, nil
 	}
 	if in.VM != "" && !in.Sudden {
-		return &feature.Output[Ceilings]{Body: ceilingsOf(f.View(), vm)}, nil
+		return &feature.Output[Thresholds]{Body: thresholdsOf(f.View(), vm)}, nil
 	}
 	var inside []netip.Prefix
 	if in.Prefix != "" {
@@ -153,7 +153,7 @@ func ceilings(_ context.Context, f api.Fleet, in *ceilingsInput) (*feature.Outpu
 	if in.Sudden {
 		all = sets.sudden(sets.specific(vm, in.Account, addresses))
 	}
-	return &feature.Output[Ceilings]{Body: all}, nil
+	return &feature.Output[Thresholds]{Body: all}, nil
 }
 
 // parsePrefix reads a prefix in any form that a block can have, and removes the bits beyond its length. The error names the field.
@@ -168,11 +168,11 @@ func parsePrefix(field, text string) (netip.Prefix, error) {
 	return p, nil
 }
 
-// ceilingsObject checks the body of PUT /v1/ceilings/{id} and returns the id of the object to write. Kinds that are missing in the body
-// keep their ceilings.
-func ceilingsObject(f api.Fleet, id string, body *Ceilings) (string, error) {
+// thresholdsObject checks the body of PUT /v1/ceilings/{id} and returns the id of the object to write. Kinds that are missing in the body
+// keep their thresholds.
+func thresholdsObject(f api.Fleet, id string, body *Thresholds) (string, error) {
 	for _, kind := range slices.Sorted(maps.Keys(*body)) {
-		if err := (Ceilings{kind: (*body)[kind]}).Validate(); err != nil {
+		if err := (Thresholds{kind: (*body)[kind]}).Validate(); err != nil {
 			p := api.Refuse(wire.CodeInvalid, "%s", err)
 			p.Errors = []wire.FieldError{{Location: "body." + kind, Message: p.Detail}}
 			return "", p
@@ -197,7 +197,7 @@ func ceilingsObject(f api.Fleet, id string, body *Ceilings) (string, error) {
 		}
 		object = ofVM + vm.ID
 	}
-	set, _ := kindCeilings.Get(f.View(), object)
+	set, _ := kindThresholds.Get(f.View(), object)
 	for kind, v := range set {
 		if _, given := (*body)[kind]; !given {
 			(*body)[kind] = v
@@ -206,7 +206,7 @@ func ceilingsObject(f api.Fleet, id string, body *Ceilings) (string, error) {
 	return object, nil
 }
 
-// quiet is how long the value must stay below the ceiling until the incident ends.
+// quiet is how long the value must stay below the threshold until the incident ends.
 const quiet = time.Minute
 
 // newestFirst returns the incidents of a VM, or of all VMs if vm is empty. Open incidents come before ended ones, and in both groups

@@ -19,7 +19,7 @@ type incidentCmd struct {
 	Ls         incidentLsCmd     `cmd:"" aliases:"list" several:"" list:"began..ended" help:"List incidents, those that still last first."`
 	Show       incidentShowCmd   `cmd:"" several:"" help:"Show an incident: its course, main addresses and ports, and blocks."`
 	Export     incidentExportCmd `cmd:"" help:"Write an incident into a folder: a summary, all data as JSON, and the packets."`
-	Thresholds ceilingsCmd       `cmd:"" list:"" help:"Show and set the thresholds at which traffic becomes an incident."`
+	Thresholds thresholdsCmd     `cmd:"" list:"" help:"Show and set the thresholds at which traffic becomes an incident."`
 	Overrides  overridesCmd      `cmd:"" list:"" help:"List all thresholds that were set for the fleet, prefixes, accounts and VMs."`
 	Expect     expectCmd         `cmd:"" several:"" help:"Mark an incident as expected: lift its response's blocks, and exempt the VM from this kind up to a rate."`
 	Ignore     ignoreCmd         `cmd:"" several:"" help:"Have detectors ignore a destination for all VMs, such as your mail relay."`
@@ -61,7 +61,7 @@ func codeWithName(t console.Terminal, kind string) string {
 	return kind + " (" + language.IncidentName(language.English, kind) + ")"
 }
 
-type ceilingsCmd struct {
+type thresholdsCmd struct {
 	VM      string `placeholder:"VM" xor:"of" help:"Thresholds of this VM alone: its id, or a unique name."`
 	Account string `placeholder:"ACCOUNT" xor:"of" help:"Thresholds of the VMs of this account."`
 	Prefix  string `placeholder:"PREFIX" xor:"of" help:"Thresholds of the VMs with an address in this prefix, as in 192.0.2.0/24."`
@@ -70,17 +70,17 @@ type ceilingsCmd struct {
 }
 
 // Validate implements kong's check of arguments.
-func (c *ceilingsCmd) Validate() error {
-	_, err := c.ceilings()
+func (c *thresholdsCmd) Validate() error {
+	_, err := c.thresholds()
 	return err
 }
 
-func (c *ceilingsCmd) ceilings() (Ceilings, error) {
-	set := Ceilings{}
+func (c *thresholdsCmd) thresholds() (Thresholds, error) {
+	set := Thresholds{}
 	for _, text := range c.Set {
 		kind, number, _ := strings.Cut(text, "=")
 		if number == "default" {
-			if err := (Ceilings{kind: 0}).Validate(); err != nil {
+			if err := (Thresholds{kind: 0}).Validate(); err != nil {
 				return nil, err
 			}
 			continue
@@ -94,8 +94,8 @@ func (c *ceilingsCmd) ceilings() (Ceilings, error) {
 	return set, set.Validate()
 }
 
-// of returns the id of the ceilings to set, as PUT /v1/ceilings/{id} takes it.
-func (c *ceilingsCmd) of() string {
+// of returns the id of the thresholds to set, as PUT /v1/ceilings/{id} takes it.
+func (c *thresholdsCmd) of() string {
 	switch {
 	case c.VM == ofFleet, strings.HasPrefix(c.VM, ofAccount), strings.HasPrefix(c.VM, ofPrefix):
 		return ofVM + c.VM // without the prefix, this name would mean something else
@@ -109,8 +109,8 @@ func (c *ceilingsCmd) of() string {
 	return ofFleet
 }
 
-func (c *ceilingsCmd) Run(ctx context.Context, t console.Terminal) error {
-	set, err := c.ceilings()
+func (c *thresholdsCmd) Run(ctx context.Context, t console.Terminal) error {
+	set, err := c.thresholds()
 	if err != nil {
 		return err
 	}
@@ -127,13 +127,13 @@ func (c *ceilingsCmd) Run(ctx context.Context, t console.Terminal) error {
 		}
 	}
 	return console.Show(ctx, t, "/v1/ceilings", map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix},
-		func(now *Ceilings) error {
-			var sudden Ceilings
+		func(now *Thresholds) error {
+			var sudden Thresholds
 			if err := t.Get(ctx, "/v1/ceilings", c.suddenQuery(), &sudden); err != nil {
 				return err
 			}
 			var rows [][]string
-			for _, k := range kindsWithCeilings() {
+			for _, k := range kindsWithThresholds() {
 				value := strconv.FormatFloat((*now)[k.ID], 'f', -1, 64)
 				if value == "0" {
 					value = "off"
@@ -151,7 +151,7 @@ func (c *ceilingsCmd) Run(ctx context.Context, t console.Terminal) error {
 		})
 }
 
-func (c *ceilingsCmd) suddenQuery() url.Values {
+func (c *thresholdsCmd) suddenQuery() url.Values {
 	query := url.Values{"sudden": {"true"}}
 	for name, value := range map[string]string{"vm": c.VM, "account": c.Account, "prefix": c.Prefix} {
 		if value != "" {

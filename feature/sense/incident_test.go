@@ -169,10 +169,10 @@ func TestSmallRisesOfAPeakSpareTheBudget(t *testing.T) {
 	}
 }
 
-func TestCeilings(t *testing.T) {
+func TestThresholds(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
-	set := func(id, data string) { fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: id, Data: data}) }
+	set := func(id, data string) { fleet.Apply(fsm.PutObject{Kind: kindThresholds.Name(), ID: id, Data: data}) }
 	w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 	w.guests["vm-1"] = []string{"tap0"}
 	scan := count.Direction{Packets: 500, TCPNew: 300, Unanswered: 300, Targets: 300}
@@ -186,7 +186,7 @@ func TestCeilings(t *testing.T) {
 	if got := summary(fleet); got != "scan on n1, goes on, 300" {
 		t.Errorf("with a ceiling of its own: %s", got)
 	}
-	for _, bad := range []Ceilings{{"scam": 1}, {"quota_used": 1}, {"scan": -1}, {"scan": math.NaN()}, {"scan": math.Inf(1)}} {
+	for _, bad := range []Thresholds{{"scam": 1}, {"quota_used": 1}, {"scan": -1}, {"scan": math.NaN()}, {"scan": math.Inf(1)}} {
 		if bad.Validate() == nil {
 			t.Errorf("%v is accepted", bad)
 		}
@@ -226,7 +226,7 @@ func TestTheLeaderTidiesIncidents(t *testing.T) {
 	}
 }
 
-// TestQuietGuestsAreJudgedOnceAStep: within a step, the detector leaves out guests with too few packets for any ceiling. Incidents must
+// TestQuietGuestsAreJudgedOnceAStep: within a step, the detector leaves out guests with too few packets for any threshold. Incidents must
 // begin at the same tick as if it judged all guests each time.
 func TestQuietGuestsAreJudgedOnceAStep(t *testing.T) {
 	for _, flood := range []uint64{3_000, 30_000} {
@@ -284,7 +284,7 @@ func TestAnIncidentKeepsItsOwner(t *testing.T) {
 // TestAnIncidentLivesAsLongAsTheAttack: blocks keep the flood from the VM, and from the counters at its interface. The discarded packets
 // still count as the attack, but not the few that clients send when they try again.
 func TestAnIncidentLivesAsLongAsTheAttack(t *testing.T) {
-	const flood = 200_000 // twice the ceiling
+	const flood = 200_000 // twice the threshold
 	udp := func(n uint64) count.Counts {
 		return count.Counts{In: count.Direction{Packets: n, UDP: n, Bytes: 60 * n}}
 	}

@@ -159,7 +159,7 @@ func ordinary() map[string]func(t *rapid.T) func(i int) detect.Moment {
 				return second(both(website(5), count.Counts{Out: count.Direction{Packets: packets, UDP: packets, Bytes: 1_358 * packets, Remotes: 1}}))
 			}
 		},
-		"victim that answers": func(t *rapid.T) func(int) detect.Moment { // the flood stays below the ceilings for attacks on a VM
+		"victim that answers": func(t *rapid.T) func(int) detect.Moment { // the flood stays below the thresholds for attacks on a VM
 			n := upTo(t, "packets", 1, 290_000)
 			return func(int) detect.Moment {
 				return second(count.Counts{In: count.Direction{Packets: n, Bytes: 60 * n, Remotes: n}, Out: count.Direction{Packets: n, Bytes: 54 * n,
@@ -184,12 +184,12 @@ func ordinary() map[string]func(t *rapid.T) func(i int) detect.Moment {
 	}
 }
 
-func defaults() (all []detect.Rule, ceilings []float64) {
+func defaults() (all []detect.Rule, thresholds []float64) {
 	all = detect.Rules()
 	for _, r := range all {
-		ceilings = append(ceilings, r.Ceiling)
+		thresholds = append(thresholds, r.Threshold)
 	}
-	return all, ceilings
+	return all, thresholds
 }
 
 // TestSlowOrdinaryTrafficIsNoIncident simulates ten minutes of each shape, from a VM of which nothing is known and from one that was quiet
@@ -197,7 +197,7 @@ func defaults() (all []detect.Rule, ceilings []float64) {
 //
 //test:norace it would take too long with the race detector
 func TestSlowOrdinaryTrafficIsNoIncident(t *testing.T) {
-	all, ceilings := defaults()
+	all, thresholds := defaults()
 	for name, shape := range ordinary() {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			at := shape(t)
@@ -205,12 +205,12 @@ func TestSlowOrdinaryTrafficIsNoIncident(t *testing.T) {
 			if rapid.Bool().Draw(t, "known as quiet") {
 				quietVM := detect.Moment{Whole: true, Second: website(2)}
 				for range detect.LearnSteps + 1 {
-					detect.Judge(all, ceilings, h, &quietVM, 1)
+					detect.Judge(all, thresholds, h, &quietVM, 1)
 				}
 			}
 			for i := range 600 * ticks {
 				m := at(i / ticks)
-				if found := detect.Judge(all, ceilings, h, &m, 1/float64(ticks)); len(found) > 0 {
+				if found := detect.Judge(all, thresholds, h, &m, 1/float64(ticks)); len(found) > 0 {
 					t.Fatalf("after %d s it is called %s: %.0f, limit %.0f", i/ticks, all[found[0].Rule].ID, found[0].Value, found[0].Limit)
 				}
 			}
@@ -218,26 +218,26 @@ func TestSlowOrdinaryTrafficIsNoIncident(t *testing.T) {
 	}
 }
 
-// TestAnAnnouncedNewsletter: 3,000 connections to mail servers a minute are an incident, unless the VM has a ceiling for them.
+// TestAnAnnouncedNewsletter: 3,000 connections to mail servers a minute are an incident, unless the VM has a threshold for them.
 func TestAnAnnouncedNewsletter(t *testing.T) {
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "news", "n1", "192.0.2.7")
 	news := website(20)
 	news.Out.TCPNew, news.Out.MailNew = 50, 50
-	for _, c := range []struct{ ceilings, want string }{{`{"mail": 5000}`, ""}, {`{}`, "mail"}} {
-		fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: ofVM + "vm-1", Data: c.ceilings})
+	for _, c := range []struct{ thresholds, want string }{{`{"mail": 5000}`, ""}, {`{}`, "mail"}} {
+		fleet.Apply(fsm.PutObject{Kind: kindThresholds.Name(), ID: ofVM + "vm-1", Data: c.thresholds})
 		w := watch(fleet, "n1", time.Unix(1_700_000_000, 0))
 		w.guests["vm-1"] = []string{"tap0"}
 		w.has(t, 600, news)
 		if got := w.kinds(); got != c.want {
-			t.Errorf("with the ceilings %s it is called %q, want %q", c.ceilings, got, c.want)
+			t.Errorf("with the ceilings %s it is called %q, want %q", c.thresholds, got, c.want)
 		}
 	}
 }
 
-// TestPublishedAttacks: with the default ceilings, a quiet VM with the traffic of a published attack has an incident within two seconds.
+// TestPublishedAttacks: with the default thresholds, a quiet VM with the traffic of a published attack has an incident within two seconds.
 func TestPublishedAttacks(t *testing.T) {
-	all, ceilings := defaults()
+	all, thresholds := defaults()
 	spam := detect.Moment{Whole: true, Second: website(20), Mail: 850}
 	for _, c := range []struct {
 		name, kind string
@@ -264,12 +264,12 @@ func TestPublishedAttacks(t *testing.T) {
 	} {
 		h, quiet := &detect.Habit{}, detect.Moment{Whole: true, Second: website(20)}
 		for range detect.LearnSteps + 1 {
-			detect.Judge(all, ceilings, h, &quiet, 1)
+			detect.Judge(all, thresholds, h, &quiet, 1)
 		}
 		c.has.Whole = true
 		found := ""
 		for range 2 * ticks {
-			for _, f := range detect.Judge(all, ceilings, h, &c.has, 1/float64(ticks)) {
+			for _, f := range detect.Judge(all, thresholds, h, &c.has, 1/float64(ticks)) {
 				found = all[f.Rule].ID
 			}
 		}
@@ -282,7 +282,7 @@ func TestPublishedAttacks(t *testing.T) {
 // flood is a published attack, or traffic of the same shape that a VM sends.
 type flood struct {
 	name, kind string
-	each       count.Counts // in a second, for each unit of the ceiling
+	each       count.Counts // in a second, for each unit of the threshold
 }
 
 func floods() []flood {
@@ -321,11 +321,11 @@ func floods() []flood {
 	}
 }
 
-// TestFloodsAreNamedWithinASecond lets each flood begin in the middle of a step, at twice the ceiling, on a VM that has a website. It must
-// be the only incident.
+// TestFloodsAreNamedWithinASecond lets each flood begin in the middle of a step, at twice the threshold, on a VM that has a website. It
+// must be the only incident.
 func TestFloodsAreNamedWithinASecond(t *testing.T) {
 	fleet := apitest.New(t)
-	defaults := ceilingsOf(fleet.View(), "")
+	defaults := thresholdsOf(fleet.View(), "")
 	for i, f := range floods() {
 		for begin := range ticks {
 			vm := fmt.Sprintf("vm-%d-%d", i, begin)
@@ -346,8 +346,8 @@ func TestFloodsAreNamedWithinASecond(t *testing.T) {
 	}
 }
 
-// TestSuddenFloodsGoOn: a VM that is known as quiet has floods below the ceilings, at three times the least value that can count as sudden
-// (rule.sudden). Each is named within two seconds, and still goes on after two minutes.
+// TestSuddenFloodsGoOn: a VM that is known as quiet has floods below the thresholds, at three times the least value that can count as
+// sudden (rule.sudden). Each is named within two seconds, and still goes on after two minutes.
 func TestSuddenFloodsGoOn(t *testing.T) {
 	fleet := apitest.New(t)
 	sudden := map[string]float64{}
@@ -378,10 +378,10 @@ func TestSuddenFloodsGoOn(t *testing.T) {
 	}
 }
 
-// TestCeilingsLieBetweenOrdinaryUseAndAttacks: on a VM of which nothing is known, the first value of each kind is not an incident, and the
-// second one is.
-func TestCeilingsLieBetweenOrdinaryUseAndAttacks(t *testing.T) {
-	all, ceilings := defaults()
+// TestThresholdsLieBetweenOrdinaryUseAndAttacks: on a VM of which nothing is known, the first value of each kind is not an incident, and
+// the second one is.
+func TestThresholdsLieBetweenOrdinaryUseAndAttacks(t *testing.T) {
+	all, thresholds := defaults()
 	shapes := map[string]count.Counts{}
 	for _, f := range floods() {
 		shapes[f.kind] = f.each
@@ -408,7 +408,7 @@ func TestCeilingsLieBetweenOrdinaryUseAndAttacks(t *testing.T) {
 			m := detect.Moment{Whole: true, Second: count.Counts{In: grow(shapes[kind].In, n), Out: grow(shapes[kind].Out, n)}}
 			m.Mail, m.Logins = m.Second.Out.MailNew, m.Second.Out.LoginNew
 			var found []string
-			for _, f := range detect.Judge(all, ceilings, &detect.Habit{}, &m, 1) {
+			for _, f := range detect.Judge(all, thresholds, &detect.Habit{}, &m, 1) {
 				found = append(found, all[f.Rule].ID)
 			}
 			return strings.Join(found, ", ")
@@ -440,10 +440,10 @@ func (w *watched) kinds() string {
 	return strings.Join(all, ", ")
 }
 
-// TestAChangeBelowTheCeiling: a quiet VM that is flooded a little has an incident, one with such traffic every day has none, and a VM has
+// TestAChangeBelowTheThreshold: a quiet VM that is flooded a little has an incident, one with such traffic every day has none, and a VM has
 // none before its usual traffic is known.
-func TestAChangeBelowTheCeiling(t *testing.T) {
-	all, ceilings := defaults()
+func TestAChangeBelowTheThreshold(t *testing.T) {
+	all, thresholds := defaults()
 	fragments := detect.Moment{Whole: true,
 		Second: count.Counts{In: count.Direction{Packets: 20_000, UDP: 20_000, Fragments: 20_000, Bytes: 30_000_000}}}
 	site := detect.Moment{Whole: true, Second: website(20)}
@@ -459,19 +459,19 @@ func TestAChangeBelowTheCeiling(t *testing.T) {
 	} {
 		h := &detect.Habit{}
 		for range c.steps {
-			detect.Judge(all, ceilings, h, &c.before, 1)
+			detect.Judge(all, thresholds, h, &c.before, 1)
 		}
 		for range 3 {
-			detect.Judge(all, ceilings, h, &fragments, 1)
+			detect.Judge(all, thresholds, h, &fragments, 1)
 		}
-		if found := detect.Judge(all, ceilings, h, &fragments, 1); (len(found) == 1 && all[found[0].Rule].ID == "fragments") != c.found {
+		if found := detect.Judge(all, thresholds, h, &fragments, 1); (len(found) == 1 && all[found[0].Rule].ID == "fragments") != c.found {
 			t.Errorf("%s: %+v", c.name, found)
 		}
 		if !c.found {
 			continue
 		}
 		lasts := 0
-		for len(detect.Judge(all, ceilings, h, &fragments, 1)) > 0 {
+		for len(detect.Judge(all, thresholds, h, &fragments, 1)) > 0 {
 			if lasts++; lasts > 24*3600 {
 				t.Fatal("a flood that goes on for a day is still an incident, although it should have become usual")
 			}

@@ -6,6 +6,6 @@ import (
 )
 
 var (
-	kindCeilings = objects.Extend[Ceilings](shared.ThresholdSets)
-	kindRecord   = objects.Extend[Record](shared.Incidents)
+	kindThresholds = objects.Extend[Thresholds](shared.ThresholdSets)
+	kindRecord     = objects.Extend[Record](shared.Incidents)
 )

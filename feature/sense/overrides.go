@@ -18,11 +18,11 @@ const overridesPath = "/v1/threshold-overrides"
 
 // thresholdOverride has the thresholds that were set for one target.
 type thresholdOverride struct {
-	ID         string    `json:"id" doc:"As for setting thresholds: fleet, prefix:PREFIX, account:NAME or vm:ID"`
-	VMName     string    `json:"vm_name,omitempty"`
-	Thresholds Ceilings  `json:"thresholds" doc:"By kind of incident; 0 switches the kind off"`
-	Actor      string    `json:"actor" doc:"Who has changed them last"`
-	ChangedAt  time.Time `json:"changed_at"`
+	ID         string     `json:"id" doc:"As for setting thresholds: fleet, prefix:PREFIX, account:NAME or vm:ID"`
+	VMName     string     `json:"vm_name,omitempty"`
+	Thresholds Thresholds `json:"thresholds" doc:"By kind of incident; 0 switches the kind off"`
+	Actor      string     `json:"actor" doc:"Who has changed them last"`
+	ChangedAt  time.Time  `json:"changed_at"`
 }
 
 type thresholdOverrides struct {
@@ -35,9 +35,9 @@ func overridesRoute() api.Route {
 
 func listOverrides(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[thresholdOverrides], error) {
 	view, out := f.View(), thresholdOverrides{Items: []thresholdOverride{}}
-	for o, set := range kindCeilings.All(view) {
+	for o, set := range kindThresholds.All(view) {
 		item := thresholdOverride{ID: objects.PrefixAfter(ofPrefix)(o.ID), Thresholds: set, Actor: o.Actor, ChangedAt: o.ChangedAt}
-		if vm, known := view.VM(kindCeilings.Owner(o).VM); known {
+		if vm, known := view.VM(kindThresholds.Owner(o).VM); known {
 			item.VMName = vm.Name
 		}
 		out.Items = append(out.Items, item)

@@ -57,7 +57,7 @@ func (d *detector) lacksProfile(traffic map[string]detect.Moment) bool {
 func mayChangeProfiles(e *fsm.Event) bool { return e.Block == nil || !e.Block.Target.Prefix.IsValid() }
 
 // readProfiles sets the profiles of some VMs, and under "" that of the fleet. The caller holds mu.
-func (d *detector) readProfiles(view *fsm.View, sets *ceilingSets, vms map[string]*fsm.VM) {
+func (d *detector) readProfiles(view *fsm.View, sets *thresholdSets, vms map[string]*fsm.VM) {
 	fleet := adjusted(d.rules, sets.setForFleet, ignoredDestinations(view))
 	d.profiles, d.remotes = map[string]profile{"": {rules: fleet}}, map[string][]netip.Prefix{}
 	for _, vm := range vms {
@@ -79,7 +79,7 @@ func (d *detector) readProfiles(view *fsm.View, sets *ceilingSets, vms map[strin
 
 // adjusted applies staff's settings to the detection rules. It adds the expected traffic of each kind of incident, and turns off the
 // detection of sudden changes for each kind that has its own threshold.
-func adjusted(rules []detect.Rule, set Ceilings, expected map[string][]detect.Expected) []detect.Rule {
+func adjusted(rules []detect.Rule, set Thresholds, expected map[string][]detect.Expected) []detect.Rule {
 	if len(set)+len(expected) == 0 {
 		return rules
 	}

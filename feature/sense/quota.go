@@ -24,14 +24,14 @@ const (
 	maxNotes   = 20_000 // open ones; see incident.MaxObjects
 )
 
-// subject is the traffic to which a ceiling applies: that of a VM, or of all VMs of an account together, in a day or a month (kind).
+// subject is the traffic to which a threshold applies: that of a VM, or of all VMs of an account together, in a day or a month (kind).
 type subject struct{ kind, vm, owner string }
 
-// quotas finds VMs and accounts with more traffic in a day or a month than their ceilings allow. It runs on the leader, because no node has
-// all traffic of a VM that has moved, or of an account.
+// quotas finds VMs and accounts with more traffic in a day or a month than their thresholds allow. It runs on the leader, because no node
+// has all traffic of a VM that has moved, or of an account.
 type quotas struct {
 	node       feature.Node
-	unreported atomic.Int64 // subjects above their ceilings that have no note, because there are maxNotes
+	unreported atomic.Int64 // subjects above their thresholds that have no note, because there are maxNotes
 }
 
 func (q *quotas) problem(time.Time) string {
@@ -45,10 +45,10 @@ func (q *quotas) problem(time.Time) string {
 func sumsSection() nodereport.Section {
 	both := stored.Query(usage.AskPublic, struct{}{})
 	maps.Copy(both.Questions, askSums.Ask(struct{}{}).Questions)
-	return nodereport.While(usage.HasCeilings, both)
+	return nodereport.While(usage.HasThresholds, both)
 }
 
-// Run checks the ceilings every minute until ctx ends. A failed round is repeated also without ceilings, so that the last notes end.
+// Run checks the thresholds every minute until ctx ends. A failed round is repeated also without thresholds, so that the last notes end.
 func (q *quotas) Run(ctx context.Context) error {
 	defer q.unreported.Store(0)
 	round := func(ctx context.Context) (time.Duration, error) {
@@ -59,19 +59,19 @@ func (q *quotas) Run(ctx context.Context) error {
 		}
 		return reconcile.Idle, err
 	}
-	return reconcile.Loop{Node: &q.node, Delay: quotaEvery, Every: quotaEvery, While: reconcile.HasObjects(kindCeilings.Name()),
+	return reconcile.Loop{Node: &q.node, Delay: quotaEvery, Every: quotaEvery, While: reconcile.HasObjects(kindThresholds.Name()),
 		Reconcile: round}.Run(ctx)
 }
 
 func (q *quotas) round(ctx context.Context, now time.Time) error {
 	view := q.node.View()
-	ceilings := quotasOf(view)
+	thresholds := quotasOf(view)
 	var used map[subject]float64
-	if len(ceilings) > 0 {
+	if len(thresholds) > 0 {
 		reports := q.node.Reports.Latest(ctx, sumsSection())
 		used = usedOf(view, stored.Reported(reports, usage.AskPublic).Of, nodereport.Answers(reports, askSums), now)
 	}
-	ops, unreported := changes(view, ceilings, used, now)
+	ops, unreported := changes(view, thresholds, used, now)
 	q.unreported.Store(unreported)
 	return reconcile.WriteEach(ctx, &q.node, ops)
 }
@@ -125,9 +125,9 @@ func addSums(to map[subject]float64, totals *usage.Totals, chosen func(vm string
 	}
 }
 
-// quotasOf returns the ceilings that are set for a day or a month, by their subject.
+// quotasOf returns the thresholds that are set for a day or a month, by their subject.
 func quotasOf(view *fsm.View) map[subject]float64 {
-	sets, out := ceilingSetsOf(view), map[subject]float64{}
+	sets, out := thresholdSetsOf(view), map[subject]float64{}
 	for _, kind := range []string{incident.TrafficDay, incident.TrafficMonth} {
 		for account, set := range sets.accounts {
 			if set[kind] > 0 {
@@ -146,19 +146,19 @@ func quotasOf(view *fsm.View) map[subject]float64 {
 	return out
 }
 
-// any reports whether there is a ceiling of this kind for single VMs.
-func (s *ceilingSets) any(kind string) bool {
+// any reports whether there is a threshold of this kind for single VMs.
+func (s *thresholdSets) any(kind string) bool {
 	for _, set := range s.vms {
 		if set[kind] > 0 {
 			return true
 		}
 	}
-	return s.fleet[kind] > 0 || slices.ContainsFunc(s.prefixes, func(p prefixCeilings) bool { return p.Ceilings[kind] > 0 })
+	return s.fleet[kind] > 0 || slices.ContainsFunc(s.prefixes, func(p prefixThresholds) bool { return p.Thresholds[kind] > 0 })
 }
 
-// quota returns the ceiling for the traffic of a single VM. If its account has a ceiling, that is for all VMs of the account together. Then
-// a single VM has a ceiling only if one was set for this VM.
-func (s *ceilingSets) quota(kind string, vm *fsm.VM) float64 {
+// quota returns the threshold for the traffic of a single VM. If its account has a threshold, that is for all VMs of the account together.
+// Then a single VM has a threshold only if one was set for this VM.
+func (s *thresholdSets) quota(kind string, vm *fsm.VM) float64 {
 	if own, given := s.vms[vm.ID][kind]; given {
 		return own
 	}
@@ -172,15 +172,15 @@ func (s *ceilingSets) quota(kind string, vm *fsm.VM) float64 {
 // grown is the factor by which a sum must have grown before its incident is written again.
 const grown = 1.1
 
-// changes returns the ops that begin, continue and end incidents. A VM or account has one incident for each period and ceiling.
-func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) (ops []fsm.Op, unreported int64) {
+// changes returns the ops that begin, continue and end incidents. A VM or account has one incident for each period and threshold.
+func changes(view *fsm.View, thresholds, used map[subject]float64, now time.Time) (ops []fsm.Op, unreported int64) {
 	reported := map[subject]bool{}
 	for o, record := range kindRecord.All(view) {
 		if record.Kind != incident.TrafficDay && record.Kind != incident.TrafficMonth {
 			continue
 		}
 		of := subject{record.Kind, record.VM, record.Owner}
-		from, ceiling := usage.Begin(record.Kind, now), ceilings[of]
+		from, threshold := usage.Begin(record.Kind, now), thresholds[of]
 		switch {
 		case record.Began.Before(from):
 			if record.Ended == nil { // the day or month is over
@@ -189,9 +189,9 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 			}
 		case record.Ended != nil:
 			// A node with an older build ends incidents of kinds that it does not know. The traffic that began them must not begin others.
-			reported[of] = reported[of] || record.Ceiling == ceiling && record.Peak >= ceiling
-		case ceiling == 0 || record.Peak < ceiling: // somebody has raised the ceiling, or the VM has another owner
-			record.Ended, record.Ceiling = new(now.UTC()), ceiling
+			reported[of] = reported[of] || record.Ceiling == threshold && record.Peak >= threshold
+		case threshold == 0 || record.Peak < threshold: // somebody has raised the threshold, or the VM has another owner
+			record.Ended, record.Ceiling = new(now.UTC()), threshold
 			ops = append(ops, kindRecord.Put(o.ID, record, o))
 		default:
 			reported[of] = true
@@ -202,8 +202,8 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 		}
 	}
 	room := maxNotes - len(reported)
-	for of, ceiling := range ceilings {
-		if used[of] < ceiling || reported[of] {
+	for of, threshold := range thresholds {
+		if used[of] < threshold || reported[of] {
 			continue
 		}
 		if room <= 0 {
@@ -212,7 +212,7 @@ func changes(view *fsm.View, ceilings, used map[subject]float64, now time.Time) 
 		}
 		room--
 		record := Record{Incident: incident.Incident{
-			VM: of.vm, Owner: of.owner, Kind: of.kind, Began: now.UTC(), Peak: used[of], Ceiling: ceiling,
+			VM: of.vm, Owner: of.owner, Kind: of.kind, Began: now.UTC(), Peak: used[of], Ceiling: threshold,
 		}}
 		if vm, known := view.VM(of.vm); known {
 			record.SetVM(vm)

@@ -23,7 +23,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
-// ledger is a fleet with two nodes. Both add up the traffic of VMs, and the leader compares the sums with the ceilings.
+// ledger is a fleet with two nodes. Both add up the traffic of VMs, and the leader compares the sums with the thresholds.
 type ledger struct {
 	*apitest.Fleet
 	t    *testing.T
@@ -72,12 +72,12 @@ func (l *ledger) use(node, vm string, in float64) {
 		Rows: []feature.Sample{{ID: vm, Values: []float64{in * gigabyte / 2, in * gigabyte / 2}}}})
 }
 
-func (l *ledger) ceiling(of string, set Ceilings) {
+func (l *ledger) threshold(of string, set Thresholds) {
 	l.t.Helper()
-	l.Apply(fsmtest.PutObject(kindCeilings.Name(), of, set, 0))
+	l.Apply(fsmtest.PutObject(kindThresholds.Name(), of, set, 0))
 }
 
-// want lets the leader check the ceilings, and then compares all incidents with the wanted ones.
+// want lets the leader check the thresholds, and then compares all incidents with the wanted ones.
 func (l *ledger) want(when string, want ...string) {
 	l.t.Helper()
 	for range 2 { // the second check must not change anything
@@ -107,7 +107,7 @@ func (l *ledger) want(when string, want ...string) {
 // TestTrafficOfAMonth checks that the traffic of a VM is added up over nodes and restarts, and that it begins one incident.
 func TestTrafficOfAMonth(t *testing.T) {
 	l := newLedger(t)
-	l.ceiling(ofFleet, Ceilings{incident.TrafficMonth: 10})
+	l.threshold(ofFleet, Thresholds{incident.TrafficMonth: 10})
 	l.use("n1", "web", 6)
 	l.want("below")
 	l.restart("n1")
@@ -120,7 +120,7 @@ func TestTrafficOfAMonth(t *testing.T) {
 	l.use("n2", "web", 5)
 	l.want("later", "traffic_month of web: 16")
 
-	l.ceiling(ofVM+"web", Ceilings{incident.TrafficMonth: 20})
+	l.threshold(ofVM+"web", Thresholds{incident.TrafficMonth: 20})
 	l.want("raised", "traffic_month of web: 16 over")
 	l.use("n2", "web", 5)
 	l.want("above the new ceiling", "traffic_month of web: 16 over", "traffic_month of web: 21")
@@ -140,17 +140,17 @@ func TestPublicTrafficCountsInPlaceOfTheSamples(t *testing.T) {
 		l.Peers["n1"].Answers[topic] = answer
 	})
 	l.use("n1", "mail", 30) // before public traffic is counted
-	l.ceiling(ofFleet, Ceilings{incident.TrafficMonth: 10})
+	l.threshold(ofFleet, Thresholds{incident.TrafficMonth: 10})
 	l.use("n1", "mail", 50)
 	l.Apply(fsm.ObserveVM{ID: "mail", Name: "mail", Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
 	l.want("with a backup over the private network", "traffic_month of mail: 12")
 }
 
-// TestTrafficOfAnAccount: the ceiling of an account applies to the traffic of all its VMs together.
+// TestTrafficOfAnAccount: the threshold of an account applies to the traffic of all its VMs together.
 func TestTrafficOfAnAccount(t *testing.T) {
 	l := newLedger(t)
-	l.ceiling(ofFleet, Ceilings{incident.TrafficDay: 10})
-	l.ceiling(ofAccount+"alice", Ceilings{incident.TrafficDay: 20})
+	l.threshold(ofFleet, Thresholds{incident.TrafficDay: 10})
+	l.threshold(ofAccount+"alice", Thresholds{incident.TrafficDay: 20})
 	l.use("n1", "web", 15)
 	l.use("n1", "shop", 9)
 	l.want("one of its VMs may have more than others")
@@ -163,18 +163,18 @@ func TestTrafficOfAnAccount(t *testing.T) {
 	l.want("the next day", "traffic_day of account alice: 21 over")
 }
 
-// A ceiling of a day or month is set like all others.
-func TestTheQuotaIsACeiling(t *testing.T) {
+// A threshold of a day or month is set like all others.
+func TestTheQuotaIsAThreshold(t *testing.T) {
 	l := newLedger(t)
-	set, err := (&ceilingsCmd{Set: []string{"traffic_month=2000"}}).ceilings()
+	set, err := (&thresholdsCmd{Set: []string{"traffic_month=2000"}}).thresholds()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.ceiling(ofAccount+"alice", set)
-	if all := ceilingsOf(l.View(), "web"); all[incident.TrafficMonth] != 2000 || all[incident.TrafficDay] != 0 || all["mail"] == 0 {
+	l.threshold(ofAccount+"alice", set)
+	if all := thresholdsOf(l.View(), "web"); all[incident.TrafficMonth] != 2000 || all[incident.TrafficDay] != 0 || all["mail"] == 0 {
 		t.Errorf("the ceilings are %v", all)
 	}
-	if _, err := (&ceilingsCmd{Set: []string{"traffic_year=1"}}).ceilings(); err == nil || !strings.Contains(err.Error(), "traffic_month") {
+	if _, err := (&thresholdsCmd{Set: []string{"traffic_year=1"}}).thresholds(); err == nil || !strings.Contains(err.Error(), "traffic_month") {
 		t.Errorf("an unknown kind: %v", err)
 	}
 }
@@ -206,7 +206,7 @@ func TestTrafficSoFar(t *testing.T) {
 // TestAReinstallationKeepsTheSum: the customer can't end his quota by the button that deletes the VM and makes a new one.
 func TestAReinstallationKeepsTheSum(t *testing.T) {
 	l := newLedger(t)
-	l.ceiling(ofVM+"db", Ceilings{incident.TrafficMonth: 10})
+	l.threshold(ofVM+"db", Thresholds{incident.TrafficMonth: 10})
 	l.use("n1", "shop", 1)
 	l.use("n1", "web", 6)
 	l.use("n2", "db", 5)

@@ -23,7 +23,7 @@ func (d *detector) review(view *fsm.View, now time.Time) {
 		if _, here := d.profiles[o.record.VM]; !here || i < 0 || o.record.Ended != nil {
 			continue
 		}
-		lowest := cmp.Or(rules[i].Sudden, d.ceilingsOf(o.record.VM)[i])
+		lowest := cmp.Or(rules[i].Sudden, d.thresholdsOf(o.record.VM)[i])
 		o.record.Ceiling = max(o.record.Ceiling, lowest)
 		if rules[i].Sudden == 0 && lowest > 0 {
 			o.record.Ceiling = lowest

@@ -16,7 +16,7 @@ import (
 const (
 	bytesPerSecond = 100_000 // of each VM, in each direction
 	packetBytes    = 500
-	synCeiling     = 2000 // the default of syn_flood, in SYNs a second
+	synThreshold   = 2000 // the default of syn_flood, in SYNs a second
 )
 
 // guest is a VM whose counters are a function of the time.
@@ -24,7 +24,7 @@ type guest struct {
 	id, owner string
 	nic       fsm.NIC
 	booted    time.Time
-	scanned   bool // it gets 2 to 4 % of synCeiling, changing all the time
+	scanned   bool // it gets 2 to 4 % of synThreshold, changing all the time
 	guessing  bool // it tries a password each second, which keeps its case open but is no incident
 	flood     atomic.Pointer[synFlood]
 }
@@ -42,7 +42,7 @@ func (g *guest) counts() count.Counts {
 	c := count.Counts{In: ordinary, Out: ordinary}
 	var syns uint64
 	if g.scanned {
-		syns = uint64(synCeiling * (0.03*seconds + 0.01*math.Sin(seconds)))
+		syns = uint64(synThreshold * (0.03*seconds + 0.01*math.Sin(seconds)))
 	}
 	if f := g.flood.Load(); f != nil {
 		syns += uint64(min(time.Since(f.began), f.length).Seconds() * f.perSecond)

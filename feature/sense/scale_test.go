@@ -115,12 +115,12 @@ func (f *fleet) measureQuotas(got *figures) {
 }
 
 // measureFloods floods one wide network after the other, each at another phase of the nodes' timers. No VM gets enough for an incident of
-// its own: together they get three times a VM's ceiling, or in a large fleet 1.5 % each, because less than 1 % does not count.
+// its own: together they get three times a VM's threshold, or in a large fleet 1.5 % each, because less than 1 % does not count.
 func (f *fleet) measureFloods(got *figures) {
 	const interval = floodLimit + 700*time.Millisecond
 	calls := f.network.during(func() {
 		for i := range wideNetworks {
-			flood := &synFlood{began: time.Now(), length: interval, perSecond: synCeiling * max(0.015, 3/float64(len(f.nodes)))}
+			flood := &synFlood{began: time.Now(), length: interval, perSecond: synThreshold * max(0.015, 3/float64(len(f.nodes)))}
 			for _, n := range f.nodes {
 				n.guests[i].flood.Store(flood)
 			}

@@ -140,11 +140,11 @@ func routes() []api.Route {
 			api.ScopeViewer, getOne, wire.CodeNotFound),
 		api.Get("/v1/incidents/{id}/packets", "incident-packets", "Get the packets of an incident from its node, as a pcap file",
 			api.ScopeOperator, incidentPackets, wire.CodeNotFound),
-		api.Get("/v1/ceilings", "get-ceilings", "Show the thresholds at which traffic becomes an incident", api.ScopeViewer, ceilings,
+		api.Get("/v1/ceilings", "get-ceilings", "Show the thresholds at which traffic becomes an incident", api.ScopeViewer, thresholds,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		api.Put("/v1/ceilings/{id}", "put-ceilings",
 			"Set thresholds for all VMs (fleet), for those of an account (account:NAME) or in a prefix (prefix:192.0.2.0/24), or for one VM (its id, or vm:NAME)",
-			api.ScopeAdmin, kindCeilings.Name(), ceilingsObject,
+			api.ScopeAdmin, kindThresholds.Name(), thresholdsObject,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 	)
 }

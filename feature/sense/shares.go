@@ -14,7 +14,7 @@ import (
 // smallFlood is traffic to a VM that would be an incident if there were more of it.
 type smallFlood struct {
 	vm, kind string
-	percent  float64 // of the VM's ceiling
+	percent  float64 // of the VM's threshold
 }
 
 // noteSmall remembers the small floods of a step. The kind flood_in is left out, because it counts ordinary packets. The caller holds mu.
@@ -26,12 +26,12 @@ func (d *detector) noteSmall(traffic map[string]detect.Moment) {
 			continue
 		}
 		rules := d.rulesOf(vm)
-		for i, ceiling := range d.ceilingsOf(vm) {
+		for i, threshold := range d.thresholdsOf(vm) {
 			r := &rules[i]
-			if r.FromVM || !r.Whole || ceiling == 0 {
+			if r.FromVM || !r.Whole || threshold == 0 {
 				continue
 			}
-			if percent := 100 * r.Value(&m) / ceiling; percent >= leastPercent && !d.underAttack(vm) {
+			if percent := 100 * r.Value(&m) / threshold; percent >= leastPercent && !d.underAttack(vm) {
 				d.small = append(d.small, smallFlood{vm, r.ID, min(percent, 100)})
 			}
 		}
@@ -47,7 +47,7 @@ type share struct {
 	Kind    string
 	VMs     int
 	Percent float64
-	Ceiling float64 // the lowest ceiling of incident.Spread among these VMs
+	Ceiling float64 // the lowest threshold of incident.Spread among these VMs
 }
 
 // addShare adds a share to the one with the same network and kind.
@@ -73,15 +73,15 @@ func (d *detector) Shares(context.Context, struct{}) *[]share {
 		return &all
 	}
 	view := d.node.View()
-	sets := ceilingSetsOf(view)
+	sets := thresholdSetsOf(view)
 	for _, f := range floods {
 		vm, known := view.VM(f.vm)
 		if !known {
 			continue
 		}
-		ceilings, _ := sets.of(vm)
-		if network := networkOf(view, vm); network.IsValid() && ceilings[incident.Spread] > 0 {
-			all = addShare(all, share{network, f.kind, 1, f.percent, ceilings[incident.Spread]})
+		thresholds, _ := sets.of(vm)
+		if network := networkOf(view, vm); network.IsValid() && thresholds[incident.Spread] > 0 {
+			all = addShare(all, share{network, f.kind, 1, f.percent, thresholds[incident.Spread]})
 		}
 	}
 	return &all

@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// spreadCeiling is the default ceiling of incident.Spread. The value adds up each VM's flood as a percentage of that VM's own ceiling.
-	spreadCeiling = 200
-	// A VM counts once it reaches leastPercent of its ceiling, and an attack on a network needs leastVMs such VMs.
+	// spreadThreshold is the default threshold of incident.Spread. The value adds up each VM's flood as a percentage of that VM's own
+	// threshold.
+	spreadThreshold = 200
+	// A VM counts once it reaches leastPercent of its threshold, and an attack on a network needs leastVMs such VMs.
 	leastPercent, leastVMs = 1, 5
 	spreadEvery            = 5 * time.Second
 	// gatherTime is how long the leader waits for more reports when the first node reports a rise.

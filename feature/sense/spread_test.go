@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// TestAnAttackOnAWholeNetworkIsOneIncident: each of 40 VMs on two nodes gets 6 % of the ceiling for SYN floods, so neither node has enough.
-// Ten VMs of another network get as much.
+// TestAnAttackOnAWholeNetworkIsOneIncident: each of 40 VMs on two nodes gets 6 % of the threshold for SYN floods, so neither node has
+// enough. Ten VMs of another network get as much.
 func TestAnAttackOnAWholeNetworkIsOneIncident(t *testing.T) {
 	fleet, nodes := apitest.New(t, "n2"), map[string]*detector{}
 	flood := detect.Moment{Whole: true, Second: count.Counts{In: count.Direction{Packets: 120, TCPNew: 120, Unanswered: 120}}}

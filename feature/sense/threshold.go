@@ -12,11 +12,11 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
-// Ceilings maps kinds of incidents to their ceilings, the values at which traffic becomes an incident. 0 disables a kind. A missing kind
-// has the ceiling of a more general set, or else its default.
-type Ceilings map[string]float64
+// Thresholds maps kinds of incidents to their thresholds, the values at which traffic becomes an incident. 0 disables a kind. A missing
+// kind has the threshold of a more general set, or else its default.
+type Thresholds map[string]float64
 
-// Ceilings are stored as objects: one for the fleet, and one for each account, prefix and VM with ceilings of its own.
+// Thresholds are stored as objects: one for the fleet, and one for each account, prefix and VM with thresholds of its own.
 const (
 	ofFleet   = "fleet"
 	ofAccount = objects.OfAccount // in front of its name
@@ -24,15 +24,15 @@ const (
 	ofVM      = objects.OfVM      // in front of a VM's id
 )
 
-// kindsWithCeilings returns the kinds of incidents that a ceiling causes. Those of quotas have none: the quota says when they begin.
-func kindsWithCeilings() []incident.Kind {
+// kindsWithThresholds returns the kinds of incidents that a threshold causes. Those of quotas have none: the quota says when they begin.
+func kindsWithThresholds() []incident.Kind {
 	return slices.DeleteFunc(incident.Kinds(), func(k incident.Kind) bool { return k.ID == incident.QuotaNear || k.ID == incident.QuotaUsed })
 }
 
-// Validate returns an error for an unknown kind or a negative ceiling.
-func (c Ceilings) Validate() error {
+// Validate returns an error for an unknown kind or a negative threshold.
+func (c Thresholds) Validate() error {
 	var kinds []string
-	for _, k := range kindsWithCeilings() {
+	for _, k := range kindsWithThresholds() {
 		kinds = append(kinds, k.ID)
 	}
 	for kind, v := range c {
@@ -46,18 +46,18 @@ func (c Ceilings) Validate() error {
 	return nil
 }
 
-// ceilingsOf returns the ceilings that apply to a VM, or with an empty id those that apply to VMs without ceilings of their own.
-func ceilingsOf(view *fsm.View, vm string) Ceilings {
+// thresholdsOf returns the thresholds that apply to a VM, or with an empty id those that apply to VMs without thresholds of their own.
+func thresholdsOf(view *fsm.View, vm string) Thresholds {
 	known, ok := view.VM(vm)
 	if !ok {
 		known = &fsm.VM{ID: vm}
 	}
-	all, _ := ceilingSetsOf(view).of(known)
+	all, _ := thresholdSetsOf(view).of(known)
 	return all
 }
 
-// byRule returns the ceilings in the order of the rules.
-func (c Ceilings) byRule(all []detect.Rule) (out []float64) {
+// byRule returns the thresholds in the order of the rules.
+func (c Thresholds) byRule(all []detect.Rule) (out []float64) {
 	for _, r := range all {
 		out = append(out, c[r.ID])
 	}

@@ -12,30 +12,30 @@ import (
 	"github.com/palisade/palisade/internal/state/incident"
 )
 
-// ceilingSets are all ceilings that somebody has set. The most specific one counts for a VM. The order is: the VM itself, its account, the
-// longest prefix that contains one of its addresses, a shorter prefix, the fleet.
-type ceilingSets struct {
-	fleet         Ceilings // including the defaults
-	setForFleet   Ceilings
-	accounts, vms map[string]Ceilings
-	prefixes      []prefixCeilings // the shortest first
+// thresholdSets are all thresholds that somebody has set. The most specific one counts for a VM. The order is: the VM itself, its account,
+// the longest prefix that contains one of its addresses, a shorter prefix, the fleet.
+type thresholdSets struct {
+	fleet         Thresholds // including the defaults
+	setForFleet   Thresholds
+	accounts, vms map[string]Thresholds
+	prefixes      []prefixThresholds // the shortest first
 }
 
-type prefixCeilings struct {
+type prefixThresholds struct {
 	netip.Prefix
-	Ceilings
+	Thresholds
 }
 
-func ceilingSetsOf(view *fsm.View) *ceilingSets {
-	s := &ceilingSets{fleet: Ceilings{}, accounts: map[string]Ceilings{}, vms: map[string]Ceilings{}}
-	for _, k := range kindsWithCeilings() {
+func thresholdSetsOf(view *fsm.View) *thresholdSets {
+	s := &thresholdSets{fleet: Thresholds{}, accounts: map[string]Thresholds{}, vms: map[string]Thresholds{}}
+	for _, k := range kindsWithThresholds() {
 		s.fleet[k.ID] = 0
 	}
 	for _, r := range detect.Rules() {
-		s.fleet[r.ID] = r.Ceiling
+		s.fleet[r.ID] = r.Threshold
 	}
-	s.fleet[incident.Spread] = spreadCeiling
-	for o, set := range kindCeilings.All(view) {
+	s.fleet[incident.Spread] = spreadThreshold
+	for o, set := range kindThresholds.All(view) {
 		scope, id, _ := strings.Cut(o.ID, ":")
 		switch scope + ":" {
 		case ofFleet + ":":
@@ -47,20 +47,20 @@ func ceilingSetsOf(view *fsm.View) *ceilingSets {
 			s.vms[id] = set
 		case ofPrefix:
 			if p, err := netip.ParsePrefix(strings.Replace(id, "_", "/", 1)); err == nil {
-				s.prefixes = append(s.prefixes, prefixCeilings{p, set})
+				s.prefixes = append(s.prefixes, prefixThresholds{p, set})
 			}
 		}
 	}
-	slices.SortStableFunc(s.prefixes, func(a, b prefixCeilings) int { return cmp.Compare(a.Bits(), b.Bits()) })
+	slices.SortStableFunc(s.prefixes, func(a, b prefixThresholds) int { return cmp.Compare(a.Bits(), b.Bits()) })
 	return s
 }
 
-// of returns the ceilings of a VM. own is false if only the ceilings of the fleet apply.
-func (s *ceilingSets) of(vm *fsm.VM) (all Ceilings, own bool) {
+// of returns the thresholds of a VM. own is false if only the thresholds of the fleet apply.
+func (s *thresholdSets) of(vm *fsm.VM) (all Thresholds, own bool) {
 	return s.merged(vm.ID, vm.Owner, vm.OwnAddresses)
 }
 
-func (s *ceilingSets) merged(vm, account string, addresses func() []netip.Prefix) (all Ceilings, own bool) {
+func (s *thresholdSets) merged(vm, account string, addresses func() []netip.Prefix) (all Thresholds, own bool) {
 	set := s.specific(vm, account, addresses)
 	if len(set) == 0 {
 		return s.fleet, false
@@ -70,14 +70,14 @@ func (s *ceilingSets) merged(vm, account string, addresses func() []netip.Prefix
 	return all, true
 }
 
-// specific returns the ceilings that are set for a VM, its account or its prefixes.
-func (s *ceilingSets) specific(vm, account string, addresses func() []netip.Prefix) Ceilings {
-	var sets []Ceilings
+// specific returns the thresholds that are set for a VM, its account or its prefixes.
+func (s *thresholdSets) specific(vm, account string, addresses func() []netip.Prefix) Thresholds {
+	var sets []Thresholds
 	if len(s.prefixes) > 0 {
 		has := addresses()
 		for _, p := range s.prefixes {
 			if slices.ContainsFunc(has, func(a netip.Prefix) bool { return p.Bits() <= a.Bits() && p.Contains(a.Addr()) }) {
-				sets = append(sets, p.Ceilings)
+				sets = append(sets, p.Thresholds)
 			}
 		}
 	}
@@ -90,15 +90,15 @@ func (s *ceilingSets) specific(vm, account string, addresses func() []netip.Pref
 	if len(sets) == 0 {
 		return nil
 	}
-	all := Ceilings{}
+	all := Thresholds{}
 	for _, set := range sets {
 		maps.Copy(all, set)
 	}
 	return all
 }
 
-// merge overwrites ceilings with more specific ones. It ignores kinds that only a newer build has.
-func (c Ceilings) merge(set Ceilings) {
+// merge overwrites thresholds with more specific ones. It ignores kinds that only a newer build has.
+func (c Thresholds) merge(set Thresholds) {
 	for kind, v := range set {
 		if _, known := c[kind]; known {
 			c[kind] = v
@@ -107,8 +107,8 @@ func (c Ceilings) merge(set Ceilings) {
 }
 
 // sudden returns the least values that count as a sudden change. It takes the result of specific.
-func (s *ceilingSets) sudden(specific Ceilings) Ceilings {
-	all := Ceilings{}
+func (s *thresholdSets) sudden(specific Thresholds) Thresholds {
+	all := Thresholds{}
 	for _, r := range adjusted(adjusted(detect.Rules(), s.setForFleet, nil), specific, nil) {
 		if r.Sudden > 0 {
 			all[r.ID] = r.Sudden

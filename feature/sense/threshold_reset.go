@@ -20,16 +20,16 @@ func resetRoute() api.Route {
 		Method: http.MethodDelete, Path: "/v1/ceilings/{id}/{kind}", ID: "delete-ceiling",
 		Summary: "Remove a threshold, so that a more general one or the default applies", Status: http.StatusNoContent,
 		Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
-	}, resetCeiling)
+	}, resetThreshold)
 }
 
-func resetCeiling(ctx context.Context, f api.Fleet, in *resetInput) (*struct{}, error) {
-	id, err := ceilingsObject(f, in.ID, &Ceilings{in.Kind: 0})
+func resetThreshold(ctx context.Context, f api.Fleet, in *resetInput) (*struct{}, error) {
+	id, err := thresholdsObject(f, in.ID, &Thresholds{in.Kind: 0})
 	if err != nil {
 		return nil, err
 	}
-	stored, _ := kindCeilings.Object(f.View(), id)
-	set, _ := kindCeilings.Decode(stored)
+	stored, _ := kindThresholds.Object(f.View(), id)
+	set, _ := kindThresholds.Decode(stored)
 	if _, given := set[in.Kind]; !given {
 		if f.Answered(ctx, in.Key) {
 			return nil, nil
@@ -37,9 +37,9 @@ func resetCeiling(ctx context.Context, f api.Fleet, in *resetInput) (*struct{}, 
 		return nil, api.Refuse(wire.CodeNotFound, "%v has no threshold %s of its own", api.Echo(in.ID), in.Kind)
 	}
 	delete(set, in.Kind)
-	var op fsm.Op = kindCeilings.Replace(id, set, stored)
+	var op fsm.Op = kindThresholds.Replace(id, set, stored)
 	if len(set) == 0 {
-		op = kindCeilings.Delete(id, stored.Revision)
+		op = kindThresholds.Delete(id, stored.Revision)
 	}
 	_, err = f.Propose(ctx, in.WriteInput, op, api.Fields{})
 	return nil, err

@@ -20,7 +20,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 )
 
-// TestWhatIsUsualSurvivesARestart: a flood below the ceilings is an incident right after a restart of the agent, on a VM that never has
+// TestWhatIsUsualSurvivesARestart: a flood below the thresholds is an incident right after a restart of the agent, on a VM that never has
 // such traffic.
 func TestWhatIsUsualSurvivesARestart(t *testing.T) {
 	dir := t.TempDir()
@@ -59,9 +59,9 @@ func TestWhatIsUsualSurvivesARestart(t *testing.T) {
 	}
 }
 
-// TestCeilingsOfMany: the ceilings of a VM override those of its account, these override those of its prefix, and the ceilings of the fleet
-// come last.
-func TestCeilingsOfMany(t *testing.T) {
+// TestThresholdsOfMany: the thresholds of a VM override those of its account, these override those of its prefix, and the thresholds of the
+// fleet come last.
+func TestThresholdsOfMany(t *testing.T) {
 	fleet := apitest.New(t)
 	for i, owner := range []string{"", "", "alice", "alice"} {
 		id := "vm-" + string(rune('1'+i))
@@ -86,7 +86,7 @@ func TestCeilingsOfMany(t *testing.T) {
 	}
 	for id, body := range map[string]string{
 		"fleet": `{"volume_in": 300}`, "prefix:192.0.2.61/26": `{"volume_in": 400}`, "account:alice": `{"volume_in": 500}`,
-		"vm-4": `{"volume_in": 600}`, (&ceilingsCmd{VM: "fleet"}).of(): `{"volume_in": 700}`,
+		"vm-4": `{"volume_in": 600}`, (&thresholdsCmd{VM: "fleet"}).of(): `{"volume_in": 700}`,
 	} {
 		if code := call(http.MethodPut, "/v1/ceilings/"+url.PathEscape(id), body, nil); code != http.StatusOK {
 			t.Errorf("%s: %d", id, code)
@@ -96,7 +96,7 @@ func TestCeilingsOfMany(t *testing.T) {
 		"": 300, "?vm=vm-1": 300 + 100, "?vm=vm-3": 500, "?vm=vm-4": 600, "?vm=fleet": 700, "?account=alice": 500, "?account=bob": 300,
 		"?prefix=192.0.2.64/27": 300, "?prefix=192.0.2.32/27": 400, "?prefix=192.0.2.32-192.0.2.63": 400,
 	} {
-		var got Ceilings
+		var got Thresholds
 		if code := call(http.MethodGet, "/v1/ceilings"+query, "", &got); code != http.StatusOK || got["volume_in"] != want || got["mail"] != 100 {
 			t.Errorf("%s: %d %v, want %v", query, code, got, want)
 		}

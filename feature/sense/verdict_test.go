@@ -180,13 +180,13 @@ func TestTheTableOfVerdicts(t *testing.T) {
 // TestWhoeverSendsPacketsMakesNoAbuser: whatever strangers send to a VM, the automatic answers of its kernel and those of its services
 // must not count as abuse by the VM.
 func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
-	all, ceilings := defaults()
+	all, thresholds := defaults()
 	proptest.Check(t, func(t *rapid.T) {
 		h := &detect.Habit{}
 		quiet := detect.Moment{Whole: true, Second: website(20)}
 		if rapid.Bool().Draw(t, "known as quiet") {
 			for range detect.LearnSteps + 1 {
-				detect.Judge(all, ceilings, h, &quiet, 1)
+				detect.Judge(all, thresholds, h, &quiet, 1)
 			}
 		}
 		n := func(name string) uint64 { return rapid.Uint64Range(0, 2_000_000).Draw(t, name) }
@@ -212,7 +212,7 @@ func TestWhoeverSendsPacketsMakesNoAbuser(t *testing.T) {
 		})
 		m := detect.Moment{Whole: true, Second: both(website(20), c)}
 		for range 5 * ticks {
-			for _, f := range detect.Judge(all, ceilings, h, &m, 1/float64(ticks)) {
+			for _, f := range detect.Judge(all, thresholds, h, &m, 1/float64(ticks)) {
 				if all[f.Rule].FromVM {
 					t.Fatalf("the victim is called %s: %.0f, limit %.0f", all[f.Rule].ID, f.Value, f.Limit)
 				}

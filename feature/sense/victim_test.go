@@ -64,8 +64,8 @@ func TestAVictimIsNoAbuser(t *testing.T) {
 	receiver(t)
 	fleet := apitest.New(t)
 	fleet.RunVM("vm-1", "web", "n1", "10.0.0.2")
-	const ceilings = `{"syn_flood": 300, "icmp_flood": 300, "scan": 50, "syn_flood_out": 300, "icmp_flood_out": 300, "flood_out": 300, "udp_flood_out": 300}`
-	fleet.Apply(fsm.PutObject{Kind: kindCeilings.Name(), ID: ofFleet, Data: ceilings})
+	const thresholds = `{"syn_flood": 300, "icmp_flood": 300, "scan": 50, "syn_flood_out": 300, "icmp_flood_out": 300, "flood_out": 300, "udp_flood_out": 300}`
+	fleet.Apply(fsm.PutObject{Kind: kindThresholds.Name(), ID: ofFleet, Data: thresholds})
 	start(t, fleet, map[string][]fsm.NIC{"vm-1": {{Tap: "tap0"}}})
 	time.Sleep(step) // until its packets are counted
 	kinds := func() (all []string) {

@@ -102,7 +102,7 @@ func (b *bench) counting(ctx context.Context) (map[string]float64, error) {
 func (b *bench) beside(ctx context.Context, costs map[string]float64) error {
 	node := b.fleet.Nodes()[0]
 	settled := time.Now().Add(time.Minute) // an agent grows until each of its periodic tasks has run
-	if err := b.fleet.Call(ctx, node.Name, "PUT", "/v1/ceilings/fleet", sense.Ceilings{"udp_flood": floodThreshold}, nil); err != nil {
+	if err := b.fleet.Call(ctx, node.Name, "PUT", "/v1/ceilings/fleet", sense.Thresholds{"udp_flood": floodThreshold}, nil); err != nil {
 		return err
 	}
 	other, err := b.startFastNetMon(ctx, b.fleet, node.Name, floodThreshold)

@@ -1,4 +1,4 @@
-// Package usage has the counts that features share: the public traffic that feature/quota counts, to which the ceilings of feature/sense
+// Package usage has the counts that features share: the public traffic that feature/quota counts, to which the thresholds of feature/sense
 // for a day and a month apply, and the connections that feature/sense counts, with which feature/report checks abuse reports.
 package usage
 
@@ -32,9 +32,9 @@ func Wanted(view *fsm.View) bool {
 	return shared.CountingBegun.Count(view) > 0 || needed(view) || CountingOf(view).Always
 }
 
-func needed(view *fsm.View) bool { return shared.Quotas.Count(view) > 0 || HasCeilings(view) }
+func needed(view *fsm.View) bool { return shared.Quotas.Count(view) > 0 || HasThresholds(view) }
 
-// KeepCounting returns the op, if one is due, that lets counting go on after the last quota or ceiling is deleted.
+// KeepCounting returns the op, if one is due, that lets counting go on after the last quota or threshold is deleted.
 func KeepCounting(view *fsm.View) []fsm.Op {
 	if shared.CountingBegun.Count(view) > 0 || !needed(view) {
 		return nil
@@ -47,8 +47,8 @@ func StopCounting(view *fsm.View) (op fsm.Op, ok bool) {
 	return shared.CountingBegun.Delete(countingID, 0), shared.CountingBegun.Count(view) > 0 && !needed(view)
 }
 
-// HasCeilings reports whether any ceiling is set for the traffic of a day or a month.
-func HasCeilings(view *fsm.View) bool {
+// HasThresholds reports whether any threshold is set for the traffic of a day or a month.
+func HasThresholds(view *fsm.View) bool {
 	for _, set := range shared.ThresholdSets.All(view) {
 		if set[incident.TrafficDay] > 0 || set[incident.TrafficMonth] > 0 {
 			return true

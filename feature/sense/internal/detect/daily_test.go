@@ -27,7 +27,7 @@ func (n *nights) judge(rate, steps float64) bool {
 	} else {
 		m.Second.In = udp
 	}
-	return len(Judge([]Rule{n.rule}, []float64{n.rule.Ceiling}, &n.habit, &m, steps)) > 0
+	return len(Judge([]Rule{n.rule}, []float64{n.rule.Threshold}, &n.habit, &m, steps)) > 0
 }
 
 // run sends from an hour of a day on, and returns after how many seconds that was an incident, or -1. As on a node, the traffic of the last

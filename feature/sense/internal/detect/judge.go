@@ -19,7 +19,7 @@ const (
 	adaptSteps = 6 * 3600
 )
 
-// Habit has the values that are usual for a VM, by rule. Until it has seen LearnSteps, only ceilings count.
+// Habit has the values that are usual for a VM, by rule. Until it has seen LearnSteps, only thresholds count.
 type Habit struct {
 	Steps float64
 	Usual []float64 // the highest values, which fade
@@ -84,39 +84,39 @@ func Fade(steps float64) float64 { return 1 - math.Ln2/fadeSteps*steps }
 type Finding struct {
 	Rule  int // index in Rules()
 	Value float64
-	Limit float64 // the lowest value at which the rule applies: the ceiling, or a lower one if such traffic is unusual for the VM
+	Limit float64 // the lowest value at which the rule applies: the threshold, or a lower one if such traffic is unusual for the VM
 }
 
-// Judge returns which rules apply to the traffic of a VM, and updates h. ceilings are in the order of the rules; passed is the time since
+// Judge returns which rules apply to the traffic of a VM, and updates h. thresholds are in the order of the rules; passed is the time since
 // the last call, in steps. The result depends on nothing else.
-func Judge(all []Rule, ceilings []float64, h *Habit, m *Moment, passed float64) (found []Finding) {
+func Judge(all []Rule, thresholds []float64, h *Habit, m *Moment, passed float64) (found []Finding) {
 	h.Prepare(all)
 	h.pass(passed)
 	var explained [2]float64 // packets that an earlier rule has explained, by direction
 	for i := range all {
 		r := &all[i]
-		ceiling := ceilings[i]
-		if ceiling == 0 || r.Whole && !m.Whole {
+		threshold := thresholds[i]
+		if threshold == 0 || r.Whole && !m.Whole {
 			continue
 		}
-		value, limit := r.Value(m), ceiling
+		value, limit := r.Value(m), threshold
 		if value > 0 {
 			value = r.without(all[:i], m, value)
 		}
-		exceeded := value >= ceiling
-		if r.Sudden > 0 && r.Sudden < ceiling {
+		exceeded := value >= threshold
+		if r.Sudden > 0 && r.Sudden < threshold {
 			u := &h.Unusual[i]
 			u.expire(h.Clock)
-			usual := min(ceiling, max(r.Sudden, unusual*max(h.Usual[i], u.Adapted)))
+			usual := min(threshold, max(r.Sudden, unusual*max(h.Usual[i], u.Adapted)))
 			if r.streams != nil && r.streams(m) {
-				usual = min(ceiling, 4*usual)
+				usual = min(threshold, 4*usual)
 			}
 			if h.Steps < LearnSteps {
-				usual = ceiling
+				usual = threshold
 			}
 			h.learn(i, value, value < usual, passed)
 			if value >= usual {
-				usual = min(ceiling, max(usual, u.observe(r, h.Clock, value)))
+				usual = min(threshold, max(usual, u.observe(r, h.Clock, value)))
 			}
 			h.excess[i] = min(2, max(0, h.excess[i]+(value/usual-1)*passed))
 			if !exceeded && h.excess[i] >= 1 && value > 0 {

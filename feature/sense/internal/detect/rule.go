@@ -21,13 +21,13 @@ type Moment struct {
 	Parts []Part
 }
 
-// Rule detects one kind of abuse or attack: an incident begins when the measured value reaches the ceiling, or sooner if the VM never has
+// Rule detects one kind of abuse or attack: an incident begins when the measured value reaches the threshold, or sooner if the VM never has
 // such traffic.
 type Rule struct {
 	incident.Kind
 
-	Ceiling float64
-	// Sudden is the least value that can begin an incident below the ceiling, if it is unusual for the VM; 0: only the ceiling counts. See
+	Threshold float64
+	// Sudden is the least value that can begin an incident below the threshold, if it is unusual for the VM; 0: only the threshold counts. See
 	// Habit.
 	Sudden  float64
 	Measure func(m *Moment) float64
@@ -43,68 +43,68 @@ type Rule struct {
 	Expected []Expected // only in the copy of a rule for certain VMs
 }
 
-// Rules returns all rules with their default ceilings, which are meant to be above what a busy server, a backup or a download reaches.
+// Rules returns all rules with their default thresholds, which are meant to be above what a busy server, a backup or a download reaches.
 // Kinds of one direction are in the order from special to general: a flood is named by the first kind that explains most of it.
 func Rules() []Rule {
 	return []Rule{
-		{Kind: incident.KindOf("reflection"), Ceiling: 10_000, Sudden: 1_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("reflection"), Threshold: 10_000, Sudden: 1_000, Whole: true, Measure: func(m *Moment) float64 {
 			return beyond(m.Second.In.Reflected, m.Second.Out.Queries) + beyond(m.Second.In.Strays, m.Second.Out.TCPNew)
 		}, with: func(m *Moment) float64 { return float64(m.Second.In.Fragments) }},
-		{Kind: incident.KindOf("syn_flood"), Ceiling: 2_000, Sudden: 1_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("syn_flood"), Threshold: 2_000, Sudden: 1_000, Whole: true, Measure: func(m *Moment) float64 {
 			return unused(&m.Second.In) - min(unused(&m.Second.In), impatient, float64(m.Second.In.Repeated))
 		}},
-		{Kind: incident.KindOf("fragments"), Ceiling: 50_000, Sudden: 5_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("fragments"), Threshold: 50_000, Sudden: 5_000, Whole: true, Measure: func(m *Moment) float64 {
 			return beyond(m.Second.In.Fragments, m.Second.Out.UDP)
 		}},
-		{Kind: incident.KindOf("icmp_flood"), Ceiling: 10_000, Sudden: 2_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("icmp_flood"), Threshold: 10_000, Sudden: 2_000, Whole: true, Measure: func(m *Moment) float64 {
 			return float64(m.Second.In.ICMP)
 		}},
-		{Kind: incident.KindOf("udp_flood"), Ceiling: 100_000, Sudden: 30_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("udp_flood"), Threshold: 100_000, Sudden: 30_000, Whole: true, Measure: func(m *Moment) float64 {
 			return oneWay(m.Second.In.UDP, m.Second.Out.UDP)
 		}},
-		{Kind: incident.KindOf("flood_in"), Ceiling: 300_000, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("flood_in"), Threshold: 300_000, Measure: func(m *Moment) float64 {
 			return small(m, &m.Second.In, &m.Second.Out)
 		}},
-		{Kind: incident.KindOf("volume_in"), Ceiling: 250, Whole: true, Mbit: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("volume_in"), Threshold: 250, Whole: true, Mbit: true, Measure: func(m *Moment) float64 {
 			return unacknowledged(&m.Second.In, &m.Second.Out)
 		}},
 
-		{Kind: incident.KindOf("mail"), Ceiling: 100, Whole: true, Minute: true, Measure: func(m *Moment) float64 { return float64(m.Mail) }},
-		{Kind: incident.KindOf("guessing"), Ceiling: 300, Whole: true, Minute: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("mail"), Threshold: 100, Whole: true, Minute: true, Measure: func(m *Moment) float64 { return float64(m.Mail) }},
+		{Kind: incident.KindOf("guessing"), Threshold: 300, Whole: true, Minute: true, Measure: func(m *Moment) float64 {
 			return float64(m.Logins)
 		}},
-		{Kind: incident.KindOf("reflection_out"), Ceiling: 10_000, Sudden: 2_000, Whole: true,
+		{Kind: incident.KindOf("reflection_out"), Threshold: 10_000, Sudden: 2_000, Whole: true,
 			Measure: func(m *Moment) float64 {
 				if m.Second.Out.Bytes < amplified*m.Second.In.Bytes {
 					return 0 // a DNS server's answers are two to six times as long as the questions
 				}
 				return float64(m.Second.Out.Reflected)
 			}, with: func(m *Moment) float64 { return float64(m.Second.Out.Fragments) }},
-		{Kind: incident.KindOf("syn_flood_out"), Ceiling: 2_000, Whole: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("syn_flood_out"), Threshold: 2_000, Whole: true, Measure: func(m *Moment) float64 {
 			if m.Second.Out.Remotes > fewRemotes {
 				return max(0, unused(&m.Second.Out)-scanned(m)) // the subtracted ones count as a scan
 			}
 			return unused(&m.Second.Out)
 		}},
-		{Kind: incident.KindOf("scan"), Ceiling: 200, Whole: true, Measure: scanned},
-		{Kind: incident.KindOf("fragments_out"), Ceiling: 50_000, Sudden: 5_000, Whole: true, daily: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("scan"), Threshold: 200, Whole: true, Measure: scanned},
+		{Kind: incident.KindOf("fragments_out"), Threshold: 50_000, Sudden: 5_000, Whole: true, daily: true, Measure: func(m *Moment) float64 {
 			// An answer by UDP can have 45 fragments. A ping and its answer have equally many.
 			return max(0, oneWay(m.Second.Out.Fragments, m.Second.In.UDP)-float64(m.Second.In.Fragments))
 		}},
-		{Kind: incident.KindOf("icmp_flood_out"), Ceiling: 10_000, Sudden: 2_000, Whole: true, daily: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("icmp_flood_out"), Threshold: 10_000, Sudden: 2_000, Whole: true, daily: true, Measure: func(m *Moment) float64 {
 			return float64(m.Second.Out.ICMP - min(m.Second.Out.ICMP, replies(m)))
 		}},
-		{Kind: incident.KindOf("udp_flood_out"), Ceiling: 100_000, Sudden: 5_000, Whole: true, daily: true,
+		{Kind: incident.KindOf("udp_flood_out"), Threshold: 100_000, Sudden: 5_000, Whole: true, daily: true,
 			Measure: func(m *Moment) float64 {
 				if m.Second.Out.UDP < streamed*m.Second.Out.Remotes {
 					return 0 // video, games and calls go to many addresses, with fewer packets for each
 				}
 				return oneWay(m.Second.Out.UDP, m.Second.In.UDP)
 			}, streams: func(m *Moment) bool { return m.Second.Out.Bytes >= fullFrame*m.Second.Out.Packets }},
-		{Kind: incident.KindOf("flood_out"), Ceiling: 150_000, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("flood_out"), Threshold: 150_000, Measure: func(m *Moment) float64 {
 			return max(0, small(m, &m.Second.Out, &m.Second.In)-float64(replies(m)+served(m)))
 		}},
-		{Kind: incident.KindOf("volume_out"), Ceiling: 1_000, Whole: true, Mbit: true, Measure: func(m *Moment) float64 {
+		{Kind: incident.KindOf("volume_out"), Threshold: 1_000, Whole: true, Mbit: true, Measure: func(m *Moment) float64 {
 			if m.Second.Out.Packets < streamed*m.Second.Out.Remotes {
 				return 0
 			}
