@@ -21,7 +21,7 @@ func New() feature.Feature {
 }
 
 func parts(n feature.Node) feature.Parts {
-	g := newGuard(n)
+	g := newAntiSpoofer(n)
 	answers := map[string]fsm.Answerer{}
 	add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 	add(askReport.By(g.Report))

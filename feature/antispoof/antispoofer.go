@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/internal/util/text"
 )
 
-// guard has the tables of anti-spoofing, and reports on them.
-type guard struct {
+// antiSpoofer has the tables of anti-spoofing, and reports on them.
+type antiSpoofer struct {
 	node                     string
 	view                     func() *fsm.View
 	log                      *slog.Logger
@@ -32,9 +32,9 @@ type guard struct {
 	histories map[string]*history // by VM; each one in bound has one
 }
 
-func newGuard(n feature.Node) *guard {
+func newAntiSpoofer(n feature.Node) *antiSpoofer {
 	to := promauto.With(n.Metrics)
-	g := &guard{
+	g := &antiSpoofer{
 		node: n.ID, view: n.View, log: n.Log, histories: map[string]*history{},
 		vms: to.NewGauge(prometheus.GaugeOpts{Name: "palisade_source_guard_vms",
 			Help: "VMs on this node that can only use their registered addresses."}),
@@ -57,7 +57,7 @@ func newGuard(n feature.Node) *guard {
 	return g
 }
 
-func (g *guard) around(ctx context.Context, _ *plan, write func() error) error {
+func (g *antiSpoofer) around(ctx context.Context, _ *plan, write func() error) error {
 	if err := write(); err != nil {
 		g.failures.Inc()
 		return err
@@ -70,7 +70,7 @@ func (g *guard) around(ctx context.Context, _ *plan, write func() error) error {
 }
 
 // publish makes the new bindings visible to Report and the metrics.
-func (g *guard) publish(p *plan) {
+func (g *antiSpoofer) publish(p *plan) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	bound, restricted, partly := bindings(p), 0, 0
@@ -97,7 +97,7 @@ func (g *guard) publish(p *plan) {
 }
 
 // openHistory gives a VM an empty history, unless it has one of its present customer.
-func (g *guard) openHistory(p *plan, id string) {
+func (g *antiSpoofer) openHistory(p *plan, id string) {
 	var current tenancy
 	if p.View != nil {
 		if vm, known := p.View.VM(id); known {
@@ -110,7 +110,7 @@ func (g *guard) openHistory(p *plan, id string) {
 }
 
 // Report returns how this node restricts a VM; nil if the VM should not be checked here.
-func (g *guard) Report(_ context.Context, vm string) *nodeReport {
+func (g *antiSpoofer) Report(_ context.Context, vm string) *nodeReport {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, ok := g.bound[vm]
@@ -131,7 +131,7 @@ func (g *guard) Report(_ context.Context, vm string) *nodeReport {
 }
 
 // suspendedGrants names the VMs here that may not use an allowed MAC address, "" if there are none.
-func (g *guard) suspendedGrants(time.Time) string {
+func (g *antiSpoofer) suspendedGrants(time.Time) string {
 	var all []string
 	for _, m := range g.tables.Plan().Measures {
 		for _, why := range m.Terms.Suspended {

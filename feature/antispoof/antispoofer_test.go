@@ -22,7 +22,7 @@ import (
 
 // bed is a guard over the tables in a namespace. Anti-spoofing is on for all VMs.
 type bed struct {
-	*guard
+	*antiSpoofer
 	t      testing.TB
 	ns     testnet.Namespace
 	dir    string
@@ -31,7 +31,7 @@ type bed struct {
 	nics   map[string][]fsm.NIC
 }
 
-func guardOf(t testing.TB, n testnet.Namespace) *bed {
+func antiSpooferOf(t testing.TB, n testnet.Namespace) *bed {
 	t.Helper()
 	b := &bed{t: t, ns: n, dir: t.TempDir(), state: fsmtest.New(t), nics: map[string][]fsm.NIC{}}
 	b.state.Format = fsm.Format
@@ -43,7 +43,7 @@ func guardOf(t testing.TB, n testnet.Namespace) *bed {
 func (b *bed) restart() {
 	all := nft.NewTables(nft.Options{NetNS: b.ns.FD})
 	b.t.Cleanup(func() { _ = all.Close() })
-	b.guard, b.kernel = newGuard(feature.Node{View: b.state.View, Log: slog.New(slog.DiscardHandler)}), all.Open("source")
+	b.antiSpoofer, b.kernel = newAntiSpoofer(feature.Node{View: b.state.View, Log: slog.New(slog.DiscardHandler)}), all.Open("source")
 	featuretest.Open(b.t, b.tables, restrict.Options{Kernel: b.kernel, Dir: b.dir})
 }
 
@@ -104,7 +104,7 @@ func (b *bed) restricts(taps ...string) {
 }
 
 func TestVMsAreRestrictedAsTheStateSays(t *testing.T) {
-	b := guardOf(t, testnet.NewNamespace(t))
+	b := antiSpooferOf(t, testnet.NewNamespace(t))
 	b.add("tap0", macOwn)
 	b.add("tap1", macOther)
 	b.state.Apply(fsm.DeclareVM{ID: "tap1", SourceGuard: fsm.SourceOff})
@@ -118,7 +118,7 @@ func TestVMsAreRestrictedAsTheStateSays(t *testing.T) {
 func TestDroppedPacketsCountFromTheStart(t *testing.T) {
 	n := testnet.New(t)
 	n.Blocked.NS.Run("sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1") // so that the guest sends nothing by itself
-	b := guardOf(t, n.Host.NS)
+	b := antiSpooferOf(t, n.Host.NS)
 	b.only("vnet1", macOwn, "10.7.0.99")
 	forged := n.Flow(n.Blocked, n.Outside, false)
 	counts := func(want uint64) {
@@ -154,7 +154,7 @@ func TestDroppedPacketsCountFromTheStart(t *testing.T) {
 func BenchmarkAChangeBesideManyGuests(t *testing.B) {
 	for _, guests := range []int{1, 100, 1000} {
 		t.Run(strconv.Itoa(guests), func(t *testing.B) {
-			b := guardOf(t, testnet.NewNamespace(t))
+			b := antiSpooferOf(t, testnet.NewNamespace(t))
 			for i := range guests + 1 {
 				high, low := i>>8, i&255
 				b.add(fmt.Sprint("vnet", i), fmt.Sprintf("52:54:00:01:%02x:%02x", high, low), fmt.Sprintf("10.%d.%d.7", high, low))

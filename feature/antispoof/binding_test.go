@@ -14,7 +14,7 @@ func TestBindingOfAVM(t *testing.T) {
 	mac, address := fsm.MAC{0x52, 0x54, 0, 0, 0, 2}, []netip.Addr{netip.MustParseAddr("::ffff:10.0.0.1")}
 	on := func(network string) fsm.NIC { return fsm.NIC{MAC: mac, Tap: "t", Network: network, Addresses: address} }
 	const bound, open = "t . 10.0.0.1, t . fe80::5054:ff:fe00:2", "t . fe80::5054:ff:fe00:2, t . 0.0.0.0, t . 128.0.0.0, t . 8000::, t . ::"
-	b := guardOf(t, testnet.NewNamespace(t))
+	b := antiSpooferOf(t, testnet.NewNamespace(t))
 	for name, tt := range map[string]struct {
 		nics, neighbour []fsm.NIC
 		allowed         string

@@ -16,7 +16,7 @@ import (
 const explainWindow = time.Hour
 
 // explain answers restrict.AskSource. Addresses do not say who sends a packet, so it goes by what the VMs here have sent lately.
-func (g *guard) explain(_ context.Context, src netip.Addr) *restrict.Caveat {
+func (g *antiSpoofer) explain(_ context.Context, src netip.Addr) *restrict.Caveat {
 	view := g.view()
 	if !src.IsValid() {
 		return nil

@@ -19,7 +19,7 @@ import (
 const askPorts fsm.Question[fsm.MAC, []string] = "bridge_ports_of_mac"
 
 // portsOf returns the bridge ports on which this node has learned a MAC address, or nil if the forwarding database can't be read.
-func (g *guard) portsOf(_ context.Context, mac fsm.MAC) *[]string {
+func (g *antiSpoofer) portsOf(_ context.Context, mac fsm.MAC) *[]string {
 	entries, err := netdump.Whole(func() ([]netlink.Neigh, error) { return netlink.NeighList(0, unix.AF_BRIDGE) })
 	if err != nil {
 		g.log.Warn("can't read the forwarding database of the bridges", "err", err)

@@ -87,7 +87,7 @@ func (h *history) list(b *binding, now time.Time) (sources []spoofedSource) {
 type readings map[string]map[string]enforce.Counter
 
 // read returns the present counters. It skips the recorders' sets as long as these must be empty.
-func (g *guard) read(ctx context.Context) (now readings, err error) {
+func (g *antiSpoofer) read(ctx context.Context) (now readings, err error) {
 	now = readings{}
 	changed := false
 	for _, set := range []string{droppedSet, reportedSet} {
@@ -107,7 +107,7 @@ func (g *guard) read(ctx context.Context) (now readings, err error) {
 }
 
 // count reads the kernel's counters of spoofed packets, and adds their increase to each VM's history.
-func (g *guard) count(ctx context.Context) {
+func (g *antiSpoofer) count(ctx context.Context) {
 	now, err := g.read(ctx)
 	if err != nil {
 		if ctx.Err() == nil {

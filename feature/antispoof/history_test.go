@@ -34,7 +34,7 @@ func twoGuests(t *testing.T) (*testnet.Net, *bed) {
 	for _, guest := range []*testnet.Endpoint{n.Blocked, n.Innocent} {
 		guest.NS.Run("sysctl", "-qw", "net.ipv6.conf.all.disable_ipv6=1")
 	}
-	b := guardOf(t, n.Host.NS)
+	b := antiSpooferOf(t, n.Host.NS)
 	b.add("vnet1", macOwn, "10.7.0.2/32", "fd07::2", "10.7.8.0/24", "fd07:8::/64")
 	b.add("vnet2", macNeighbour, "10.7.0.5/32")
 	b.sync()
@@ -194,7 +194,7 @@ func TestSourcesAreRecordedOnMacvtap(t *testing.T) {
 		return err
 	})
 	t.Cleanup(func() { _ = unix.Close(w.out) })
-	b := guardOf(t, ns)
+	b := antiSpooferOf(t, ns)
 	featuretest.Open(t, b.tables, restrict.Options{Kernel: b.kernel, Links: monitor})
 	b.add("mvt0", macOwn, "10.7.0.2")
 	f := apitest.NewUpgraded(t, fsm.Format)

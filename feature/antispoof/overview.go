@@ -37,7 +37,7 @@ type spoofingVM struct {
 // askOverview asks a node for its part of the overview.
 const askOverview fsm.Question[struct{}, spoofingOverview] = "spoofing_vms"
 
-func (g *guard) overview(context.Context, struct{}) *spoofingOverview {
+func (g *antiSpoofer) overview(context.Context, struct{}) *spoofingOverview {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	out := &spoofingOverview{}

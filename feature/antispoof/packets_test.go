@@ -16,7 +16,7 @@ func TestAGuestSendsAsItselfAlone(t *testing.T) {
 	// With br_netfilter, the bridge itself would drop frames that it can't read.
 	b.Host.NS.Run("sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=0", "net.bridge.bridge-nf-call-ip6tables=0",
 		"net.bridge.bridge-nf-call-arptables=0")
-	k := guardOf(t, b.Host.NS)
+	k := antiSpooferOf(t, b.Host.NS)
 	end := frameOf(everybody, macOwn, ether4, inIP4("10.7.0.2", "10.7.0.5", 253, []byte("palisade")...)...)
 	check := func(what string, bound bool) {
 		t.Helper()
@@ -68,7 +68,7 @@ func TestOfAGuestWithoutAddressesTheHardwareAddressIsBound(t *testing.T) {
 	b := testnet.New(t)
 	b.Host.NS.Run("sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=0", "net.bridge.bridge-nf-call-ip6tables=0",
 		"net.bridge.bridge-nf-call-arptables=0")
-	k := guardOf(t, b.Host.NS)
+	k := antiSpooferOf(t, b.Host.NS)
 	k.only("vnet1", macOwn)
 	w := newWireTap(t, b.Blocked, b.Innocent)
 	sent := map[uint32]string{}
@@ -100,7 +100,7 @@ func TestOfAGuestWithoutAddressesTheHardwareAddressIsBound(t *testing.T) {
 // another one.
 func TestARoutedGuestIsBound(t *testing.T) {
 	b := testnet.New(t)
-	k := guardOf(t, b.Host.NS)
+	k := antiSpooferOf(t, b.Host.NS)
 	const macRouted = "52:54:00:00:00:04"
 	toHost := "52:54:00:00:08:04"
 	w := newWireTap(t, b.Routed, b.Outside)
@@ -156,7 +156,7 @@ func TestARoutedGuestIsBound(t *testing.T) {
 // TestRestrictionsSurviveRestartsAndOtherPrograms: a restart writes nothing, and what another program changes is found and undone.
 func TestRestrictionsSurviveRestartsAndOtherPrograms(t *testing.T) {
 	n := testnet.NewNamespace(t)
-	k := guardOf(t, n)
+	k := antiSpooferOf(t, n)
 	k.only("vnet1", macOwn, "10.7.0.2", "fd07::2", "10.7.8.0/24")
 	list := func() string { return n.Run("nft", "-a", "list", "ruleset") } // with handles, which change with whatever is written anew
 	before := list()
@@ -211,7 +211,7 @@ func TestRestrictionsOfOlderBuildsAreTakenOver(t *testing.T) {
 	n.RunInput(olderTables, "nft", "-f", "-")
 	handles := regexp.MustCompile(`(table|set|chain) .*# handle \d+`)
 	before := handles.FindAllString(n.Run("nft", "-a", "list", "ruleset"), -1)
-	g := guardOf(t, n)
+	g := antiSpooferOf(t, n)
 	g.only("vnet1", macOwn, "10.7.0.2")
 	after := n.Run("nft", "-a", "list", "ruleset")
 	for _, handle := range before {
